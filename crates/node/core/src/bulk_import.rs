@@ -12,8 +12,11 @@ use crate::verdict::{Accepted, Refusal};
 
 /// Bytes of blocks and undo data that are written together.
 const COMMIT_BYTES: usize = 4 << 20;
-/// The most blocks that are written together.
-const COMMIT_BLOCKS: usize = 256;
+/// A commit has up to this fraction of the chain's blocks, within the bounds below. Hashes are random, so each commit
+/// rewrites most of their index; commits that grow with it keep the bytes written in proportion to the blocks.
+const COMMIT_DIVISOR: u32 = 16;
+const MIN_COMMIT_BLOCKS: u32 = 256;
+const MAX_COMMIT_BLOCKS: u32 = 8192;
 
 /// The validation results of blocks, in the order of the blocks.
 pub type Verdicts = Vec<Result<Accepted, Refusal>>;
@@ -30,6 +33,7 @@ pub struct BulkImport<'n> {
     /// Blocks without a result, oldest first, each with the number of blocks that had been
     /// connected before their scripts were verified when it arrived.
     pending: VecDeque<(u64, PendingVerdict)>,
+    has_unsynced_commit: bool,
 }
 
 impl Node {
@@ -38,6 +42,7 @@ impl Node {
         BulkImport {
             node: self,
             pending: VecDeque::new(),
+            has_unsynced_commit: false,
         }
     }
 }
@@ -55,6 +60,19 @@ impl BulkImport<'_> {
         self.node.chain.unverified().len()
     }
 
+    /// Returns how many small blocks are written together at the current height.
+    #[must_use]
+    pub fn commit_blocks(&self) -> u32 {
+        let height = self.chain().tree().tip_height().0;
+        (height / COMMIT_DIVISOR).clamp(MIN_COMMIT_BLOCKS, MAX_COMMIT_BLOCKS)
+    }
+
+    /// Returns whether blocks were written since the last sync.
+    #[must_use]
+    pub fn has_unsynced_commit(&self) -> bool {
+        self.has_unsynced_commit
+    }
+
     /// Accepts a block; returns the results that are ready.
     ///
     /// # Errors
@@ -70,7 +88,7 @@ impl BulkImport<'_> {
         self.pending.push_back((unverified.added(), verdict));
         let pending_blocks = storage.pending_blocks().max(self.pending.len());
         if storage.pending_bytes() > COMMIT_BYTES + unverified.bytes()
-            || pending_blocks > COMMIT_BLOCKS
+            || pending_blocks > self.commit_blocks() as usize
         {
             self.commit(now)?;
         }
@@ -101,6 +119,15 @@ impl BulkImport<'_> {
     /// Storage failed; the node must then be opened again.
     pub fn sync(&mut self, now: u64) -> Result<ChainView, StorageError> {
         self.commit(now)?;
+        self.sync_committed()
+    }
+
+    /// Like [`BulkImport::sync`], but only for the blocks that are written already.
+    ///
+    /// # Errors
+    /// Storage failed; the node must then be opened again.
+    pub fn sync_committed(&mut self) -> Result<ChainView, StorageError> {
+        self.has_unsynced_commit = false;
         // Work that storage does with each synced block at the tip, such as an index, waits.
         self.node.chain.storage_mut().sync()?;
         Ok(self.node.chain.stored_view())
@@ -138,6 +165,7 @@ impl BulkImport<'_> {
             self.node.chain.keep_entry(id);
         }
         let change = self.node.chain.commit(Durability::Deferred)?;
+        self.has_unsynced_commit = true;
         self.node.follow_chain(&change, now)
     }
 

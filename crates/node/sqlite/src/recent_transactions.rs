@@ -16,6 +16,8 @@ const MAX_TRANSACTIONS: usize = 8192;
 /// The maximum number of buffered changes, each of one or a few blocks; a start after a crash
 /// indexes them again.
 const MAX_CHANGES: usize = 200;
+/// The maximum number of buffered transactions while the index catches up: about 10 MB.
+const MAX_BACKLOG: usize = 57_000;
 
 /// The locations of transactions in blocks above the tip of the stored index.
 #[derive(Debug, Default)]
@@ -38,11 +40,16 @@ impl RecentTransactions {
         self.read().locations.get(&txid).copied()
     }
 
-    /// Buffers a change that only inserts, if it fits; returns whether it did.
-    pub(crate) fn try_add(&self, flush: &TransactionsFlush) -> bool {
+    /// Buffers a change that only inserts, if it fits; returns whether it did. `has_more` means that the next
+    /// one follows at once.
+    pub(crate) fn try_add(&self, flush: &TransactionsFlush, has_more: bool) -> bool {
         let mut unwritten = self.write();
-        let has_room = unwritten.changes < MAX_CHANGES
-            && unwritten.locations.len() + flush.inserts.len() <= MAX_TRANSACTIONS;
+        let count = unwritten.locations.len() + flush.inserts.len();
+        let has_room = if has_more {
+            count <= MAX_BACKLOG
+        } else {
+            unwritten.changes < MAX_CHANGES && count <= MAX_TRANSACTIONS
+        };
         if !has_room || !flush.deletes.is_empty() {
             return false;
         }

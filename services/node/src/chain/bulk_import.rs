@@ -9,12 +9,13 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use synod_node_core::{BulkImport, Node, StorageError, Verdicts};
+use synod_gossip::download::scheduler::BLOCK_WINDOW;
+use synod_node_core::{BulkImport, Chain, Node, StorageError, Verdicts};
 use tokio::sync::mpsc;
 
 use super::Unavailable;
 use super::publisher::Publisher;
-use super::request::{QueuedBlock, Request, VerdictReply};
+use super::request::{QueuedBlock, RequestQueue, VerdictReply};
 use super::thread::ChainThread;
 use super::transaction_queue::TransactionQueue;
 use crate::mempool_store::JournalWriter;
@@ -27,8 +28,14 @@ const TIME_WHILE_OTHERS_WAIT: Duration = Duration::from_millis(20);
 const CAUTIOUS_AFTER_INTERRUPTION: Duration = Duration::from_secs(1);
 /// How many unverified blocks a cautious import may have when it takes the next one.
 const MAX_AHEAD_WHEN_CAUTIOUS: usize = 1;
-/// How often readers see the progress of an import.
+/// How often readers see the progress of an import, at most.
 const PUBLISH_INTERVAL: Duration = Duration::from_millis(500);
+/// How long readers may wait for a commit to fill, for each block that it can hold.
+const FILL_TIME_PER_BLOCK: Duration = Duration::from_millis(2);
+/// How long an import waits for the next block of a long download; ending it costs a commit.
+const NEXT_BLOCK_TIMEOUT: Duration = Duration::from_millis(500);
+/// How often it checks the queues meanwhile.
+const NEXT_BLOCK_POLL: Duration = Duration::from_millis(1);
 
 /// The queue of blocks to import.
 pub(super) struct BlockQueue {
@@ -68,7 +75,7 @@ impl ChainThread {
     /// any. All are durable and visible to readers when this returns.
     pub(super) fn import_queued_blocks(
         &mut self,
-        requests: &mpsc::Receiver<Request>,
+        requests: &mut RequestQueue,
     ) -> Result<bool, StorageError> {
         if self.is_full() {
             self.blocks.refuse_all(Unavailable::StorageFull);
@@ -100,13 +107,13 @@ impl ChainThread {
 
 /// What else waits for the chain thread.
 struct OtherWork<'t> {
-    requests: &'t mpsc::Receiver<Request>,
+    requests: &'t mut RequestQueue,
     transactions: &'t TransactionQueue,
 }
 
 impl OtherWork<'_> {
-    fn is_waiting(&self) -> bool {
-        !self.requests.is_empty() || !self.transactions.is_empty()
+    fn is_waiting(&mut self, chain: &Chain) -> bool {
+        self.requests.serve_during_import(chain) || !self.transactions.is_empty()
     }
 }
 
@@ -140,14 +147,18 @@ impl BulkSession<'_> {
                 None => row.finish_next()?,
             };
             let Some(verdicts) = verdicts else {
+                next = self.await_block(row.chain());
+                if next.is_some() {
+                    continue;
+                }
                 break;
             };
             self.reply(verdicts);
-            if self.others.is_waiting() && started.elapsed() >= TIME_WHILE_OTHERS_WAIT {
+            if self.others.is_waiting(row.chain()) && started.elapsed() >= TIME_WHILE_OTHERS_WAIT {
                 self.blocks.interrupted = Some(Instant::now());
                 break;
             }
-            if self.published.elapsed() >= PUBLISH_INTERVAL {
+            if self.is_publication_due(&row) {
                 if !self.runs_ahead {
                     // The engine may have outputs to process.
                     break;
@@ -164,6 +175,30 @@ impl BulkSession<'_> {
         Ok(())
     }
 
+    /// Waits for the next block of a long download, while nothing else needs the thread.
+    fn await_block(&mut self, chain: &Chain) -> Option<QueuedBlock> {
+        let deadline = Instant::now() + NEXT_BLOCK_TIMEOUT;
+        while chain.awaits_blocks(BLOCK_WINDOW)
+            && !self.others.is_waiting(chain)
+            && Instant::now() < deadline
+        {
+            if let Ok(queued) = self.blocks.inbox.try_recv() {
+                return Some(queued);
+            }
+            std::thread::sleep(NEXT_BLOCK_POLL);
+        }
+        None
+    }
+
+    fn is_publication_due(&self, row: &BulkImport<'_>) -> bool {
+        let interval = if row.has_unsynced_commit() {
+            PUBLISH_INTERVAL
+        } else {
+            FILL_TIME_PER_BLOCK * row.commit_blocks()
+        };
+        self.published.elapsed() >= interval
+    }
+
     fn reply(&mut self, verdicts: Verdicts) {
         for verdict in verdicts {
             if let Some(reply) = self.replies.pop_front() {
@@ -175,7 +210,11 @@ impl BulkSession<'_> {
 
     /// Shows readers the verified part of the import.
     fn publish(&mut self, row: &mut BulkImport<'_>) -> Result<(), StorageError> {
-        let view = row.sync((self.clock)())?;
+        let view = if row.has_unsynced_commit() {
+            row.sync_committed()?
+        } else {
+            row.sync((self.clock)())?
+        };
         let events = row.take_events();
         // What a full disk keeps out of the journal is written when the import has ended.
         let _is_behind = self.journal.write(&events).is_err();

@@ -7,8 +7,8 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use bytes::Bytes;
 use synod_engine::{BarrierNonce, MemberOverview};
 use synod_node_core::{
-    Accepted, Admission, ChainView, Node, Refusal, SharedMempool, SharedUnadmitted, StorageError,
-    SubmittedTransaction,
+    Accepted, Admission, Chain, ChainView, Node, Refusal, SharedMempool, SharedUnadmitted,
+    StorageError, SubmittedTransaction,
 };
 use synod_primitives::{Height, Wtxid};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -171,6 +171,22 @@ impl ChainHandle {
         job: impl FnOnce(&mut Node, u64) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Unavailable> {
         self.send_job(Access::Read, job).await
+    }
+
+    /// Reads the block tree without ending a bulk import, so its blocks may be neither verified nor durable.
+    ///
+    /// # Errors
+    /// The queue is full, or the node is stopping.
+    pub(crate) async fn peek<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Chain) -> T + Send + 'static,
+    ) -> Result<T, Unavailable> {
+        let (reply, result) = oneshot::channel();
+        self.send(Request::Peek(Box::new(move |chain| {
+            // The caller may have gone meanwhile.
+            let _ = reply.send(read(chain));
+        })))?;
+        result.await.map_err(|_| Unavailable::Stopped)
     }
 
     /// Queues a job that changes the node, without a reply.

@@ -1,7 +1,9 @@
 //! Requests to the chain thread.
 
-use synod_node_core::{Accepted, Admission, Node, Refusal, StorageError, SubmittedTransaction};
-use tokio::sync::oneshot;
+use synod_node_core::{
+    Accepted, Admission, Chain, Node, Refusal, StorageError, SubmittedTransaction,
+};
+use tokio::sync::{mpsc, oneshot};
 
 use super::Unavailable;
 use super::block_preparer::PendingBlock;
@@ -39,6 +41,8 @@ pub(super) enum Access {
 pub(super) enum Request {
     /// Run a job.
     Run(Access, Job),
+    /// Read the block tree, without ending a bulk import.
+    Peek(Box<dyn FnOnce(&Chain) + Send>),
     /// Check whether a full disk has space again.
     Resume,
     /// Fire the engine's timers that are due.
@@ -47,6 +51,43 @@ pub(super) enum Request {
     CheckQueues,
     /// End the thread; requests behind this one are dropped.
     Stop,
+}
+
+/// The chain thread's end of the queue of requests.
+pub(super) struct RequestQueue {
+    inbox: mpsc::Receiver<Request>,
+    /// The request that waits for the end of a bulk import.
+    held: Option<Request>,
+}
+
+impl RequestQueue {
+    pub(super) fn new(inbox: mpsc::Receiver<Request>) -> Self {
+        Self { inbox, held: None }
+    }
+
+    pub(super) fn try_recv(&mut self) -> Option<Request> {
+        self.held.take().or_else(|| self.inbox.try_recv().ok())
+    }
+
+    /// Waits for a request; `None` when all senders are gone.
+    pub(super) fn blocking_recv(&mut self) -> Option<Request> {
+        self.held.take().or_else(|| self.inbox.blocking_recv())
+    }
+
+    /// Handles the first requests as far as a bulk import can; returns whether another one waits.
+    pub(super) fn serve_during_import(&mut self, chain: &Chain) -> bool {
+        for _ in 0..MAX_QUEUED_REQUESTS {
+            match self.try_recv() {
+                Some(Request::Peek(read)) => read(chain),
+                Some(Request::CheckQueues) => {}
+                other => {
+                    self.held = other;
+                    break;
+                }
+            }
+        }
+        self.held.is_some()
+    }
 }
 
 /// A transaction for the mempool. Queued ones are verified together.

@@ -11,7 +11,7 @@ use super::Unavailable;
 use super::bulk_import::BlockQueue;
 use super::handle::SharedFlags;
 use super::publisher::Publisher;
-use super::request::{Access, Job, QueuedTransaction, Reply, Request};
+use super::request::{Access, Job, QueuedTransaction, Reply, Request, RequestQueue};
 use super::transaction_queue::TransactionQueue;
 use crate::clock;
 use crate::mempool_store::JournalWriter;
@@ -40,7 +40,8 @@ pub(super) struct ChainThread {
 }
 
 impl ChainThread {
-    pub(super) fn run(mut self, mut requests: mpsc::Receiver<Request>) -> Result<(), StorageError> {
+    pub(super) fn run(mut self, inbox: mpsc::Receiver<Request>) -> Result<(), StorageError> {
+        let mut requests = RequestQueue::new(inbox);
         self.engine_driver.start(&mut self.node)?;
         self.publish()?;
         while self.run_once(&mut requests)? {}
@@ -63,9 +64,9 @@ impl ChainThread {
 
     /// Handles one request, then one group of queued transactions, then queued blocks; returns false
     /// when the thread should end.
-    fn run_once(&mut self, requests: &mut mpsc::Receiver<Request>) -> Result<bool, StorageError> {
+    fn run_once(&mut self, requests: &mut RequestQueue) -> Result<bool, StorageError> {
         let request = if self.has_deferred_work || self.has_queued_work() {
-            requests.try_recv().ok()
+            requests.try_recv()
         } else {
             match requests.blocking_recv() {
                 None => return Ok(false),
@@ -101,6 +102,10 @@ impl ChainThread {
             Request::Stop => return Ok(None),
             Request::Resume => self.resume()?,
             Request::CheckQueues => Vec::new(),
+            Request::Peek(read) => {
+                read(self.node.chain());
+                Vec::new()
+            }
             Request::FireTimers => self.fire_timers()?,
             Request::Run(access, job) => self.run_job(access, job)?,
         }))

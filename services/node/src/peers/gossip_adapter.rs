@@ -79,9 +79,7 @@ impl NodeBackend for GossipAdapter {
     }
 
     async fn sync_progress(&self, best: BlockHash) -> Option<Progress> {
-        let query = self
-            .chain
-            .query(move |node, _| Ok(node.chain().sync_progress(best)));
+        let query = self.chain.peek(move |chain| chain.sync_progress(best));
         query.await.ok().flatten()
     }
 
@@ -123,6 +121,15 @@ impl NodeBackend for GossipAdapter {
     }
 
     async fn missing_blocks(&self, best: BlockHash, limit: usize) -> Vec<BlockHash> {
+        let peeked = self
+            .chain
+            .peek(move |chain| chain.missing_blocks(best, limit));
+        if let Ok(missing) = peeked.await
+            && missing.len() == limit
+        {
+            return missing;
+        }
+        // Correctness: when the download ends, its blocks must be verified and the tip published.
         let missing = self
             .chain
             .query(move |node, _| Ok(node.chain().missing_blocks(best, limit)));

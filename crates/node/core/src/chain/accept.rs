@@ -226,7 +226,9 @@ impl Chain {
         let count = u32::try_from(block.transactions().len()).expect("a block fits memory");
         self.tree.set_stored(id, count);
         self.storage.add_block(id, &block, proof);
-        self.caches.recent.insert(contextual);
+        self.caches
+            .recent
+            .insert(contextual, self.storage.pending_blocks());
         self.notify_stored(id, &block);
         Ok(Some(id))
     }

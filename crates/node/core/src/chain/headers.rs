@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use synod_engine::BranchEnd;
 use synod_primitives::{BlockHash, Header, Height};
+use synod_storage::BlockStatus;
 
 use super::{Chain, EntryId, Origin};
 use crate::verdict::{Blame, NodeError, Refusal};
@@ -77,6 +78,14 @@ impl Chain {
             return Err(Refusal::new("headers-too-many", detail, Blame::Nobody));
         }
         Ok(())
+    }
+
+    /// Returns whether a header extends the tip, and at least `count` headers lack their blocks.
+    #[must_use]
+    pub fn awaits_blocks(&self, count: usize) -> bool {
+        let mut children = self.tree.entry(self.tree.tip()).children.iter();
+        self.tree.without_block() >= count
+            && children.any(|id| self.tree.entry(*id).record.status == BlockStatus::HeaderOnly)
     }
 
     /// Returns the blocks that are missing up to the header `best`, lowest first, at most

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use futures_util::stream::{FuturesOrdered, StreamExt};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -27,13 +28,18 @@ impl<N: NodeBackend> BlockDownloads<N> {
     async fn import_forever(&self) {
         let mut importing = FuturesOrdered::new();
         loop {
-            for block in self.queue.take_ready() {
-                let verdict = self.node.queue_block(block.raw.clone());
-                importing.push_back(async move { (block, verdict.await) });
-            }
-            let (block, verdict) = tokio::select! {
-                Some(next) = importing.next() => next,
-                () = self.queue.ready() => continue,
+            // Results that are ready come first, since looking for further blocks walks the whole window.
+            let (block, verdict) = if let Some(Some(next)) = importing.next().now_or_never() {
+                next
+            } else {
+                for block in self.queue.take_ready() {
+                    let verdict = self.node.queue_block(block.raw.clone());
+                    importing.push_back(async move { (block, verdict.await) });
+                }
+                tokio::select! {
+                    Some(next) = importing.next() => next,
+                    () = self.queue.ready() => continue,
+                }
             };
             self.finish(&block, verdict);
             if verdict == Verdict::Unavailable {

@@ -15,7 +15,7 @@ use crate::download::scheduler::{BLOCK_WINDOW, ReceivedBlock};
 const MAX_PAGES: usize = 10_000;
 /// How often a waiting session checks whether it can continue.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// How often the progress of a download is recorded; each time interrupts the import.
+/// How often the progress of a download is recorded.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 impl<N: NodeBackend> Session<N> {

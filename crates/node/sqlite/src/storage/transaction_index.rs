@@ -72,11 +72,12 @@ impl TransactionIndex {
         }
         let mut inserts = Vec::new();
         locate(*hash, raw, &mut inserts)?;
-        Ok(recent.try_add(&TransactionsFlush {
+        let flush = TransactionsFlush {
             tip: *hash,
             inserts,
             deletes: Vec::new(),
-        }))
+        };
+        Ok(recent.try_add(&flush, false))
     }
 
     /// Indexes a few blocks; returns whether more are left.
@@ -88,7 +89,7 @@ impl TransactionIndex {
         let Some((flush, has_more)) = self.next_step(limit).await? else {
             return Ok(false);
         };
-        if has_more || !self.reader.recent.try_add(&flush) {
+        if !self.reader.recent.try_add(&flush, has_more) {
             self.write_recent(writer).await?;
             commit(writer, flush).await?;
         }

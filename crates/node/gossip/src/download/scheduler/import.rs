@@ -70,7 +70,9 @@ impl BlockScheduler {
                 }
                 self.buffered_bytes -= received.raw.len();
                 self.blocks.remove(&hash);
-                self.order.retain(|it| *it != hash);
+                if let Some(index) = self.order.iter().position(|it| *it == hash) {
+                    self.order.remove(index);
+                }
             }
         }
     }
