@@ -38,9 +38,11 @@ pub struct MinerConfig {
     pub defaults: MiningSettings,
     /// The file that keeps what is set over REST; without one it ends with the process.
     pub saved_settings: Option<PathBuf>,
-    /// The CPU share of each thread, 1 to 100 percent. It is exceeded while a block would take more
-    /// than two block times, and for `POST /v1/mine`.
+    /// The CPU share of each thread, 1 to 100 percent. It is exceeded for `POST /v1/mine`.
     pub cpu_share: u8,
+    /// Whether the share is also exceeded while a block would take more than two block times. That is always so
+    /// where the difficulty is capped or constant.
+    pub keeps_block_time: bool,
     /// A fixed extra nonce, so that the same transactions and times give the same blocks. Only for
     /// chains without real proof of work, since all threads search the same headers.
     pub only_extra_nonce: Option<u64>,
@@ -79,6 +81,7 @@ impl MinerConfig {
             defaults,
             saved_settings: None,
             cpu_share: 100,
+            keeps_block_time: true,
             only_extra_nonce: None,
             idempotency_keys: synod_service::IdempotencyKeys::default(),
             handle: MinerHandle::default(),
@@ -182,6 +185,7 @@ impl Settings {
             defaults: MiningSettings::default(),
             saved_settings: Some(data.join(SAVED_SETTINGS_FILE)),
             cpu_share: self.cpu_share,
+            keeps_block_time: false,
             only_extra_nonce: self.only_extra_nonce,
             wait_for: self.wait_for.clone(),
             allowed_hosts: self.allowed_hosts.clone(),
@@ -224,8 +228,8 @@ pub struct Arguments {
     /// Mining threads [default: one per processor]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     threads: Option<u16>,
-    /// The CPU share of each thread; exceeded while a block would take more than two block times, and
-    /// for POST /v1/mine [default: 100]
+    /// The CPU share of each thread; exceeded for POST /v1/mine, and to keep the block time where the
+    /// difficulty is capped [default: 100]
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(1..=100))]
     cpu_share: Option<u8>,
     /// The base URL of a node or explorer that should have a block before POST /v1/mine responds; may

@@ -20,7 +20,7 @@ use crate::search_state::SearchState;
 use crate::searchers::{SearchThreads, Solution};
 use crate::state::{Controls, MAX_REQUESTS, MineRequest, State};
 use crate::throttle::CpuShare;
-use crate::work::Work;
+use crate::work::{Difficulty, Work};
 
 /// How often the rate is measured.
 const SAMPLE: Duration = Duration::from_millis(500);
@@ -154,7 +154,7 @@ impl Miner {
         };
         match decide(work, &situation) {
             Decision::Search => {
-                self.assign(Some((work, self.effort(controls))));
+                self.assign(Some((work, self.effort(controls, work))));
                 None
             }
             Decision::Refresh(since) => {
@@ -178,7 +178,7 @@ impl Miner {
     }
 
     /// A client is waiting for requested blocks, so the threads run at full speed.
-    fn effort(&self, controls: &Controls) -> CpuShare {
+    fn effort(&self, controls: &Controls, work: &Work) -> CpuShare {
         if self.state.cpu_share == 100 || !self.waiting.is_empty() {
             return CpuShare::Full;
         }
@@ -187,9 +187,11 @@ impl Miner {
             MiningPolicy::Auto => controls.block_time,
             _ => BLOCK_TIME,
         };
+        // A difficulty that adjusts would rise with the extra effort, until the miner runs at full speed.
+        let may_exceed = self.state.keeps_block_time || work.difficulty() != Difficulty::Adjusting;
         CpuShare::Part {
             share: f64::from(self.state.cpu_share) / 100.0,
-            max_block_time: block_time * MAX_BLOCK_TIMES,
+            max_block_time: may_exceed.then(|| block_time * MAX_BLOCK_TIMES),
         }
     }
 

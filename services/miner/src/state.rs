@@ -93,6 +93,7 @@ pub(crate) struct State {
     progress: Arc<Mutex<Progress>>,
     kernel: Kernel,
     pub(crate) cpu_share: u8,
+    pub(crate) keeps_block_time: bool,
 }
 
 impl State {
@@ -129,6 +130,7 @@ impl State {
             progress: Arc::new(Mutex::new(progress.unwrap_or_default())),
             kernel,
             cpu_share: config.cpu_share.clamp(1, 100),
+            keeps_block_time: config.keeps_block_time,
         };
         Ok((state, receiver))
     }

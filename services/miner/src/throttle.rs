@@ -26,8 +26,8 @@ pub(crate) enum CpuShare {
         /// The share, above 0 and up to 1.
         share: f64,
         /// The time that a block may take on average; where the part is too small for that, more
-        /// is taken, so that a target from busier times does not stop the chain.
-        max_block_time: Duration,
+        /// is taken, so that a target from busier times does not stop the chain. `None` never takes more.
+        max_block_time: Option<Duration>,
     },
 }
 
@@ -79,8 +79,8 @@ impl Throttle {
             self.rest_due_s = 0.0;
             return Duration::ZERO;
         };
-        let together = self.speed * f64::from(threads.max(1)) * max_block_time.as_secs_f64();
-        let needed = hashes / together.max(1.0);
+        let speed = self.speed * f64::from(threads.max(1));
+        let needed = max_block_time.map_or(0.0, |it| hashes / (speed * it.as_secs_f64()).max(1.0));
         let part = share.max(needed).min(1.0);
         let own = self.chunk_time().as_secs_f64() * (1.0 / part - 1.0);
         self.rest_due_s = self
@@ -124,7 +124,7 @@ mod tests {
     fn part(share: f64) -> CpuShare {
         CpuShare::Part {
             share,
-            max_block_time: Duration::from_secs(10),
+            max_block_time: Some(Duration::from_secs(10)),
         }
     }
 
@@ -151,6 +151,18 @@ mod tests {
         assert!((busy / (busy + two) - 0.05).abs() < 1e-3);
         assert!(rest(&mut throttle, part(0.01), 1e9, 1) < 1e-6);
         assert_eq!(throttle.rest(CpuShare::Full, 1.0, 1), Duration::ZERO);
+    }
+
+    #[test]
+    fn without_a_block_time_the_share_holds_at_any_difficulty() {
+        let mut throttle = throttle(1e6);
+        let busy = f64::from(throttle.chunk()) / 1e6;
+        let effort = CpuShare::Part {
+            share: 0.01,
+            max_block_time: None,
+        };
+        let rest = rest(&mut throttle, effort, 1e30, 1);
+        assert!((busy / (busy + rest) - 0.01).abs() < 1e-4);
     }
 
     #[test]
