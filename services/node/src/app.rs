@@ -69,12 +69,11 @@ async fn run_until_stopped(
     let chain_ended = join_thread(node.chain_thread).await?;
     node.mempool_store.save(&state.chain).await;
     chain_ended?;
-    finished.snapshot?;
     let maintenance = finished
         .maintenance
         .context("syncing the database failed")?;
     close_database(maintenance, &state.reader).await;
-    served
+    finished.snapshot.and(served)
 }
 
 /// A node whose state is shared, before its tasks run.

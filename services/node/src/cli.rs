@@ -12,6 +12,7 @@ use synod_node_core::StorageError;
 use synod_service::{Shutdown, logging};
 use toml::{Table, Value};
 
+use crate::tasks::validate_snapshot::StaleSnapshot;
 use crate::tools::create_network::NewNetwork;
 use crate::tools::import::Imported;
 use crate::tools::recover::Changes;
@@ -143,13 +144,22 @@ async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
     })
 }
 
-async fn serve(config: NodeConfig) -> Result<()> {
+async fn serve(mut config: NodeConfig) -> Result<()> {
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
-    let listener = synod_service::bind(config.listen).await?;
-    let opened = crate::open(&config).await?;
-    tracing::info!(listen = %listener.local_addr()?, network = config.network, "the node serves");
-    crate::run(config, opened, listener, shutdown).await
+    loop {
+        let listener = synod_service::bind(config.listen).await?;
+        let opened = crate::open(&config).await?;
+        let listen = listener.local_addr()?;
+        tracing::info!(%listen, network = config.network, "the node serves");
+        match crate::run(config.clone(), opened, listener, shutdown.child()).await {
+            Err(error) if error.is::<StaleSnapshot>() => {
+                StaleSnapshot::discard(&config.data).await?
+            }
+            ended => return ended,
+        }
+        config.listen = listen;
+    }
 }
 
 async fn import(node: NodeArgs, file: &Path, json: bool) -> Result<()> {

@@ -267,6 +267,11 @@ impl Storage for SqliteStorage {
         Ok(below)
     }
 
+    fn restore_history(&mut self, first: Height, batch: Batch) -> Result<(), StorageError> {
+        self.retry()?;
+        self.writing.restore_history(first, Box::new(batch))
+    }
+
     fn set_record(&mut self, name: &'static str, value: Bytes) -> Result<(), StorageError> {
         self.retry()?;
         self.writing.set_record(name, value)

@@ -95,6 +95,16 @@ pub trait Storage: Send {
         )))
     }
 
+    /// Writes a batch with the active blocks from `first` up to the pruned height, which then is `first`.
+    ///
+    /// # Errors
+    /// Storage failed; then nothing is written or kept for a retry.
+    fn restore_history(&mut self, first: Height, _batch: Batch) -> Result<(), StorageError> {
+        Err(StorageError::Failed(format!(
+            "this storage cannot restore the blocks from {first} on"
+        )))
+    }
+
     /// Durably sets a small named record for the service around the core.
     ///
     /// # Errors

@@ -2,19 +2,22 @@
 //!
 //! A second chain starts from the genesis block. Its blocks come from peers and are verified
 //! completely. At the snapshot's block its coins, and under proof of stake the state of its engine,
-//! have to equal those of the snapshot. Then the second chain is deleted; if they differ, the node stops,
-//! since what it served was wrong. (Bitcoin Core calls this background validation.)
+//! have to equal those of the snapshot. Then its blocks are copied to the node, and it is deleted. If they differ,
+//! the node stops, since what it served was wrong. (Bitcoin Core calls this background validation.)
 
 mod history;
+mod keep;
+mod stale;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
+use synod_primitives::{BlockHash, Height};
 use synod_service::Shutdown;
 use synod_sqlite::Reader;
 
@@ -23,9 +26,13 @@ use crate::config::NodeConfig;
 use crate::state::AppState;
 use crate::tools::snapshot::Record;
 use history::HistoryChain;
+pub(crate) use stale::StaleSnapshot;
 
 /// The directory of the second chain, inside the data directory.
 const DIRECTORY: &str = "background";
+/// The most blocks that the second chain commits together, and the bytes after which no further ones are requested.
+const BATCH_BLOCKS: u32 = 1024;
+const BATCH_BYTES: usize = 4 << 20;
 /// The delay before a retry when none had the next blocks.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
@@ -60,7 +67,7 @@ pub(crate) async fn load(reader: &Reader) -> Result<SharedSnapshot> {
 /// Validates the snapshot until that is done or shutdown begins.
 ///
 /// # Errors
-/// The snapshot is wrong, or the storage of the second chain failed. Shutdown has begun.
+/// The snapshot is wrong or a [`StaleSnapshot`], or the storage of the second chain failed. Shutdown has begun.
 pub(super) async fn run(config: NodeConfig, state: AppState, shutdown: Shutdown) -> Result<()> {
     let Some(snapshot) = state.snapshot.load_full() else {
         return Ok(());
@@ -69,7 +76,7 @@ pub(super) async fn run(config: NodeConfig, state: AppState, shutdown: Shutdown)
         return Ok(());
     }
     let directory = config.data.join(DIRECTORY);
-    let validated = validate(config, &state, &snapshot, &shutdown).await;
+    let validated = validate(config, &state, &snapshot).await;
     match validated {
         Ok(false) => Ok(()),
         Ok(true) => finish(&state, snapshot.record, &directory).await,
@@ -102,48 +109,88 @@ async fn finish(state: &AppState, record: Record, directory: &Path) -> Result<()
     })));
     std::fs::remove_dir_all(directory).context("deleting the second chain")?;
     tracing::info!(height = record.height.0, "the snapshot is validated");
+    // Peers learn of the blocks, and a branch that forks below the snapshot is requested again.
+    state.peers.registry().ping();
     Ok(())
 }
 
-/// Verifies all blocks up to the snapshot's; returns false when shutdown begins before.
-async fn validate(
-    config: NodeConfig,
-    state: &AppState,
-    snapshot: &SnapshotState,
-    shutdown: &Shutdown,
-) -> Result<bool> {
+/// Validates the snapshot and keeps its history; returns false when shutdown begins before.
+async fn validate(config: NodeConfig, state: &AppState, snapshot: &SnapshotState) -> Result<bool> {
+    let (record, prunes) = (snapshot.record, config.prune.is_some());
     let mut history = HistoryChain::open(config, state).await?;
-    let record = snapshot.record;
-    let mut requests = 0u64;
-    let is_done = loop {
+    let validated = async {
+        if !verify_blocks(state, &mut history, snapshot).await? {
+            return Ok(false);
+        }
+        let engine_state = state.reader.record(Record::ENGINE_STATE).await?;
+        history
+            .compare(record, engine_state.filter(|it| !it.is_empty()))
+            .await?;
+        keep::copy_blocks(state, &history.reader, record.height, prunes).await
+    };
+    let validated = validated.await;
+    let closed = history.close().await;
+    validated.and_then(|is_done| closed.map(|()| is_done))
+}
+
+/// Verifies all blocks up to the snapshot's; returns false when shutdown begins before.
+async fn verify_blocks(
+    state: &AppState,
+    history: &mut HistoryChain,
+    snapshot: &SnapshotState,
+) -> Result<bool> {
+    let (mut turn, mut failures) = (0, 0);
+    while !state.shutdown.is_stopping() {
         let height = history.height();
         snapshot.checked.store(height.0, Ordering::Release);
-        if height >= record.height {
-            break true;
+        if height >= snapshot.record.height {
+            return Ok(true);
         }
-        if shutdown.is_stopping() {
-            break false;
-        }
-        let left = (record.height.0 - height.0) as usize;
+        let count = (snapshot.record.height.0 - height.0).min(BATCH_BLOCKS);
         let wanted = state
             .reader
-            .active_chain(height.next(), left.min(BLOCKS_PER_REQUEST))
+            .active_chain(height.next(), count as usize)
             .await?;
-        let blocks = download(state, &wanted, height, requests).await;
-        requests += 1;
-        if !history.submit(blocks).await? {
-            tokio::select! {
-                () = shutdown.stopping() => {}
-                () = tokio::time::sleep(RETRY_DELAY) => {}
-            }
+        let blocks = download_batch(state, &wanted, height, turn).await;
+        turn += 1;
+        if history.submit(blocks).await? {
+            failures = 0;
+            continue;
         }
-    };
-    if is_done {
-        let engine_state = state.reader.record(Record::ENGINE_STATE).await?;
-        let engine_state = engine_state.filter(|it| !it.is_empty());
-        history.compare_and_close(record, engine_state).await?;
-    } else {
-        history.close().await?;
+        failures += 1;
+        // Every peer has had its turn.
+        if failures > state.peers.registry().connected_count()
+            && let Some(missing) = wanted.first()
+        {
+            ensure!(
+                !stale::is_stale(state, history, *missing).await?,
+                StaleSnapshot
+            );
+            failures = 0;
+        }
+        tokio::select! {
+            () = state.shutdown.stopping() => {}
+            () = tokio::time::sleep(RETRY_DELAY) => {}
+        }
     }
-    Ok(is_done)
+    Ok(false)
+}
+
+/// Downloads the first of the wanted blocks, as far as one peer delivers them and they fit a commit.
+async fn download_batch(
+    state: &AppState,
+    wanted: &[BlockHash],
+    tip: Height,
+    turn: u64,
+) -> Vec<Bytes> {
+    let mut blocks = Vec::new();
+    for hashes in wanted.chunks(BLOCKS_PER_REQUEST) {
+        let expected = blocks.len() + hashes.len();
+        blocks.extend(download(state, hashes, tip, turn).await);
+        let bytes: usize = blocks.iter().map(Bytes::len).sum();
+        if blocks.len() < expected || bytes >= BATCH_BYTES || state.shutdown.is_stopping() {
+            break;
+        }
+    }
+    blocks
 }

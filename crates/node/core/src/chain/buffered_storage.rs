@@ -261,6 +261,17 @@ impl BufferedStorage {
         Ok(())
     }
 
+    /// See [`Storage::restore_history`].
+    pub(super) fn restore_history(
+        &mut self,
+        first: Height,
+        batch: Batch,
+    ) -> Result<(), StorageError> {
+        self.storage.restore_history(first, batch)?;
+        self.pruned_below = first;
+        Ok(())
+    }
+
     /// Stores a record for the surrounding service, see [`Storage::set_record`].
     pub(crate) fn set_record(
         &mut self,

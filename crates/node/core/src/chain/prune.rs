@@ -1,7 +1,8 @@
-//! Pruning: deletes the data and undo data of old blocks.
+//! Pruning: deletes the data and undo data of old blocks, and restores those below a snapshot.
 
-use synod_primitives::Height;
-use synod_storage::StorageError;
+use bytes::Bytes;
+use synod_primitives::{Block, Height};
+use synod_storage::{Batch, StorageError};
 
 use super::{Chain, EntryId};
 use crate::verdict::{Blame, Refusal};
@@ -51,6 +52,37 @@ impl Chain {
         }
         self.storage.prune(below)?;
         Ok(true)
+    }
+
+    /// Stores validated blocks with their undo data, lowest first. Does nothing unless they are the active blocks
+    /// directly below the pruned height.
+    ///
+    /// # Errors
+    /// Storage failed; the chain must then be opened again, unless it was full.
+    pub fn restore_history(&mut self, blocks: Vec<(Block, Bytes)>) -> Result<(), StorageError> {
+        let count = u32::try_from(blocks.len()).expect("fewer than 2^32 blocks");
+        let first = Height(self.pruned_below().0.saturating_sub(count));
+        let mut batch = Batch {
+            headers: self.active_headers(first, count)?,
+            ..Batch::default()
+        };
+        let hashes = blocks.iter().map(|(block, _)| block.hash());
+        if !hashes.eq(batch.headers.iter().map(|record| record.hash)) {
+            return Ok(());
+        }
+        for (record, (block, undo)) in batch.headers.iter_mut().zip(blocks) {
+            let count = u32::try_from(block.transactions().len()).expect("a block fits memory");
+            record.transaction_count = count;
+            self.tree.set_transaction_count(record.hash, count);
+            batch
+                .proofs
+                .push((record.hash, self.engine().proof_of(&block)));
+            batch.blocks.push((record.hash, block.raw().clone()));
+            batch.undo.push((record.hash, undo));
+        }
+        // A node from a snapshot has the genesis block.
+        let first = if first.0 == 1 { Height::GENESIS } else { first };
+        self.storage.restore_history(first, batch)
     }
 
     /// Returns whether the way from the tip to a branch leads through blocks that were pruned.

@@ -342,6 +342,13 @@ impl BlockTree {
         self.set_status(id, BlockStatus::Stored);
     }
 
+    /// Completes the record of a block below a snapshot, if it is in the tree.
+    pub(super) fn set_transaction_count(&mut self, hash: BlockHash, count: u32) {
+        if let Some(id) = self.find(hash) {
+            self.entry_mut(id).record.transaction_count = count;
+        }
+    }
+
     fn note_failure(&mut self, id: EntryId) {
         let record = &self.entry(id).record;
         let (place, is_failed) = ((record.chainwork, id), record.status.is_failed());

@@ -80,6 +80,24 @@ impl TransactionIndex {
         Ok(recent.try_add(&flush, false))
     }
 
+    /// Returns the rows for blocks below the tip of the stored index, if there is one.
+    pub(super) async fn backfill(
+        &self,
+        batch: &Batch,
+    ) -> Result<Option<TransactionsFlush>, StoreError> {
+        let mut inserts = Vec::new();
+        for (hash, raw) in &batch.blocks {
+            locate(*hash, raw, &mut inserts)?;
+        }
+        inserts.sort_unstable_by_key(|(txid, _)| *txid);
+        let tip = self.reader.state().await?.transactions_tip;
+        Ok(tip.map(|tip| TransactionsFlush {
+            tip,
+            inserts,
+            deletes: Vec::new(),
+        }))
+    }
+
     /// Indexes a few blocks; returns whether more are left.
     pub(super) async fn short_step(&mut self, writer: &mut Writer) -> Result<bool, StoreError> {
         self.step(writer, SHORT_STEP).await

@@ -25,6 +25,8 @@ enum Job {
     Index,
     /// Prune the blocks below a height.
     Prune(Height),
+    /// Write the blocks from a height up to the pruned one.
+    History(Height, Box<Batch>),
     /// Set a record by its name.
     Record(&'static str, Bytes),
 }
@@ -125,6 +127,15 @@ impl WriteBehind {
         self.run_job(Job::Prune(below))
     }
 
+    /// Writes the blocks from `first` up to the pruned height; no batch may be in flight.
+    pub(super) fn restore_history(
+        &mut self,
+        first: Height,
+        batch: Box<Batch>,
+    ) -> Result<(), StorageError> {
+        self.run_job(Job::History(first, batch))
+    }
+
     /// Sets a record durably; no batch may be in flight.
     pub(super) fn set_record(
         &mut self,
@@ -188,6 +199,7 @@ impl WriterThread {
                 Job::CatchUp => (None, self.catch_up()),
                 Job::Index => (None, self.index_step()),
                 Job::Prune(below) => (None, self.prune(below)),
+                Job::History(first, batch) => (None, self.restore_history(first, &batch)),
                 Job::Record(name, value) => (None, self.set_record(name, value)),
             };
             let done = JobResult {
@@ -239,6 +251,17 @@ impl WriterThread {
         self.catch_up()?;
         let pruned = self.writer.prune_blocks(below, u32::MAX);
         Ok(self.runtime.block_on(pruned).map(drop)?)
+    }
+
+    fn restore_history(&mut self, first: Height, batch: &Batch) -> Result<(), StorageError> {
+        let own = StoreChanges {
+            transactions: self.runtime.block_on(self.index.backfill(batch))?,
+            pruned_below: Some(first),
+            ..StoreChanges::default()
+        };
+        Ok(self
+            .runtime
+            .block_on(self.writer.commit_with(batch, &own))?)
     }
 
     fn set_record(&mut self, name: &'static str, value: Bytes) -> Result<(), StorageError> {

@@ -27,7 +27,7 @@ pub(super) struct HistoryChain {
     directory: PathBuf,
     /// `None` only while a thread works on it.
     node: Option<Node>,
-    reader: Reader,
+    pub(super) reader: Reader,
     maintenance: Maintenance,
 }
 
@@ -69,23 +69,30 @@ impl HistoryChain {
             .map_or(Height::GENESIS, |it| it.view().height)
     }
 
+    /// Works on the node on a thread that may block.
+    pub(super) async fn with_node<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&mut Node) -> T + Send + 'static,
+    ) -> Result<T> {
+        let mut node = self.node.take().context("the second chain is closed")?;
+        let worked = spawn_blocking(move || (work(&mut node), node));
+        let (result, node) = worked.await.context("verifying the second chain")?;
+        self.node = Some(node);
+        Ok(result)
+    }
+
     /// Submits blocks; returns whether the chain got longer.
     ///
     /// # Errors
     /// A block of the chain is invalid, or storage failed.
     pub(super) async fn submit(&mut self, blocks: Vec<Bytes>) -> Result<bool> {
         let before = self.height();
-        let Some(mut node) = self.node.take() else {
-            bail!("the second chain is closed");
-        };
-        let submitted = spawn_blocking(move || {
+        let verdicts = self.with_node(move |node| {
             let verdicts = node.submit_blocks(&blocks, clock::now(), Durability::Deferred);
             drop(node.take_events());
-            (node, verdicts)
+            verdicts
         });
-        let (node, verdicts) = submitted.await.context("verifying the second chain")?;
-        self.node = Some(node);
-        for refusal in verdicts?.into_iter().filter_map(Result::err) {
+        for refusal in verdicts.await??.into_iter().filter_map(Result::err) {
             // Wrong bytes under the right hash are the peer's fault; another peer has the right
             // ones.
             if refusal.blame == Blame::Invalid {
@@ -101,26 +108,25 @@ impl HistoryChain {
     /// Writes everything and closes the chain, to continue after the next start.
     pub(super) async fn close(mut self) -> Result<()> {
         self.flush(None).await?;
-        self.close_database().await
+        self.reader.close().await;
+        Ok(self.maintenance.close().await?)
     }
 
-    /// Compares coins and engine state with those of the snapshot, then closes the chain.
+    /// Compares coins and engine state with those of the snapshot; afterwards the chain can only be read.
     ///
     /// # Errors
     /// They differ, or storage failed.
-    pub(super) async fn compare_and_close(
-        mut self,
+    pub(super) async fn compare(
+        &mut self,
         record: Record,
         engine_state: Option<Bytes>,
     ) -> Result<()> {
         let has_same_state = self.flush(engine_state).await?;
-        let compared = if has_same_state {
+        if has_same_state {
             compare_coins(&self.reader, &self.directory, &record).await
         } else {
             Err(invalid(&record, "the stake and its votes"))
-        };
-        self.close_database().await?;
-        compared
+        }
     }
 
     /// Writes everything; returns whether the engine confirms a state.
@@ -136,12 +142,6 @@ impl HistoryChain {
             Ok::<_, StorageError>(has_same_state)
         });
         Ok(flushed.await.context("writing the second chain")??)
-    }
-
-    async fn close_database(self) -> Result<()> {
-        self.reader.close().await;
-        self.maintenance.close().await?;
-        Ok(())
     }
 }
 
