@@ -3,14 +3,16 @@
 //! `GET /v1/chain`, the metrics, the health checks and the log all report [`warnings`].
 
 pub(crate) mod consensus;
+pub(crate) mod divergence;
 pub(crate) mod finality;
 mod stability;
 pub(crate) mod sync;
+mod thresholds;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use synod_api::p2p::Handshake;
 use synod_chainspec::{ChainId, ChainSpec};
@@ -20,6 +22,7 @@ use synod_primitives::{Height, PeerId};
 use synod_seal::Epoch;
 
 use self::stability::Stability;
+use self::thresholds::Thresholds;
 use crate::clock;
 use crate::config::DevControl;
 use crate::http::chain::is_syncing;
@@ -27,7 +30,7 @@ use crate::locks::lock;
 use crate::stake::amendment_mismatch;
 use crate::state::AppState;
 
-/// How many seconds a node may be without any of its configured peers.
+/// How many seconds a node may be without any peer.
 const MAX_ISOLATED_S: u64 = 30;
 /// For how many seconds a handshake without the last recovery is reported.
 const OUTDATED_PEER_S: u64 = 120;
@@ -53,11 +56,13 @@ pub(crate) enum Kind {
     CertificateExpiring,
     Damaged,
     AmendmentMismatch,
+    Diverged,
+    StorageFull,
 }
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 15] = [
+    pub(crate) const LABELS: [(Self, &str); 17] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -73,12 +78,20 @@ impl Kind {
         (Self::Damaged, "damaged"),
         (Self::FarBehind, "far_behind"),
         (Self::AmendmentMismatch, "amendment_mismatch"),
+        (Self::Diverged, "diverged"),
+        (Self::StorageFull, "storage_full"),
     ];
 }
 
 /// What warnings need beside the current state of chain and peers. Times are Unix seconds.
 pub(crate) struct Monitor {
     started: u64,
+    thresholds: Thresholds,
+    /// Whether the node has caught up with its configured peers since its start.
+    has_synced: AtomicBool,
+    /// Whether it has had an outbound peer since its start.
+    had_peer: AtomicBool,
+    comparisons: Mutex<divergence::Comparisons>,
     /// When the node last had a peer.
     connected: AtomicU64,
     certificate_expiry: Option<u64>,
@@ -98,6 +111,10 @@ impl Monitor {
         let recoveries = spec.recoveries.iter().enumerate();
         Self {
             started: clock::now(),
+            thresholds: Thresholds::new(spec),
+            has_synced: false.into(),
+            had_peer: false.into(),
+            comparisons: Mutex::default(),
             connected: clock::now().into(),
             certificate_expiry,
             former_ids: recoveries
@@ -128,16 +145,23 @@ impl Monitor {
         (now.abs_diff(at) <= OUTDATED_PEER_S).then_some(warning)
     }
 
-    fn isolation(&self, peers: &[PeerState], now: u64) -> Option<String> {
+    fn isolation(&self, peers: &[PeerState], now: u64, is_test: bool) -> Option<String> {
+        if !is_test && peers.iter().any(|it| it.is_connected && !it.is_inbound()) {
+            self.had_peer.store(true, Ordering::Relaxed);
+        }
         let configured = peers.iter().find(|it| it.is_configured());
-        let Some(peer) = configured.filter(|_| !peers.iter().any(|it| it.is_connected)) else {
+        let expects_peers = configured.is_some() || self.had_peer.load(Ordering::Relaxed);
+        if !expects_peers || peers.iter().any(|it| it.is_connected) {
             self.connected.store(now, Ordering::Relaxed);
             return None;
-        };
+        }
         let isolated_s = now.saturating_sub(self.connected.load(Ordering::Relaxed));
-        let (url, error) = (peer.url.as_ref()?, peer.last_error.as_ref()?);
+        let cause = match configured {
+            Some(peer) => format!("{}: {}", peer.url.as_ref()?, peer.last_error.as_ref()?),
+            None => "all that it had are gone or were dropped; add one with --peer".to_owned(),
+        };
         (isolated_s >= MAX_ISOLATED_S).then(|| {
-            format!("This node has been cut off from its peers for {isolated_s} s; {url}: {error}")
+            format!("This node has been cut off from its peers for {isolated_s} s; {cause}")
         })
     }
 
@@ -169,10 +193,18 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         (Kind::MissingRecovery, missing_recovery(&peers)),
         (Kind::OutdatedPeer, monitor.outdated_peer(now)),
         (Kind::Damaged, crate::damage::warning(state)),
-        (Kind::Isolated, monitor.isolation(&peers, now)),
+        (
+            Kind::Isolated,
+            monitor.isolation(&peers, now, is_test_network(state)),
+        ),
+        (Kind::Diverged, divergence::warning(state, &peers)),
+        (Kind::StorageFull, storage_full(state)),
         (Kind::SyncStalled, sync::stall(state, &view)),
-        (Kind::FarBehind, sync::far_behind(state, &view)),
-        (Kind::Clock, sync::clock(state, &peers)),
+        (
+            Kind::FarBehind,
+            sync::far_behind(state, &view).or_else(|| sync::template_refusal(state, &view)),
+        ),
+        (Kind::Clock, sync::clock(state, &view, &peers)),
         (
             Kind::AmendmentMismatch,
             amendment_mismatch(&state.spec, view.height, &peers),
@@ -189,9 +221,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
             ),
         ]);
     } else if !is_syncing(state, &view) {
-        let stall = consensus::stall(&state.spec, &view, monitor.started, now);
-        // No block is due unless it is requested.
-        let stall = stall.filter(|_| state.stake.dev_control != DevControl::OnRequest);
+        let stall = consensus::stall(state, &view, now);
         let lag = consensus::finality_lag(&state.spec, &view);
         let source = lock(&monitor.unjustified_source).filter(|_| lag.is_some());
         all.push((Kind::MissingVotes, source.map(consensus::missing_votes)));
@@ -203,6 +233,16 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     let mut present: Vec<_> = present.chain(monitor.certificate(now)).collect();
     present.sort();
     present
+}
+
+/// Returns whether this is regtest or a network of `synod up`, where tests set clocks and cut connections on purpose.
+fn is_test_network(state: &AppState) -> bool {
+    state.spec.consensus.is_core_regtest || state.stake.dev_control != DevControl::Off
+}
+
+fn storage_full(state: &AppState) -> Option<String> {
+    let text = "The disk is full, so this node refuses blocks and transactions; free some space";
+    state.chain.is_storage_full().then(|| text.to_owned())
 }
 
 /// Security: only a peer that the operator has configured is believed.

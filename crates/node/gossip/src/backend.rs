@@ -55,6 +55,8 @@ pub struct HeadersOutcome<S> {
     pub sync: S,
     /// The validation result of the page.
     pub verdict: Verdict,
+    /// Why the page was refused, for the operator.
+    pub refusal: Option<String>,
     /// The header after which to request the next page; `None` when there are no more.
     pub next: Option<BlockHash>,
     /// The last header that was stored.

@@ -83,6 +83,7 @@ pub struct PeerRegistry<S> {
     peers: Mutex<Peers<S>>,
     observers: Vec<Arc<dyn RegistryObserver>>,
     log_limit: Mutex<TokenBucket>,
+    sync_changed: tokio::sync::Notify,
 }
 
 impl<S> PeerRegistry<S> {
@@ -99,6 +100,7 @@ impl<S> PeerRegistry<S> {
             eviction_salt,
             peers: Mutex::default(),
             observers,
+            sync_changed: tokio::sync::Notify::new(),
             log_limit: Mutex::new(TokenBucket::new(Quota::one_per(
                 Duration::from_millis(LOG_INTERVAL_MS),
                 LOG_BURST,

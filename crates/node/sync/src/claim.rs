@@ -9,7 +9,7 @@ use crate::{Ranking, Tip};
 
 /// How long a sync may be without verified progress before it counts as stalled, in milliseconds.
 const STALL_MS: u64 = 30_000;
-/// How many blocks a node may lack before it is far behind: a day of Bitcoin's.
+/// How many blocks a node may lack before it is far behind.
 const MAX_MISSING_BLOCKS: u32 = 144;
 
 /// What verified headers show of a chain that a node is behind.
@@ -110,6 +110,19 @@ impl Claim {
     pub fn is_credible(&self, own: &Tip, now_ms: u64) -> bool {
         let can_expire = self.open.is_some_and(|it| it.ranking == Ranking::Votes);
         self.is_ahead(own) && !(self.is_refuted || (can_expire && self.is_stalled(now_ms)))
+    }
+
+    /// Returns whether a node with this tip is behind the peer, and has not stopped catching up.
+    #[must_use]
+    pub fn is_being_met(&self, own: &Tip, now_ms: u64) -> bool {
+        self.is_credible(own, now_ms) && !self.is_stalled(now_ms)
+    }
+
+    /// Returns whether the peer claims that a node with this tip is far behind.
+    #[must_use]
+    pub fn is_far(&self, own: &Tip) -> bool {
+        let claimed = self.open.map_or(0, |it| it.latest.height.0);
+        claimed.saturating_sub(own.height.0) > MAX_MISSING_BLOCKS
     }
 
     /// Returns whether verified headers show that a node with this tip is far behind the peer.

@@ -85,7 +85,7 @@ synod_service::problems! {
 
     /// Why a miner gets no template.
     SyncProblem {
-        /// A peer's headers show that the node is far behind
+        /// The node is far behind a configured peer, or in its first sync from one
         FarBehind = 503 => "far-behind",
     }
 

@@ -5,12 +5,15 @@ use synod_engine::{FinalityConflict, MemberOverview, MemberRole, Millis};
 use synod_node_core::ChainView;
 use synod_seal::Epoch;
 
+use crate::config::DevControl;
+use crate::state::AppState;
+
 /// How many seconds a block may be overdue before the chain counts as halted.
 const HALTED_S: u64 = 10;
 /// How many epochs of blocks may lie above the final one; up to three are normal.
 const MAX_LAG_EPOCHS: u32 = 8;
-/// How many epochs may pass without a block before a chain with stake counts as halted.
-const MAX_EMPTY_EPOCHS: u64 = 4;
+/// How many seconds after its start a node may need to learn of new blocks.
+const START_GRACE_S: u64 = 30;
 
 /// Returns for how many seconds the next block is overdue.
 pub(crate) fn overdue_s(overview: &MemberOverview, now: Millis) -> u64 {
@@ -19,17 +22,27 @@ pub(crate) fn overdue_s(overview: &MemberOverview, now: Millis) -> u64 {
         .map_or(0, |due| now.0.saturating_sub(due.0) / 1000)
 }
 
-/// Returns a warning if a chain with stake has had no block for several epochs, counted from `started` at the earliest.
-pub(super) fn stall(spec: &ChainSpec, view: &ChainView, started: u64, now: u64) -> Option<String> {
-    let slots = spec.consensus.engine.settings().slots()?;
-    let idle_s = now.saturating_sub(started.max(view.header.time.into()));
-    let limit_s = MAX_EMPTY_EPOCHS * u64::from(slots.per_epoch) * u64::from(slots.slot_s);
-    (idle_s > limit_s).then(|| {
-        format!(
-            "No block for {idle_s} s: the validators are down, or this node is cut off from them; \
-             check each with `synod doctor --validator URL`"
-        )
-    })
+/// Returns a warning if miners or validators have made no block for too long.
+pub(super) fn stall(state: &AppState, view: &ChainView, now: u64) -> Option<String> {
+    let is_sealed = state.spec.consensus.engine.kind().is_sealed();
+    // `synod up` can make blocks on request only, and its miners follow a policy.
+    match state.stake.dev_control {
+        DevControl::OnRequest => return None,
+        DevControl::Clock if !is_sealed => return None,
+        DevControl::Clock | DevControl::Off => {}
+    }
+    let limit_s = state.monitor.thresholds.idle_s?;
+    let running_s = now.saturating_sub(state.monitor.started);
+    let mut idle_s = now.saturating_sub(view.header.time.into());
+    if view.height <= state.spec.bootstrap_height() || running_s < START_GRACE_S {
+        idle_s = idle_s.min(running_s);
+    }
+    let cause = if is_sealed {
+        "the validators are down, or this node is cut off from them; check each with `synod doctor --validator URL`"
+    } else {
+        "the miners are down or too slow for the difficulty, or this node is cut off from them; start a miner, or add a peer"
+    };
+    (idle_s > limit_s).then(|| format!("No block for {idle_s} s: {cause}"))
 }
 
 /// Returns a warning if blocks of a chain with stake no longer become final.

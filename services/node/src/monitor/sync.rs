@@ -1,15 +1,33 @@
 //! Compares the node with its peers: whether it is behind them, has stopped catching up, or has another time.
 
+use std::sync::atomic::Ordering;
+
 use synod_gossip::PeerState;
 use synod_gossip::registry::PeerAhead;
 use synod_node_core::ChainView;
+use synod_primitives::PeerId;
 
+use crate::clock;
 use crate::config::DevControl;
 use crate::http::dev::DevState;
 use crate::state::AppState;
 
-/// The least clock offset that is reported under engines with slots, in seconds. Handshakes have whole seconds.
-const MIN_OFFSET_S: u64 = 3;
+/// For how many seconds an inbound peer counts after its last request: three handshakes.
+const INBOUND_SILENCE_S: u64 = 30;
+
+/// Returns the reachable peers that the node compares itself with: the configured ones, without those the other outbound
+/// ones, and without any the inbound ones.
+///
+/// Security: an untrusted peer can neither cause nor hide a warning while a more trusted one is reachable.
+pub(super) fn witnesses(peers: &[PeerState]) -> Vec<&PeerState> {
+    let rank = |peer: &PeerState| (peer.is_configured(), !peer.is_inbound());
+    let oldest = clock::now().saturating_sub(INBOUND_SILENCE_S);
+    let reachable = peers
+        .iter()
+        .filter(|it| it.is_reachable() && (!it.is_inbound() || it.last_seen >= Some(oldest)));
+    let best = reachable.clone().map(rank).max();
+    reachable.filter(|it| Some(rank(it)) == best).collect()
+}
 
 fn peers_ahead(state: &AppState, view: &ChainView) -> Vec<PeerAhead> {
     // A handshake from before blocks were invalidated here still shows them.
@@ -30,6 +48,28 @@ pub(crate) fn is_behind(state: &AppState, view: &ChainView) -> bool {
     })
 }
 
+/// Returns whether the node is behind this peer and has not stopped catching up.
+pub(super) fn is_catching_up(state: &AppState, view: &ChainView, id: PeerId) -> bool {
+    let peers = peers_ahead(state, view);
+    peers
+        .iter()
+        .any(|it| it.state.id == id && it.claim.is_being_met(&view.tip(), it.now_ms))
+}
+
+/// Ends the first sync once the node has met a configured peer, and is not catching up with any.
+pub(crate) fn observe_first_sync(state: &AppState) {
+    if state
+        .peers
+        .registry()
+        .list()
+        .iter()
+        .any(|it| it.is_connected && it.is_configured())
+        && template_refusal(state, &state.chain.view()).is_none()
+    {
+        state.monitor.has_synced.store(true, Ordering::Relaxed);
+    }
+}
+
 /// Returns a warning if a reachable peer's verified headers show that the node is far behind.
 pub(crate) fn far_behind(state: &AppState, view: &ChainView) -> Option<String> {
     let peers = peers_ahead(state, view);
@@ -42,21 +82,36 @@ pub(crate) fn far_behind(state: &AppState, view: &ChainView) -> Option<String> {
     ))
 }
 
-/// Returns why miners get no templates, if the node is far behind a configured peer.
+/// Returns why miners get no templates, if the node is far behind a configured peer, or in its first sync from one.
+/// That peer is believed before its headers arrive, until the sync stalls.
 ///
 /// Security: anyone can become a discovered peer. By withholding the blocks of its headers, it could otherwise stop all
 /// miners permanently, since they would never overtake those headers.
 pub(crate) fn template_refusal(state: &AppState, view: &ChainView) -> Option<String> {
     let peers = peers_ahead(state, view);
-    let peer = peers.iter().find(|peer| {
-        peer.state.is_configured() && peer.claim.is_far_ahead(&view.tip(), peer.now_ms)
-    })?;
-    let url = peer.state.url.as_ref()?;
-    Some(format!(
-        "This node is far behind the peer {url}, at height {} of {}; wait until it has synced, \
-         or remove that peer if it does not deliver its blocks",
-        view.height, peer.height
-    ))
+    let own = view.tip();
+    // Tests connect nodes and mine at once.
+    let is_first =
+        !state.monitor.has_synced.load(Ordering::Relaxed) && !super::is_test_network(state);
+    peers
+        .iter()
+        .filter(|it| it.state.is_configured())
+        .find_map(|peer| {
+            let is_believed = peer.state.is_connected && peer.claim.is_being_met(&own, peer.now_ms);
+            let is_far = peer.claim.is_far_ahead(&own, peer.now_ms)
+                || is_believed && peer.claim.is_far(&own);
+            let what = if is_far {
+                "far behind"
+            } else {
+                "in its first sync from"
+            };
+            let url = peer.state.url.as_ref()?;
+            (is_far || is_believed && is_first).then(|| format!(
+            "This node is {what} the peer {url}, at height {} of {}; wait until it has synced, \
+             or remove that peer if it does not deliver its blocks",
+            view.height, peer.height
+        ))
+        })
 }
 
 /// Returns a warning if peers are ahead and none brings the node closer, unless the cause has a warning of its own.
@@ -86,29 +141,35 @@ pub(super) fn stall(state: &AppState, view: &ChainView) -> Option<String> {
     ))
 }
 
-/// Returns a warning if the clock is far from those of most peers, or more than a slot from all configured ones.
-pub(super) fn clock(state: &AppState, peers: &[PeerState]) -> Option<String> {
+/// Returns a warning if the clock is too far from those of most peers or of all witnesses, or behind the tip.
+pub(super) fn clock(state: &AppState, view: &ChainView, peers: &[PeerState]) -> Option<String> {
     // A shared clock only seems to differ when it is moved during a handshake.
     if state.stake.dev_control != DevControl::Off {
         return None;
     }
-    let offset = if state.peers.registry().is_clock_off() {
-        "10 minutes".to_owned()
-    } else {
-        let limit_s = (state.stake.slots?.slot_ms / 1000).max(MIN_OFFSET_S);
-        let configured = peers
-            .iter()
-            .filter(|peer| peer.is_connected && peer.is_configured());
-        let offsets = configured.filter_map(|peer| {
-            Some(
-                peer.clock_offset_s?
-                    .unsigned_abs()
-                    .saturating_sub(peer.round_trip?.as_secs() + 1),
-            )
-        });
-        format!("{} s", offsets.min().filter(|least| *least >= limit_s)?)
+    let limits = state.monitor.thresholds;
+    let median = state
+        .peers
+        .registry()
+        .clock_offset_s()
+        .map(i64::unsigned_abs);
+    let median = median.filter(|it| *it > limits.median_clock_s);
+    let offsets = witnesses(peers).into_iter().filter_map(|peer| {
+        let error_s = peer.round_trip.unwrap_or_default().as_secs() + 1;
+        Some(peer.clock_offset_s?.unsigned_abs().saturating_sub(error_s))
+    });
+    // Regtest tools set the time of single nodes, and back again.
+    let is_real = !super::is_test_network(state);
+    let least = offsets.min().filter(|it| is_real && *it >= limits.clock_s);
+    let ahead_s = u64::from(view.header.time).saturating_sub(clock::now());
+    let what = match least.or(median.map(|_| limits.median_clock_s)) {
+        Some(offset_s) => format!("more than {offset_s} s off those of its peers"),
+        None if is_real && ahead_s > limits.max_future_s => {
+            format!("{ahead_s} s behind its last block, so it refuses new ones")
+        }
+        None => return None,
     };
     Some(format!(
-        "This computer's date and time appear to be more than {offset} off those of its peers; synchronize the clocks with NTP"
+        "This computer's date and time appear to be {what}; synchronize the clocks with NTP"
     ))
 }

@@ -104,10 +104,12 @@ impl NodeBackend for GossipAdapter {
                 Err(_) if is_tolerant => Verdict::Declined,
                 Err(refusal) => blame(refusal),
             };
+            let refusal = judged.as_ref().err().map(ToString::to_string);
             let step = judged.unwrap_or_default();
             Ok(HeadersOutcome {
                 sync,
                 verdict,
+                refusal,
                 next: step.next,
                 best: step.best,
             })
@@ -115,6 +117,7 @@ impl NodeBackend for GossipAdapter {
         answer.await.unwrap_or_else(|_| HeadersOutcome {
             sync: HeaderSync::default(),
             verdict: Verdict::Unavailable,
+            refusal: None,
             next: None,
             best: None,
         })

@@ -1,4 +1,4 @@
-//! Logs the monitor's warnings when they begin and end, and shows them in `/health/ready`.
+//! Logs the monitor's warnings when they begin, while they last and when they end, and shows them in `/health/ready`.
 
 use std::time::Duration;
 
@@ -6,12 +6,15 @@ use synod_primitives::hex;
 use synod_service::{Check, Shutdown};
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::clock;
 use crate::locks::lock;
 use crate::monitor::{self, Kind};
 use crate::state::AppState;
 
 /// How often the warnings are updated.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// After how many seconds the warnings that still apply are logged again.
+const REPEAT_S: u64 = 300;
 
 /// Updates the readiness check `consensus` until shutdown.
 pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
@@ -19,17 +22,24 @@ pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let final_height = || state.chain.view().finalized.map(|it| it.height);
     let at_start = final_height().max(Some(state.spec.bootstrap_height()));
-    let mut before = Vec::new();
+    let (mut before, mut repeated) = (Vec::new(), clock::now());
     loop {
         tokio::select! {
             () = shutdown.stopping() => return,
             _ = ticks.tick() => {}
+            () = state.peers.registry().sync_changed() => {}
         }
         if let Some(members) = state.chain.members() {
             lock(&state.monitor.stability).observe(&members, state.reader.syncs());
         }
+        monitor::sync::observe_first_sync(&state);
+        monitor::divergence::compare(&state).await;
         let warnings = monitor::warnings(&state);
-        log_changes(&state, &before, &warnings);
+        let repeats = clock::now().abs_diff(repeated) >= REPEAT_S;
+        if repeats {
+            repeated = clock::now();
+        }
+        log(&state, &before, &warnings, repeats);
         let texts: Vec<&str> = warnings.iter().map(|(_, text)| text.as_str()).collect();
         let has_progressed = final_height() > at_start;
         if warnings
@@ -61,17 +71,22 @@ fn fails(kind: Kind, has_progressed: bool) -> bool {
         | Kind::Clock
         | Kind::Damaged
         | Kind::AmendmentMismatch
+        | Kind::Diverged
+        | Kind::StorageFull
         | Kind::Isolated
         | Kind::CertificateExpiring => false,
     }
 }
 
-fn log_changes(state: &AppState, before: &[(Kind, String)], now: &[(Kind, String)]) {
+fn log(state: &AppState, before: &[(Kind, String)], now: &[(Kind, String)], repeats: bool) {
     let has = |all: &[(Kind, String)], kind: Kind| all.iter().any(|(it, _)| *it == kind);
     for (_, warning) in before.iter().filter(|(kind, _)| !has(now, *kind)) {
         tracing::info!(warning, "resolved");
     }
-    for (kind, warning) in now.iter().filter(|(kind, _)| !has(before, *kind)) {
+    for (kind, warning) in now
+        .iter()
+        .filter(|(kind, _)| repeats || !has(before, *kind))
+    {
         if *kind == Kind::Conflict {
             let members = state.chain.members();
             let conflict = members.as_ref().and_then(|it| it.conflict.as_ref());

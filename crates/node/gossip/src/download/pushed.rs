@@ -22,6 +22,8 @@ impl<N: NodeBackend> BlockDownloads<N> {
     ) -> PushReply {
         let sync = self.registry.take_header_sync(peer);
         let outcome = self.node.process_headers(sync, page, has_more).await;
+        self.registry
+            .update(peer, |state| state.refusal = outcome.refusal);
         match outcome.verdict {
             Verdict::Misbehavior => {
                 self.registry

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::error::SessionError;
 use super::session::Session;
 use crate::backend::{NodeBackend, Tip};
-use crate::registry::{claimed_tip, penalty};
+use crate::registry::{Origin, PeerState, claimed_tip, penalty};
 
 impl<N: NodeBackend> Session<N> {
     fn own_handshake(&self) -> Handshake {
@@ -63,6 +63,9 @@ impl<N: NodeBackend> Session<N> {
         }
         registry.with_outbox(self.peer.id, |outbox| outbox.mark_block_known(best));
         registry.record_clock(self.peer.id);
+        if self.origin() == Some(Origin::Configured) {
+            registry.notify_sync_changed();
+        }
         self.context.relay.start_mempool_announcements();
         Ok(session)
     }
@@ -93,9 +96,7 @@ impl<N: NodeBackend> Session<N> {
 
     /// Returns the tip of the peer's latest handshake.
     pub(super) fn peer_tip(&self) -> Option<Tip> {
-        let tip = self.context.registry.read(self.peer.id, |state| {
-            state.handshake.as_ref().map(claimed_tip)
-        });
+        let tip = self.context.registry.read(self.peer.id, PeerState::tip);
         tip.flatten()
     }
 

@@ -44,6 +44,9 @@ impl<N: NodeBackend> Session<N> {
             let outcome = node
                 .process_headers(sync, page.headers, page.has_more)
                 .await;
+            self.context
+                .registry
+                .update(self.peer.id, |state| state.refusal = outcome.refusal);
             match outcome.verdict {
                 Verdict::Misbehavior => return Err(SessionError::Misbehavior("invalid headers")),
                 Verdict::Unavailable => return Err(SessionError::Busy),

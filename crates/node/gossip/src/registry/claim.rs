@@ -29,6 +29,15 @@ pub struct PeerAhead {
 }
 
 impl<S> PeerRegistry<S> {
+    /// Waits until a handshake with a configured peer may have begun or ended a sync. For a single task.
+    pub async fn sync_changed(&self) {
+        self.sync_changed.notified().await;
+    }
+
+    pub(crate) fn notify_sync_changed(&self) {
+        self.sync_changed.notify_one();
+    }
+
     /// Returns the peers that claim to be ahead of this tip. Inbound peers, which anyone can be, do not count.
     /// One whose download has failed still does, until an attempt to reconnect fails too.
     #[must_use]
@@ -36,7 +45,7 @@ impl<S> PeerRegistry<S> {
         let (now_ms, peers) = (self.clock.now_ms(), self.lock());
         let chosen = peers
             .states()
-            .filter(|state| (state.is_connected || state.was_reached) && !state.is_inbound());
+            .filter(|state| state.is_reachable() && !state.is_inbound());
         let ahead = chosen.filter_map(|state| {
             let theirs = state.handshake.as_ref()?;
             state.claim.is_ahead(own).then(|| PeerAhead {

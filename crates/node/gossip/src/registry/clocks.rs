@@ -9,9 +9,6 @@ use synod_primitives::PeerId;
 
 use super::PeerRegistry;
 
-/// How far the clock may be off the median of the peers' clocks before the operator is warned, in
-/// seconds (Core 28: 10 minutes).
-pub const CLOCK_WARNING_S: u64 = 600;
 /// The fewest peers that the median is taken of: one of three cannot move it far alone (Core 28 takes
 /// five, and has eight outbound connections).
 pub const MIN_CLOCKS: usize = 3;
@@ -38,19 +35,10 @@ impl<S> PeerRegistry<S> {
     /// Records the clock of a peer's latest handshake.
     pub(crate) fn record_clock(&self, id: PeerId) {
         let now = self.clock.unix_s();
-        let offset_s = self.update(id, |state| {
+        self.update(id, |state| {
             let theirs = state.handshake.as_ref().map(|it| it.time);
             state.clock_offset_s = theirs.map(|it| offset(it, now));
-            state.clock_offset_s
         });
-        let far = |it: &i64| it.unsigned_abs() > CLOCK_WARNING_S;
-        if let Some(offset_s) = offset_s.flatten().filter(far) {
-            tracing::debug!(
-                peer = id.0,
-                offset_s,
-                "a peer's clock is far off this node's"
-            );
-        }
     }
 
     /// Returns how far the clocks of the peers that this node chose are ahead of its own: their median,
@@ -68,13 +56,6 @@ impl<S> PeerRegistry<S> {
             .collect();
         drop(peers);
         median_offset(by_node.into_values().collect())
-    }
-
-    /// Returns whether this node's clock is far off those of its peers.
-    #[must_use]
-    pub fn is_clock_off(&self) -> bool {
-        self.clock_offset_s()
-            .is_some_and(|it| it.unsigned_abs() > CLOCK_WARNING_S)
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::Handshake;
 use synod_primitives::{BlockHash, PeerId};
-use synod_sync::Claim;
+use synod_sync::{Claim, Tip};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -80,6 +80,8 @@ pub struct PeerState {
     pub misbehavior: u32,
     /// The latest error.
     pub last_error: Option<String>,
+    /// Why this node refused its latest page of headers, if it did.
+    pub refusal: Option<String>,
     /// The bytes exchanged with it.
     pub traffic: Arc<Traffic>,
     /// The latest error that was logged for the operator.
@@ -112,6 +114,18 @@ impl PeerState {
     #[must_use]
     pub fn is_configured(&self) -> bool {
         self.origin == Origin::Configured
+    }
+
+    /// Returns whether the latest handshake succeeded, even if the connection has failed since.
+    #[must_use]
+    pub fn is_reachable(&self) -> bool {
+        self.is_connected || self.was_reached
+    }
+
+    /// Returns the tip of its latest handshake.
+    #[must_use]
+    pub fn tip(&self) -> Option<Tip> {
+        self.handshake.as_ref().map(super::claimed_tip)
     }
 
     /// Returns the listening URL that the peer advertises.
@@ -204,6 +218,7 @@ impl<S> Peer<S> {
             latency_ms: None,
             misbehavior: 0,
             last_error: None,
+            refusal: None,
             traffic: Arc::default(),
             logged_error: None,
             added_ms: now_ms,

@@ -1,0 +1,50 @@
+//! The thresholds of warnings that depend on the chain spec.
+
+use synod_chainspec::ChainSpec;
+use synod_ledger::Rules;
+
+/// How many epochs may pass without a block before a chain with stake counts as halted.
+const MAX_EMPTY_EPOCHS: u64 = 4;
+/// The same in block times, for a mined chain. By chance, one block in 500 million takes that long.
+const MAX_EMPTY_BLOCK_TIMES: u64 = 20;
+/// The least clock offset that is reported, in seconds. Handshakes have whole seconds.
+const MIN_OFFSET_S: u64 = 3;
+/// The offset from the median of the peers' clocks that is reported on any chain (Core 28: 10 minutes).
+const MAX_MEDIAN_OFFSET_S: u64 = 600;
+
+/// Thresholds in seconds.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Thresholds {
+    /// How far a block's time may be ahead of a node's clock.
+    pub(super) max_future_s: u64,
+    /// The offset between two clocks at which blocks are refused or miss their slot.
+    pub(super) clock_s: u64,
+    /// The offset from the median of the peers' clocks.
+    pub(super) median_clock_s: u64,
+    /// The time without a block; `None` where members know when one is due, or the spec does not set the pace.
+    pub(super) idle_s: Option<u64>,
+}
+
+impl Thresholds {
+    pub(super) fn new(spec: &ChainSpec) -> Self {
+        let engine = spec.consensus.engine.settings();
+        let max_future_s = Rules::from(spec).max_future_block_time_s;
+        let slots = engine.slots();
+        let clock_s = slots
+            .map_or(max_future_s, |it| it.slot_s.into())
+            .max(MIN_OFFSET_S);
+        let staked =
+            slots.map(|it| MAX_EMPTY_EPOCHS * u64::from(it.per_epoch) * u64::from(it.slot_s));
+        // Where the difficulty is capped, the miners' settings decide the block time.
+        let retarget = engine
+            .retarget()
+            .filter(|_| engine.hardest_bits().is_none());
+        let mined = retarget.map(|(_, spacing_s)| MAX_EMPTY_BLOCK_TIMES * u64::from(spacing_s));
+        Self {
+            max_future_s,
+            clock_s,
+            median_clock_s: clock_s.min(MAX_MEDIAN_OFFSET_S),
+            idle_s: staked.or(mined),
+        }
+    }
+}
