@@ -235,6 +235,25 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     present
 }
 
+/// Returns whether the network may have blocks that this node lacks.
+pub(crate) fn may_be_behind(state: &AppState) -> bool {
+    if is_test_network(state) {
+        return false;
+    }
+    let peers = state.peers.registry().list();
+    let is_follower = state
+        .chain
+        .members()
+        .is_some_and(|it| !it.members.iter().any(|member| member.is_self));
+    let needs_peers = is_follower || peers.iter().any(PeerState::is_configured);
+    // Miners may just be idle.
+    let is_sealed = state.spec.consensus.engine.kind().is_sealed();
+    let shows_lag = |kind| kind == Kind::SyncStalled || kind == Kind::Halted && is_sealed;
+    needs_peers && !peers.iter().any(|it| it.is_connected)
+        || is_syncing(state, &state.chain.view())
+        || warnings(state).into_iter().any(|(kind, _)| shows_lag(kind))
+}
+
 /// Returns whether this is regtest or a network of `synod up`, where tests set clocks and cut connections on purpose.
 fn is_test_network(state: &AppState) -> bool {
     state.spec.consensus.is_core_regtest || state.stake.dev_control != DevControl::Off

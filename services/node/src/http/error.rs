@@ -11,8 +11,8 @@ use synod_sqlite::StoreError;
 
 use crate::chain::Unavailable;
 
-/// When a client may retry after a full queue.
-const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// When a client may retry after a full queue, or while the node is behind.
+pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// When a client may retry after a full disk.
 const RETRY_AFTER_FULL: Duration = Duration::from_secs(10);
 /// The code while the disk is full.

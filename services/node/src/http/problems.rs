@@ -83,6 +83,12 @@ synod_service::problems! {
         NoTemplate = 404 => "template-not-found",
     }
 
+    /// Why a transaction is neither accepted nor rejected.
+    UndecidedProblem {
+        /// The transaction may be valid after blocks that the node lacks
+        Behind = 503 => "node-behind",
+    }
+
     /// Why a miner gets no template.
     SyncProblem {
         /// The node is far behind a configured peer, or in its first sync from one

@@ -5,15 +5,16 @@ use bytes::Bytes;
 use serde::Deserialize;
 use synod_api::HashHex;
 use synod_api::node::SubmitTransaction;
-use synod_mempool::Options;
+use synod_mempool::{Options, Rejected, RejectionClass};
 use synod_node_core::{Admission, SubmittedTransaction};
 use synod_primitives::{PeerId, Transaction};
 use synod_service::{ApiError, Json, Query, RawOrHex};
 use utoipa::IntoParams;
 
 use crate::http::error;
-use crate::http::problems::BadTransaction;
+use crate::http::problems::{BadTransaction, UndecidedProblem};
 use crate::locks::read;
+use crate::monitor::may_be_behind;
 use crate::state::AppState;
 
 #[derive(Deserialize, IntoParams)]
@@ -37,6 +38,7 @@ pub(crate) struct SubmitQuery {
     responses(
         (status = 200, description = "The transaction is in the mempool", body = SubmitTransaction),
         BadTransaction,
+        UndecidedProblem,
     )
 )]
 pub(crate) async fn submit_transaction(
@@ -72,9 +74,32 @@ pub(crate) async fn submit_transaction(
     match state.chain.admit(offer).await.map_err(error::unavailable)? {
         Admission::Accepted(_) => Ok(Json(ids)),
         Admission::Rejected(rejected) if rejected.is_known() => Ok(Json(ids)),
-        Admission::Rejected(rejected) => Err(error::rejected(&rejected)),
-        Admission::Held(rejected) => Err(error::held(&rejected)),
+        Admission::Rejected(rejected) => {
+            check_decided(&state, &rejected).and(Err(error::rejected(&rejected)))
+        }
+        Admission::Held(rejected) => {
+            check_decided(&state, &rejected).and(Err(error::held(&rejected)))
+        }
     }
+}
+
+/// Fails with 503 if blocks that the node may lack could make a rejected transaction valid.
+pub(super) fn check_decided(state: &AppState, rejected: &Rejected) -> Result<(), ApiError> {
+    let needs_blocks = matches!(
+        rejected.class(),
+        RejectionClass::Premature | RejectionClass::MissingInputs
+    );
+    if !needs_blocks || !may_be_behind(state) {
+        return Ok(());
+    }
+    let detail = format!(
+        "The transaction is not valid at height {} ({}), but this node may be behind its network. Submit it again later.",
+        state.chain.view().height,
+        rejected.code()
+    );
+    Err(UndecidedProblem::Behind
+        .error(detail)
+        .with_retry_after(error::RETRY_AFTER))
 }
 
 /// Decodes a transaction from a request's body.
