@@ -21,7 +21,7 @@ use tokio::task::spawn_blocking;
 
 use crate::atomic_file::AtomicFile;
 use accumulator::{Accumulator, ENCODED_SIZE};
-use blocks::{corrupt, load_stale, with_undo};
+use blocks::{corrupt, load_block, load_stale, with_undo};
 
 /// The last blocks whose statistics are kept, so that nodes with different tips can be compared.
 pub const MAX_RECENT_BLOCKS: usize = 1_000;
@@ -66,15 +66,15 @@ struct CachedStats {
     muhash: Option<[u8; 32]>,
 }
 
-impl CachedStats {
-    fn stats(&self) -> Option<CoinStats> {
-        self.muhash.map(|muhash| CoinStats {
-            height: self.at.height,
-            hash: self.at.hash,
-            coins: self.at.coins,
-            total_sat: self.at.total_sat,
+impl CoinStats {
+    fn new(at: &Accumulator, muhash: [u8; 32]) -> Self {
+        Self {
+            height: at.height,
+            hash: at.hash,
+            coins: at.coins,
+            total_sat: at.total_sat,
             muhash,
-        })
+        }
     }
 }
 
@@ -90,7 +90,7 @@ impl CoinStatsIndex {
         }
     }
 
-    /// Returns the statistics at the tip, which is `tip` unless it has moved meanwhile.
+    /// Returns the statistics at the published tip, although the database may be ahead of it or on another branch.
     ///
     /// # Errors
     /// The store failed or is damaged.
@@ -98,23 +98,49 @@ impl CoinStatsIndex {
         if let Some(stats) = self.cached(tip).await? {
             return Ok(stats);
         }
-        let reached = self.sync().await?;
-        // The database may be ahead of the published tip; two responses for one tip must not
-        // differ.
+        let reached = self.sync(tip.0).await?;
         if let Some(stats) = self.cached(tip).await? {
             return Ok(stats);
         }
-        let missing = || {
-            corrupt(
-                "state",
-                &reached.1,
-                &"the statistics just computed are gone",
-            )
-        };
-        self.cached(reached).await?.ok_or_else(missing)
+        let at = self.walk(reached, tip).await?;
+        off_runtime(move || Ok(CoinStats::new(&at, at.muhash.clone().finalize()))).await
     }
 
-    /// Returns the statistics at a block of the active chain; `None` if it is not one of the last
+    /// Moves a state to a block of any branch.
+    async fn walk(
+        &self,
+        mut at: Accumulator,
+        mut target: (Height, BlockHash),
+    ) -> Result<Accumulator, StoreError> {
+        let mut branch = Vec::new();
+        while at.hash != target.1 {
+            if at.height >= target.0 {
+                let (block, undo) = load_block(&self.reader, at.hash).await?;
+                at = off_runtime(move || at.disconnect(&block, &undo).map(|()| at)).await?;
+            } else {
+                branch.push(target.1);
+                target = self.parent(target).await?;
+            }
+        }
+        for hash in branch.into_iter().rev() {
+            let (block, undo) = load_block(&self.reader, hash).await?;
+            at = off_runtime(move || at.connect(&block, &undo).map(|()| at)).await?;
+        }
+        Ok(at)
+    }
+
+    async fn parent(
+        &self,
+        (height, hash): (Height, BlockHash),
+    ) -> Result<(Height, BlockHash), StoreError> {
+        let header = self.reader.header(hash).await?.header;
+        Ok((
+            height.previous().unwrap_or_default(),
+            header.previous_block_hash,
+        ))
+    }
+
+    /// Returns the statistics at a block of the chain that ends at `tip`; `None` if it is not one of the last
     /// [`MAX_RECENT_BLOCKS`] that this node processed.
     ///
     /// # Errors
@@ -124,24 +150,33 @@ impl CoinStatsIndex {
         height: Height,
         tip: (Height, BlockHash),
     ) -> Result<Option<CoinStats>, StoreError> {
-        self.at_tip(tip).await?;
-        match self.reader.active_hash(height).await? {
+        let stats = self.at_tip(tip).await?;
+        if height >= tip.0 {
+            return Ok((height == tip.0).then_some(stats));
+        }
+        let active = self.reader.active_hash(height).await?;
+        let mut ancestor = tip;
+        while ancestor.0 > height && self.reader.active_hash(ancestor.0).await? != Some(ancestor.1)
+        {
+            ancestor = self.parent(ancestor).await?;
+        }
+        match (ancestor.0 == height).then_some(ancestor.1).or(active) {
             Some(hash) => self.cached((height, hash)).await,
             None => Ok(None),
         }
     }
 
-    /// Updates the statistics if that is cheap: from the saved state, or when there are few coins.
+    /// Updates the statistics up to a height if that is cheap: from the saved state, or when there are few coins.
     ///
     /// # Errors
     /// The store failed or is damaged.
-    pub async fn sync_if_cheap(&self) -> Result<(), StoreError> {
+    pub async fn sync_if_cheap(&self, until: Height) -> Result<(), StoreError> {
         let mut accumulator = self.accumulator.lock().await;
         if accumulator.is_none() {
             *accumulator = self.load().await?;
         }
         if accumulator.is_some() || self.reader.status().await?.coins <= MAX_COINS_TO_SCAN_EAGERLY {
-            self.sync_from(&mut accumulator).await?;
+            self.sync_from(&mut accumulator, until).await?;
         }
         Ok(())
     }
@@ -163,12 +198,12 @@ impl CoinStatsIndex {
         saving.await.unwrap_or_else(|error| Err(error.into()))
     }
 
-    async fn sync(&self) -> Result<(Height, BlockHash), StoreError> {
+    async fn sync(&self, until: Height) -> Result<Accumulator, StoreError> {
         let mut accumulator = self.accumulator.lock().await;
         if accumulator.is_none() {
             *accumulator = self.load().await?;
         }
-        self.sync_from(&mut accumulator).await
+        self.sync_from(&mut accumulator, until).await
     }
 
     /// Reads the saved state; `None` if its block is no longer known.
@@ -187,14 +222,15 @@ impl CoinStatsIndex {
         Ok(header.filter(|it| it.height == saved.height).map(|_| saved))
     }
 
-    /// Disconnects and connects blocks up to the tip; returns the tip.
+    /// Disconnects and connects blocks until the state is on the active chain, at `until` or above, or at its tip.
     ///
     /// Correctness: an error leaves no state, so the next update starts from the saved one.
     async fn sync_from(
         &self,
         accumulator: &mut Option<Accumulator>,
-    ) -> Result<(Height, BlockHash), StoreError> {
-        let reached = self.advance(accumulator).await;
+        until: Height,
+    ) -> Result<Accumulator, StoreError> {
+        let reached = self.advance(accumulator, until).await;
         if reached.is_err() {
             *accumulator = None;
         }
@@ -205,7 +241,8 @@ impl CoinStatsIndex {
     async fn advance(
         &self,
         accumulator: &mut Option<Accumulator>,
-    ) -> Result<(Height, BlockHash), StoreError> {
+        until: Height,
+    ) -> Result<Accumulator, StoreError> {
         // The blocks between may be pruned; the coins table is never below those.
         let pruned_below = self.reader.pruned_below().await?;
         let known = accumulator.clone();
@@ -229,10 +266,13 @@ impl CoinStatsIndex {
                 self.restart_at(&at);
                 continue;
             }
-            let next = at.height.next();
+            if at.height >= until {
+                break;
+            }
+            let count = (until.0 - at.height.0).min(MAX_BLOCKS_PER_STEP);
             let blocks = self
                 .reader
-                .active_blocks(next, MAX_BLOCKS_PER_STEP, MAX_BYTES_PER_STEP);
+                .active_blocks(at.height.next(), count, MAX_BYTES_PER_STEP);
             let blocks = with_undo(&self.reader, blocks.await?).await?;
             let Some((first, _)) = blocks.first() else {
                 break;
@@ -244,7 +284,7 @@ impl CoinStatsIndex {
                 at = states.into_iter().next_back().expect("one for each block");
             }
         }
-        Ok((at.height, at.hash))
+        Ok(at)
     }
 
     /// Disconnects one step of the blocks that have left the active chain.
@@ -307,7 +347,7 @@ impl CoinStatsIndex {
                 it.muhash = cached.muhash;
             }
         }
-        Ok(cached.stats())
+        Ok(cached.muhash.map(|it| CoinStats::new(&cached.at, it)))
     }
 }
 

@@ -27,7 +27,10 @@ pub(super) async fn load_stale(
 }
 
 /// Reads a block and the coins that it spent.
-async fn load_block(reader: &Reader, hash: BlockHash) -> Result<(Block, BlockUndo), StoreError> {
+pub(super) async fn load_block(
+    reader: &Reader,
+    hash: BlockHash,
+) -> Result<(Block, BlockUndo), StoreError> {
     let missing = || corrupt("blocks", &hash, &"block data is missing");
     let raw = reader.block(hash).await?.ok_or_else(missing)?;
     decode(reader, hash, &raw).await

@@ -19,7 +19,11 @@ pub(super) async fn run(state: AppState) {
     let mut saved = Instant::now();
     loop {
         let synced = changes.borrow_and_update().count;
-        if let Err(error) = state.coin_stats.sync_if_cheap().await {
+        if let Err(error) = state
+            .coin_stats
+            .sync_if_cheap(state.chain.view().height)
+            .await
+        {
             tracing::warn!(%error, "the coin statistics were not updated");
         }
         if saved.elapsed() >= SAVE_INTERVAL {

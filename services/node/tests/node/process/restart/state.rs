@@ -1,9 +1,13 @@
 //! The digest of the coins over a restart.
 
 use serde_json::Value;
+use synod_node::app::identity_of;
+use synod_node::coin_stats::CoinStatsIndex;
+use synod_primitives::{BlockHash, Height};
+use synod_sqlite::{Options, Store};
 
 use super::{SUBSIDY, spend};
-use crate::process::support::Process;
+use crate::process::support::{OTHER_PAYOUT, Process};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_utxo_set_digest_is_unchanged_by_a_kill_a_restart_or_a_corrupt_digest_file() {
@@ -44,4 +48,39 @@ async fn the_utxo_set_digest_is_unchanged_by_a_kill_a_restart_or_a_corrupt_diges
     let node = Process::start_parallel(data.path());
     assert_eq!(node.json("/v1/state").await, tip);
     node.stop();
+}
+
+/// The database is ahead of the published tip during a sync, and on another branch during a reorganization.
+#[tokio::test]
+async fn the_statistics_are_those_of_the_published_tip_wherever_the_database_is() {
+    let data = tempfile::tempdir().expect("a directory");
+    let node = Process::start(data.path());
+    node.mine(2).await;
+    let below = node.client.state().await.expect("the state");
+    let left = node.mine(2).await;
+    let stale = node.client.state().await.expect("the state");
+    node.client.dev_invalidate(left[0]).await.expect("marked");
+    node.client.dev_mine(3, OTHER_PAYOUT).await.expect("mined");
+    node.stop();
+
+    let identity = identity_of(&synod_registry::preset("regtest").expect("a preset"));
+    let store = Store::open(data.path(), &identity, &Options::default())
+        .await
+        .expect("opened");
+    std::fs::remove_file(data.path().join("coins.digest")).expect("removed");
+    let index = CoinStatsIndex::new(store.reader.clone(), data.path());
+    for shown in [below, stale] {
+        let tip = (
+            Height(shown.height),
+            BlockHash::from_bytes(shown.best_block_hash.to_internal()),
+        );
+        let stats = index.at_tip(tip).await.expect("the statistics");
+        assert_eq!((stats.height, stats.hash), tip);
+        assert_eq!(stats.muhash, shown.muhash.to_internal());
+        assert_eq!(
+            index.at_height(tip.0, tip).await.expect("read"),
+            Some(stats)
+        );
+        assert_eq!(index.at_height(Height(5), tip).await.expect("read"), None);
+    }
 }
