@@ -33,7 +33,7 @@ const PUBLISH_INTERVAL: Duration = Duration::from_millis(500);
 /// How long readers may wait for a commit to fill, for each block that it can hold.
 const FILL_TIME_PER_BLOCK: Duration = Duration::from_millis(2);
 /// How long an import waits for the next block of a long download; ending it costs a commit.
-const NEXT_BLOCK_TIMEOUT: Duration = Duration::from_millis(500);
+const NEXT_BLOCK_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often it checks the queues meanwhile.
 const NEXT_BLOCK_POLL: Duration = Duration::from_millis(1);
 

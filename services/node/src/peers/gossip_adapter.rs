@@ -1,6 +1,7 @@
 //! Connects the peer-to-peer protocol to the chain thread.
 
 use bytes::Bytes;
+use synod_gossip::download::scheduler::BLOCK_WINDOW;
 use synod_gossip::{
     HeadersOutcome, MempoolPosition, NodeBackend, Progress, Ranking, Tip, TransactionVerdict,
     Verdict,
@@ -39,6 +40,20 @@ impl GossipAdapter {
             stake,
             tolerates_invalid_headers: false,
         }
+    }
+
+    /// Returns the last header of a page if a long download has it already. Every further connection repeats those
+    /// headers, and processing them would end the import.
+    async fn find_repeated(&self, page: &[(Header, Bytes)]) -> Option<BlockHash> {
+        let last = page.last()?.0.block_hash();
+        let is_repeated = self.chain.peek(move |chain| {
+            let tree = chain.tree();
+            chain.awaits_blocks(BLOCK_WINDOW)
+                && tree
+                    .find(last)
+                    .is_some_and(|id| !tree.entry(id).record.status.is_failed())
+        });
+        is_repeated.await.ok()?.then_some(last)
     }
 
     /// Leaves out parents that are orphans themselves.
@@ -94,6 +109,15 @@ impl NodeBackend for GossipAdapter {
         page: Vec<(Header, Bytes)>,
         has_more: bool,
     ) -> HeadersOutcome<HeaderSync> {
+        if has_more && let Some(last) = self.find_repeated(&page).await {
+            return HeadersOutcome {
+                sync: HeaderSync::default(),
+                verdict: Verdict::Accepted,
+                refusal: None,
+                next: Some(last),
+                best: Some(last),
+            };
+        }
         let is_tolerant = self.tolerates_invalid_headers;
         let answer = self.chain.run(move |node, now| {
             let judged = node
@@ -124,12 +148,12 @@ impl NodeBackend for GossipAdapter {
     }
 
     async fn missing_blocks(&self, best: BlockHash, limit: usize) -> Vec<BlockHash> {
-        let peeked = self
-            .chain
-            .peek(move |chain| chain.missing_blocks(best, limit));
-        if let Ok(missing) = peeked.await
-            && missing.len() == limit
-        {
+        let peeked = self.chain.peek(move |chain| {
+            chain
+                .awaits_blocks(BLOCK_WINDOW)
+                .then(|| chain.missing_blocks(best, limit))
+        });
+        if let Ok(Some(missing)) = peeked.await {
             return missing;
         }
         // Correctness: when the download ends, its blocks must be verified and the tip published.

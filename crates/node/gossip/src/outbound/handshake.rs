@@ -122,10 +122,12 @@ impl<N: NodeBackend> Session<N> {
         }
         let is_wanted = node.should_fetch(theirs).await && !node.knows_block(theirs.hash).await;
         let is_unproven = is_wanted && !self.sync().await?;
+        // Correctness: this query ends an import, so the tip then includes the downloaded blocks.
+        let is_missing = is_wanted && !node.knows_block(theirs.hash).await;
         let own = node.tip();
         let has_moved = !is_unproven && own != before;
         registry.update(self.peer.id, |state| state.claim.conclude(&own, has_moved));
-        if is_unproven && theirs.chainwork > own.chainwork && !node.knows_block(theirs.hash).await {
+        if is_unproven && theirs.chainwork > own.chainwork && is_missing {
             let why = "it claims more work than its headers prove";
             registry.penalize(self.peer.id, penalty::UNPROVEN_WORK, why);
         }
