@@ -154,7 +154,7 @@ async fn serve(mut config: NodeConfig) -> Result<()> {
         tracing::info!(%listen, network = config.network, "the node serves");
         match crate::run(config.clone(), opened, listener, shutdown.child()).await {
             Err(error) if error.is::<StaleSnapshot>() => {
-                StaleSnapshot::discard(&config.data).await?
+                StaleSnapshot::discard(&config.data).await?;
             }
             ended => return ended,
         }

@@ -151,7 +151,7 @@ impl Monitor {
         }
         let configured = peers.iter().find(|it| it.is_configured());
         let expects_peers = configured.is_some() || self.had_peer.load(Ordering::Relaxed);
-        if !expects_peers || peers.iter().any(|it| it.is_connected) {
+        if !expects_peers || sync::has_peer(peers) {
             self.connected.store(now, Ordering::Relaxed);
             return None;
         }
@@ -249,7 +249,7 @@ pub(crate) fn may_be_behind(state: &AppState) -> bool {
     // Miners may just be idle.
     let is_sealed = state.spec.consensus.engine.kind().is_sealed();
     let shows_lag = |kind| kind == Kind::SyncStalled || kind == Kind::Halted && is_sealed;
-    needs_peers && !peers.iter().any(|it| it.is_connected)
+    needs_peers && !sync::has_peer(&peers)
         || is_syncing(state, &state.chain.view())
         || warnings(state).into_iter().any(|(kind, _)| shows_lag(kind))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_gossip::{PeerState, Tip};
 use synod_node_core::{BlockStatus, ChainView};
-use synod_primitives::{Height, PeerId};
+use synod_primitives::PeerId;
 
 use super::sync;
 use crate::clock;
@@ -22,8 +22,10 @@ pub(super) type Comparisons = BTreeMap<PeerId, Comparison>;
 pub(super) struct Comparison {
     /// Identifies the last handshake that was compared.
     handshake_bytes: u64,
-    /// The height of the peer's tip then; `None` if that was not on this node's chain.
-    shared_height: Option<Height>,
+    /// The peer's tip then.
+    tip: Option<Tip>,
+    /// Whether that was on this node's chain.
+    is_shared: bool,
     /// When the handshakes began to disagree.
     since: Option<u64>,
     warning: Option<String>,
@@ -47,11 +49,14 @@ pub(crate) async fn compare(state: &AppState) {
 async fn compare_peer(state: &AppState, peer: &PeerState, last: Comparison) -> Option<Comparison> {
     let (view, theirs, now) = (state.chain.view(), peer.tip()?, clock::now());
     let own = view.tip();
-    let is_shared = theirs.hash == own.hash
-        || state.reader.active_hash(theirs.height).await.ok()? == Some(theirs.hash);
-    let shared_height = is_shared.then_some(theirs.height);
+    let is_shared = theirs.hash == own.hash || is_active(state, theirs).await?;
     let agrees = if is_shared {
-        theirs.height >= own.height || shared_height != last.shared_height
+        theirs.height >= own.height || !last.is_shared || last.tip != Some(theirs)
+    } else if let Some(tip) = last.tip.filter(|_| !last.is_shared)
+        && is_active(state, tip).await?
+    {
+        // This node follows the peer, only later.
+        true
     } else {
         // A tie is settled by the next block.
         let is_tie = !view.ranking.is_ahead(&theirs, &own) && !view.ranking.is_ahead(&own, &theirs);
@@ -59,26 +64,32 @@ async fn compare_peer(state: &AppState, peer: &PeerState, last: Comparison) -> O
         last.warning.is_none() && (is_downloading || is_tie && last.since.is_none())
     };
     let since = (!agrees).then(|| last.since.unwrap_or(now));
-    let warning = if since.is_some_and(|it| now.abs_diff(it) >= MIN_DIVERGED_S) {
-        let (name, cause) = (name(peer)?, cause(state, &view, peer, &theirs).await);
-        let what = if is_shared {
-            "does not adopt this node's blocks"
+    let warning =
+        if since.is_some_and(|it| last.warning.is_some() || now.abs_diff(it) >= MIN_DIVERGED_S) {
+            let (name, cause) = (name(peer)?, cause(state, &view, peer, &theirs).await);
+            let what = if is_shared {
+                "does not adopt this node's blocks"
+            } else {
+                "is on another chain than this node"
+            };
+            Some(format!(
+                "The peer {name} {what} (height {} there, {} here): {cause}",
+                theirs.height, own.height
+            ))
         } else {
-            "is on another chain than this node"
+            None
         };
-        Some(format!(
-            "The peer {name} {what} (height {} there, {} here): {cause}",
-            theirs.height, own.height
-        ))
-    } else {
-        None
-    };
     Some(Comparison {
         handshake_bytes: peer.handshake_bytes,
-        shared_height,
+        tip: Some(theirs),
+        is_shared,
         since,
         warning,
     })
+}
+
+async fn is_active(state: &AppState, tip: Tip) -> Option<bool> {
+    Some(state.reader.active_hash(tip.height).await.ok()? == Some(tip.hash))
 }
 
 fn name(peer: &PeerState) -> Option<String> {
@@ -118,7 +129,7 @@ pub(super) fn warning(state: &AppState, peers: &[PeerState]) -> Option<String> {
     let is_alone = witnesses.iter().all(|peer| diverged(peer).is_some());
     witnesses.iter().find_map(|peer| {
         let comparison = diverged(peer)?;
-        let is_split = peer.is_configured() && comparison.shared_height.is_none();
+        let is_split = peer.is_configured() && !comparison.is_shared;
         comparison.warning.clone().filter(|_| is_alone || is_split)
     })
 }

@@ -15,16 +15,24 @@ use crate::state::AppState;
 /// For how many seconds an inbound peer counts after its last request: three handshakes.
 const INBOUND_SILENCE_S: u64 = 30;
 
+fn is_silent(peer: &PeerState) -> bool {
+    peer.is_inbound() && peer.last_seen < Some(clock::now().saturating_sub(INBOUND_SILENCE_S))
+}
+
+/// Returns whether any peer is connected.
+pub(super) fn has_peer(peers: &[PeerState]) -> bool {
+    peers.iter().any(|it| it.is_connected && !is_silent(it))
+}
+
 /// Returns the reachable peers that the node compares itself with: the configured ones, without those the other outbound
 /// ones, and without any the inbound ones.
 ///
 /// Security: an untrusted peer can neither cause nor hide a warning while a more trusted one is reachable.
 pub(super) fn witnesses(peers: &[PeerState]) -> Vec<&PeerState> {
     let rank = |peer: &PeerState| (peer.is_configured(), !peer.is_inbound());
-    let oldest = clock::now().saturating_sub(INBOUND_SILENCE_S);
     let reachable = peers
         .iter()
-        .filter(|it| it.is_reachable() && (!it.is_inbound() || it.last_seen >= Some(oldest)));
+        .filter(|it| it.is_reachable() && !is_silent(it));
     let best = reachable.clone().map(rank).max();
     reachable.filter(|it| Some(rank(it)) == best).collect()
 }
