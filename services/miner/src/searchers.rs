@@ -328,7 +328,7 @@ mod tests {
         // Somebody who rests for hours sees a change at once as well.
         let lazy = CpuShare::Part {
             share: 1e-9,
-            max_block_time: Duration::MAX,
+            max_block_time: None,
         };
         searchers.assign(Some((work([0; 32]), lazy)));
         for threads in [3, 1, 0, 2] {

@@ -398,6 +398,25 @@ async fn checkpoints_move_the_log_into_the_database_and_keep_it_bounded() {
 }
 
 #[tokio::test]
+async fn the_writer_bounds_the_log_by_itself() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let options = Options {
+        log_limit: 1 << 20,
+        ..Options::default()
+    };
+    let mut store = Store::open(dir.path(), &identity(), &options)
+        .await
+        .expect("opened");
+    let chain = blocks(40, 50);
+    for height in 0..=40 {
+        connect(&chain[..=height], height).save(&mut store).await;
+        let size = store.maintenance.size().await.expect("sizes");
+        // The limit and one commit.
+        assert!(size.log_bytes < 2 << 20, "{size:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_full_database_rejects_commits_until_space_is_freed() {
     let dir = tempfile::tempdir().expect("a directory");
     let options = Options {
