@@ -198,7 +198,11 @@ impl Storage for SqliteStorage {
     fn load(&mut self) -> Result<StoredChain, StorageError> {
         // Bulk work may have left the index behind.
         self.finish_write()?;
-        self.writing.catch_up()?;
+        match self.writing.catch_up() {
+            // The node starts all the same, and the index follows when there is space.
+            Err(StorageError::Full(_)) => {}
+            caught_up => caught_up?,
+        }
         Ok(self.runtime.block_on(self.load_state())?)
     }
 

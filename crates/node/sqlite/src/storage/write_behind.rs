@@ -275,6 +275,7 @@ impl WriterThread {
     }
 
     fn catch_up(&mut self) -> Result<(), StorageError> {
+        self.is_index_behind = true;
         let caught_up = self.index.catch_up(&mut self.writer);
         self.runtime.block_on(caught_up)?;
         self.is_index_behind = false;

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::chain::{blocks, connect, extend, locations, open};
+use crate::chain::{blocks, connect, extend, identity, locations, open};
 use synod_primitives::{Block, BlockHash};
-use synod_sqlite::{DATABASE_FILE, Maintenance, Reader, SqliteStorage, Store};
+use synod_sqlite::{DATABASE_FILE, Maintenance, Options, Reader, SqliteStorage, Store};
 use synod_storage::{Batch, Storage as _, StorageError};
 use tokio::runtime::Runtime;
 
@@ -106,6 +106,29 @@ fn unflushed_index_entries_are_rebuilt_at_startup() {
         .block_on(node.maintenance.backup(&copy))
         .expect("copies");
     Node::start(&copy).assert_found(&chain, true);
+}
+
+#[test]
+fn a_node_starts_without_space_for_its_index() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let mut node = Node::start(&directory.path().join("node"));
+    node.connect(&blocks(20, 50), 0);
+    let (copy, runtime) = (directory.path().join("copy"), &node.runtime);
+    runtime
+        .block_on(node.maintenance.backup(&copy))
+        .expect("copies");
+    let full = Options {
+        size_limit: copy.join(DATABASE_FILE).metadata().expect("a file").len(),
+        ..Options::default()
+    };
+    let store = runtime
+        .block_on(Store::open(&copy, &identity(), &full))
+        .expect("opens");
+    let mut storage = SqliteStorage::new(store.writer, store.reader).expect("a thread");
+    assert_eq!(
+        storage.load().expect("loads").tip,
+        node.storage.load().expect("loads").tip
+    );
 }
 
 #[test]

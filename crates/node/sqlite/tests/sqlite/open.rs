@@ -238,9 +238,10 @@ async fn a_commit_that_is_dropped_midway_leaves_nothing() {
 #[tokio::test]
 async fn a_truncated_wal_that_lost_an_acknowledged_commit_is_detected() {
     let from = tempfile::tempdir().expect("a directory");
-    let chain = blocks(30, 2);
+    // Too few for a checkpoint, after which the end of the file would hold no commit.
+    let chain = blocks(7, 2);
     let mut store = open(from.path()).await;
-    for height in 0..=30 {
+    for height in 0..=7 {
         let batch = connect(&chain[..=height], height);
         batch.save(&mut store).await;
     }
@@ -253,7 +254,7 @@ async fn a_truncated_wal_that_lost_an_acknowledged_commit_is_detected() {
         let refused = try_open(dir.path()).await.expect_err("behind its mark");
         // With the whole log gone not even the tables are there: nothing, at commit 0.
         assert!(
-            matches!(refused, OpenError::BehindMark { marked: 31, .. }),
+            matches!(refused, OpenError::BehindMark { marked: 8, .. }),
             "{percent}: {refused}"
         );
         assert!(refused.is_lost_commit());
@@ -266,7 +267,7 @@ async fn a_truncated_wal_that_lost_an_acknowledged_commit_is_detected() {
             .await
             .expect("accepted");
         let status = accepted.reader.status().await.expect("status");
-        assert_eq!(status.commits, 32, "the count goes on");
+        assert_eq!(status.commits, 9, "the count goes on");
         accepted.close().await.expect("closed");
         open(dir.path()).await;
     }
