@@ -15,6 +15,12 @@ pub struct ChainParameters {
     /// Whether blocks pay delegators, which they do from stake rules version 2 on; absent without stake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shares_rewards: Option<bool>,
+    /// The height of the last block before the first slot; absent without stake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bootstrap_height: Option<u32>,
+    /// The height that seals state as signed since a recovery from lost `dpos` blocks; absent without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signed_height: Option<u32>,
     /// The hardest target of a development network, whose miners keep the block time by waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardest_bits: Option<crate::hex::BitsHex>,

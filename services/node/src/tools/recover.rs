@@ -166,8 +166,8 @@ fn resume_epoch(node: &Node) -> Result<u64> {
 
 /// Returns a height above all lost blocks: two rounds above the reported one, since every delegate seals in that span.
 ///
-/// Correctness: once keys have stated that height, nothing is final until the chain passes it. So a height that the
-/// lost chain cannot have reached is refused.
+/// Correctness: once keys have stated that height, nothing is final until the chain passes it. So a height that no
+/// chain can have reached is refused.
 fn signed_height(node: &Node, spec: &ChainSpec, reported: u32, now: Millis) -> Result<Height> {
     let (tip, engine) = (node.view(), &spec.consensus.engine);
     let slots = engine
@@ -179,7 +179,10 @@ fn signed_height(node: &Node, spec: &ChainSpec, reported: u32, now: Millis) -> R
     let earlier = spec.recoveries.iter().filter_map(|it| it.signed_height);
     let known = earlier.fold(tip.height, Height::max).0;
     let age_s = now.seconds().saturating_sub(tip.header.time.into());
-    let possible = u64::from(known) + age_s / u64::from(slots.slot_s);
+    // A restored key reports the height of a chain without empty slots.
+    let overview = node.chain().engine().validators(now);
+    let gapless = u64::from(spec.bootstrap_height().0) + overview.map_or(0, |it| it.slot.0);
+    let possible = gapless.max(u64::from(known) + age_s / u64::from(slots.slot_s));
     ensure!(
         u64::from(reported) <= possible + CLOCK_TOLERANCE_BLOCKS,
         "--resume-sealing {reported}: the chain cannot have passed height {possible} yet; check the height that \

@@ -35,5 +35,8 @@ pub(crate) async fn get_parameters(
     let stake = state.spec.consensus.engine.settings().stake();
     parameters.amendment_height = stake.and_then(StakeSettings::amended_from);
     parameters.shares_rewards = stake.map(|stake| !stake.has_legacy_rules());
+    parameters.bootstrap_height = stake.map(|_| state.spec.bootstrap_height().0);
+    let recoveries = state.spec.recoveries.iter();
+    parameters.signed_height = recoveries.filter_map(|it| Some(it.signed_height?.0)).max();
     response::json(&headers, &parameters)
 }
