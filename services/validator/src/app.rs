@@ -37,6 +37,8 @@ pub struct ValidatorConfig {
     pub payout: Option<Payout>,
     /// The slots to watch for doppelgangers before the first signature; none for two epochs.
     pub watch_slots: Option<u64>,
+    /// Whether the slashing protection may lack signatures from before the start, which then indicate no doppelganger.
+    pub accepts_protection_loss: bool,
     /// The status of an earlier run to continue from: whether it was paused, and its counts of duties.
     pub resumes: Option<ValidatorStatus>,
     /// Where the time comes from.
@@ -62,6 +64,7 @@ impl ValidatorConfig {
             data: None,
             payout: None,
             watch_slots: None,
+            accepts_protection_loss: false,
             resumes: None,
             clock: Clock::system(),
             token,
@@ -139,7 +142,7 @@ async fn sign_and_serve(
         check: health.check("duties"),
         shutdown: shutdown.clone(),
         unsent: UnsentBlocks::open(config.data),
-        memory: RoundState::default(),
+        memory: RoundState::new(config.accepts_protection_loss),
     };
     let access = AccessPolicy {
         allowed_hosts: config.allowed_hosts,

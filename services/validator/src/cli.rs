@@ -2,6 +2,7 @@
 
 mod key;
 mod protection;
+mod restore;
 mod run;
 mod settings;
 mod signer;
@@ -14,11 +15,13 @@ use synod_api::HashHex;
 use synod_service::DataDir;
 
 use crate::keys::{KeyFile, SealingKey, passphrase};
-use crate::protection::{Protection, ProtectionOptions, ProtectionPaths};
+use crate::protection::{Protection, ProtectionError, ProtectionOptions, ProtectionPaths};
 use crate::signer::LocalSigner;
 
 /// The directory of the key files in the data directory.
 const KEYS: &str = "keys";
+/// The directory of the keys that have no chain yet, and so have never signed.
+const FOUNDER_KEYS: &str = "founder-keys";
 /// The default data directory.
 const DEFAULT_DATA: &str = ".synod-validator";
 
@@ -36,7 +39,7 @@ enum Command {
     Run(settings::RunArguments),
     /// Hold keys and sign for validators on other machines
     Signer(settings::SignerArguments),
-    /// Create and list sealing keys
+    /// Create, list and restore sealing keys
     #[command(subcommand)]
     Key(key::KeyCommand),
     /// Move the slashing protection between machines
@@ -107,16 +110,24 @@ fn paths(data: &Path, high_water: Option<&Path>) -> ProtectionPaths {
 /// Opens a protection database that must be there: one that is made anew by a start knows
 /// nothing of what its keys have signed.
 async fn open_existing(paths: &ProtectionPaths, options: ProtectionOptions) -> Result<Protection> {
-    match Protection::chain_of(paths)? {
+    let chain_id = if options.accept_loss {
+        Protection::chain_after_loss(paths).await?
+    } else {
+        Protection::chain_of(paths)?
+    };
+    match chain_id {
         Some(chain_id) => Ok(Protection::open(paths, chain_id, options).await?),
-        None if paths.database.exists() => bail!(
-            "{}, the high-water file of the protection database, is missing; restore it, or name \
-             it with --high-water",
-            paths.high_water.display()
+        None if paths.database.exists() => {
+            Err(ProtectionError::HighWaterMissing(paths.high_water.clone()).into())
+        }
+        None if !KeyFile::read_all(&paths.database.with_file_name(KEYS))?.is_empty() => bail!(
+            "the sealing keys have no slashing protection; import it with `synod-validator \
+             protection import`, or if it is lost, run `synod-validator key restore`"
         ),
         None => bail!(
             "there is no sealing key yet; create one with `synod-validator key new`, activate a \
-             founder's with `synod-validator key activate`, or import \
+             founder's with `synod-validator key activate`, restore a key file with \
+             `synod-validator key restore`, or import \
              the protection of remote keys with `synod-validator protection import`"
         ),
     }

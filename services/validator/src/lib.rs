@@ -22,6 +22,7 @@ pub mod keys;
 mod metrics;
 mod nodes;
 pub mod protection;
+mod restore;
 pub mod signer;
 mod state;
 mod status_line;

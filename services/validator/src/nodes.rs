@@ -226,7 +226,7 @@ impl Node {
     }
 
     /// Reads the state of the node's chain, which has to be ours and up to date.
-    async fn chain(&self, wanted: HashHex) -> Result<ChainStatus, NodeProblem> {
+    pub(crate) async fn chain(&self, wanted: HashHex) -> Result<ChainStatus, NodeProblem> {
         let chain = self.client.chain().await?;
         check_chain(chain.chain_id, wanted)?;
         if let Some(reason) = chain.needs_trust {

@@ -100,11 +100,38 @@ impl Protection {
         chain_id: [u8; 32],
         options: ProtectionOptions,
     ) -> Result<Self, ProtectionError> {
-        let state = open::open(paths, chain_id, options).await?;
+        let state = open::open(paths, chain_id, options, None).await?;
         Ok(Self {
             chain_id,
             state: Mutex::new(state),
         })
+    }
+
+    /// Makes the protection whole from whatever is left of it, and raises the watermarks of `keys` and of all known keys
+    /// to `floor`.
+    pub(crate) async fn restore(
+        paths: &ProtectionPaths,
+        chain_id: [u8; 32],
+        keys: &[SealKey],
+        floor: Marks,
+    ) -> Result<(), ProtectionError> {
+        let options = ProtectionOptions { accept_loss: true };
+        let state = open::open(paths, chain_id, options, Some((keys, floor))).await?;
+        Ok(state.db.close().await?)
+    }
+
+    /// Reads the chain from the high-water file, or else from the database; `None` if both are missing or damaged.
+    pub(crate) async fn chain_after_loss(
+        paths: &ProtectionPaths,
+    ) -> Result<Option<[u8; 32]>, ProtectionError> {
+        let unless_damaged = |read: Result<_, ProtectionError>| match read {
+            Err(error) if error.is_damage() => Ok(None),
+            read => read,
+        };
+        match unless_damaged(Self::chain_of(paths))? {
+            None => unless_damaged(open::verify(&paths.database).await),
+            known => Ok(known),
+        }
     }
 
     /// Returns the chain that the database belongs to.

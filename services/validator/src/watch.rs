@@ -10,11 +10,13 @@
 use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
-use synod_api::node::frames;
+use synod_api::node::{ValidatorsQuery, frames};
 use synod_api::validator::ValidatorKey;
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::Block;
 use synod_seal::{Mode, Seal, SealedHeader, find_seal};
+
+use crate::restore::Cutoff;
 
 /// Blocks that are read at the start, and at the most after a reorganization.
 const LOOK_BACK: usize = 64;
@@ -22,6 +24,8 @@ const LOOK_BACK: usize = 64;
 const REMEMBERED: usize = 4 * LOOK_BACK;
 /// The epochs that are watched before the first signature, where nothing else is set.
 pub(crate) const WATCH_EPOCHS: u64 = 2;
+const REMEDY: &str =
+    "Stop the other one; then import its protection here, or run `synod-validator key restore`";
 
 /// A signature of our key that we did not make, as one sentence.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -30,7 +34,7 @@ pub enum Doppelganger {
     #[error(
         "block {block} has a seal of our key {key} for slot {slot}, which this signer did not \
          make: another validator runs with the same key, or the protection database is an old \
-         one. Stop the other one; then import its protection here"
+         one. {REMEDY}"
     )]
     Seal {
         /// The key.
@@ -44,7 +48,7 @@ pub enum Doppelganger {
     #[error(
         "block {block} carries a vote of our key {key} for epoch {target}, which this signer did \
          not make: another validator runs with the same key, or the protection database is an \
-         old one. Stop the other one; then import its protection here"
+         old one. {REMEDY}"
     )]
     Vote {
         /// The key.
@@ -67,9 +71,20 @@ pub(crate) enum WatchError {
     Block(HashHex),
 }
 
+/// Signatures of our own that the protection database may lack.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum Unrecorded {
+    #[default]
+    Nothing,
+    /// Those up to the slot in which a node first responds.
+    UntilStart,
+    Until(Cutoff),
+}
+
 /// What was watched so far.
 #[derive(Debug, Default)]
 pub(crate) struct DoppelgangerWatch {
+    unrecorded: Unrecorded,
     read: VecDeque<HashHex>,
     /// Milliseconds during which the chain was followed.
     watched_ms: u64,
@@ -77,6 +92,39 @@ pub(crate) struct DoppelgangerWatch {
 }
 
 impl DoppelgangerWatch {
+    pub(crate) fn new(unrecorded: Unrecorded) -> Self {
+        Self {
+            unrecorded,
+            ..Self::default()
+        }
+    }
+
+    /// Returns up to where signatures may be unrecorded.
+    pub(crate) fn cutoff(&self) -> Option<Cutoff> {
+        match self.unrecorded {
+            Unrecorded::Until(cutoff) => Some(cutoff),
+            _ => None,
+        }
+    }
+
+    /// Returns the keys with the last signatures that may be their own.
+    async fn with_unrecorded(
+        &mut self,
+        node: &NodeClient,
+        keys: &[ValidatorKey],
+    ) -> Result<Vec<ValidatorKey>, ClientError> {
+        if matches!(self.unrecorded, Unrecorded::UntilStart) {
+            let page = node.validators(&ValidatorsQuery::default()).await?;
+            self.unrecorded = Unrecorded::Until(Cutoff::after(page.slot, page.epoch_slots));
+        }
+        let raise = |key: &ValidatorKey| ValidatorKey {
+            last_slot: key.last_slot.max(self.cutoff().map(|it| it.slot)),
+            last_target: key.last_target.max(self.cutoff().map(|it| it.epoch)),
+            ..key.clone()
+        };
+        Ok(keys.iter().map(raise).collect())
+    }
+
     /// Counts the time since the last call, during which the node was there.
     pub(crate) fn pass(&mut self, steady_ms: u64) {
         if let Some(last) = self.last_steady_ms {
@@ -98,7 +146,7 @@ impl DoppelgangerWatch {
         wanted.saturating_sub(slots)
     }
 
-    /// Reads the blocks of the active chain that were not read yet, from the tip down.
+    /// Reads the blocks of the active chain that were not read yet, from the tip down, as far as the node has them.
     pub(crate) async fn follow(
         &mut self,
         node: &NodeClient,
@@ -107,6 +155,7 @@ impl DoppelgangerWatch {
         chain_id: &[u8; 32],
         keys: &[ValidatorKey],
     ) -> Result<(), WatchError> {
+        let keys = &self.with_unrecorded(node, keys).await?;
         let mut prefetched = HashMap::new();
         if self.read.is_empty() {
             prefetched = last_blocks(node, height).await.unwrap_or_default();
@@ -114,12 +163,20 @@ impl DoppelgangerWatch {
         let mut next = tip;
         let mut fresh = Vec::new();
         while fresh.len() < LOOK_BACK && !self.read.contains(&next) {
+            fresh.push(next);
             let bytes = match prefetched.remove(&next) {
                 Some(bytes) => bytes,
-                None => node.block_raw(next).await?,
+                None => match node.block_raw(next).await {
+                    // The node has started from a snapshot.
+                    Err(error)
+                        if matches!(error.code(), Some("block-pruned" | "block-not-stored")) =>
+                    {
+                        break;
+                    }
+                    bytes => bytes?,
+                },
             };
             let previous = check_block(&bytes, next, chain_id, keys)?;
-            fresh.push(next);
             if previous == HashHex::from_bytes([0; 32]) {
                 break;
             }

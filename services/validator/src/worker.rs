@@ -11,8 +11,8 @@ use futures_util::stream::FuturesUnordered;
 use synod_api::node::{Duties, SealDuty, SignedVote, SubmitStatus, VoteDuty};
 use synod_api::validator::{LastSeal, ValidatorKey, ValidatorPhase};
 use synod_api::{HashHex, HexBytes, NodeClient, Payout};
-use synod_primitives::BlockHash;
-use synod_seal::{Checkpoint, Epoch, SealKey, VoteLink};
+use synod_primitives::{BlockHash, Height};
+use synod_seal::{Checkpoint, Epoch, Seal, SealKey, VoteLink};
 use synod_service::{Backoff, Check, Shutdown};
 use tokio::time::timeout;
 
@@ -23,7 +23,7 @@ use crate::nodes::{DutyRequest, DutyResponse, Node, rank};
 use crate::signer::{SignError, Signer, checkpoint};
 use crate::state::State;
 use crate::unsent::{self, UnsentBlocks};
-use crate::watch::{Doppelganger, DoppelgangerWatch, WATCH_EPOCHS, WatchError};
+use crate::watch::{Doppelganger, DoppelgangerWatch, Unrecorded, WATCH_EPOCHS, WatchError};
 
 /// The longest wait for a new duty while something is watched, paused or to be done again.
 const MIN_DUTY_WAIT: Duration = Duration::from_secs(1);
@@ -69,6 +69,16 @@ pub(crate) struct RoundState {
     failures: BTreeMap<&'static str, String>,
     /// How long to wait for a new duty; none is [`MIN_DUTY_WAIT`].
     wait: Option<Duration>,
+}
+
+impl RoundState {
+    pub(crate) fn new(accepts_loss: bool) -> Self {
+        let mut state = Self::default();
+        if accepts_loss {
+            state.watch = DoppelgangerWatch::new(Unrecorded::UntilStart);
+        }
+        state
+    }
 }
 
 /// Names a duty.
@@ -315,14 +325,17 @@ impl Worker {
 
     async fn do_all(&mut self, duties: &Duties) -> RoundResult {
         let mut outcome = RoundResult::default();
-        for duty in &duties.votes {
+        let cutoff = self.memory.watch.cutoff();
+        let votes = duties.votes.iter();
+        for duty in votes.filter(|duty| cutoff.is_none_or(|it| it.epoch < duty.target.epoch)) {
             let name = Duty::Vote(duty.key, duty.target.epoch);
             if !self.memory.done.contains(&name) {
                 let result = self.vote(duty).await;
                 outcome.add(result.is_ok(), self.note(name, "vote", result));
             }
         }
-        for duty in &duties.seals {
+        let seals = duties.seals.iter();
+        for duty in seals.filter(|duty| cutoff.is_none_or(|it| it.slot < duty.slot)) {
             let name = Duty::Seal(duty.key, duty.slot, duty.height);
             if !self.memory.done.contains(&name) {
                 let result = self.seal(duty, duties.slot_ms).await;
@@ -366,7 +379,30 @@ impl Worker {
         is_over
     }
 
+    /// Seals a block. A new node knows only the key's blocks on its chain, so the seal may have to state a greater height
+    /// as sealed before. That is valid, and only withholds votes.
     async fn seal(&mut self, duty: &SealDuty, slot_ms: u64) -> Result<(), DutyError> {
+        let first = match self.seal_as_stated(duty, slot_ms).await {
+            Err(DutyError::Sign(error)) => error,
+            result => return result,
+        };
+        let Some(height) = first.sealed_height() else {
+            return Err(first.into());
+        };
+        let mut seal = Seal::decode(duty.seal.as_bytes()).map_err(|_| DutyError::Malformed)?;
+        seal.previously_sealed = Height(height);
+        let restated = SealDuty {
+            seal: HexBytes(seal.encode()),
+            ..duty.clone()
+        };
+        match self.seal_as_stated(&restated, slot_ms).await {
+            // The first refusal has the height that a recovery needs.
+            Err(DutyError::Sign(error)) if error.is_refusal() => Err(first.into()),
+            result => result,
+        }
+    }
+
+    async fn seal_as_stated(&mut self, duty: &SealDuty, slot_ms: u64) -> Result<(), DutyError> {
         let (block, seal) = unsent::decode(duty).ok_or(DutyError::Malformed)?;
         let wall_ms = self.clock.wall_ms();
         if wall_ms > duty.expires_ms {

@@ -10,12 +10,10 @@ use synod_primitives::hex;
 use synod_seal::{OwnerHash, OwnerProof};
 use synod_service::DataDir;
 
-use super::{DataArgs, KEYS, chain_id};
+use super::restore::RestoreKeys;
+use super::{DataArgs, FOUNDER_KEYS, KEYS, chain_id};
 use crate::keys::{KeyFile, SealingKey, passphrase};
 use crate::protection::{Protection, ProtectionError, ProtectionOptions};
-
-/// The directory of the keys that have no chain yet, and so have never signed.
-const FOUNDER_KEYS: &str = "founder-keys";
 
 #[derive(Debug, Subcommand)]
 pub(super) enum KeyCommand {
@@ -27,6 +25,8 @@ pub(super) enum KeyCommand {
     List(DataArgs),
     /// Name the wallet that owns a key, for good; prints the --proof of `stake bond` and `stake renew`
     Prove(ProveOwner),
+    /// Make keys safe to use after their machine or slashing protection was lost; the old machine must be off for good
+    Restore(RestoreKeys),
 }
 
 #[derive(Debug, Args)]
@@ -75,6 +75,7 @@ impl KeyCommand {
             Self::Activate(chain) => activate(&chain).await,
             Self::List(place) => list(&place),
             Self::Prove(prove) => prove.run(),
+            Self::Restore(restore) => restore.run().await,
         }
     }
 }

@@ -30,6 +30,7 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
         payout: Some(payout).filter(|it| !it.is_empty()),
         data: Some(settings.data.clone()),
         watch_slots: settings.watch_slots,
+        accepts_protection_loss: settings.dangerously_accept_protection_loss,
         allowed_hosts: settings.allowed_hosts.clone(),
         allowed_origins: settings.allowed_origins.clone(),
         has_status_line: is_for_people,

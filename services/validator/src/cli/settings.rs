@@ -93,7 +93,7 @@ struct CommonArguments {
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// Sign although the protection database was lost or is an older copy: what was lost can
-    /// be signed again, and that is slashed
+    /// be signed again, and that is slashed. `key restore` is the safe alternative
     #[arg(long)]
     dangerously_accept_protection_loss: bool,
     /// Another host name to accept in requests; may be given more than once

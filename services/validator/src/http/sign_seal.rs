@@ -15,6 +15,8 @@ use crate::signer::{LocalSigner, SealRequest, bad_part};
 ///
 /// Computes the message to sign from the parts of a template, and responds once the message and
 /// its signature are in the protection database. A repeated request gets the same response.
+/// The refusal `slashable-forgets-height` has `sealed_height`, the least height that the seal must
+/// state as sealed before.
 #[utoipa::path(
     post,
     path = "/v1/sign/seal",

@@ -120,10 +120,17 @@ impl KeyFile {
         let json = serde_json::to_vec(&header).map_err(|_| KeyFileError::Header)?;
         let bytes = FORMAT.seal(VERSION, &json, key.secrets(), &derived);
         let bytes = bytes.map_err(KeyFileError::Malformed)?;
-        let path = directory.join(format!("{}.{EXTENSION}", key.public()));
-        make_directory(directory)?;
-        create_private_file(&path, &bytes)?;
-        Ok(path)
+        write_new(directory, key.public(), &bytes)
+    }
+
+    /// Copies the file into a directory, under the name of its key.
+    pub(crate) fn copy_to(&self, directory: &Path) -> Result<PathBuf, KeyFileError> {
+        write_new(directory, self.header.public(), &self.bytes)
+    }
+
+    /// Returns where the file was read.
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Reads a file, and checks all that needs no passphrase.
@@ -200,9 +207,12 @@ impl KeyFile {
     }
 }
 
-fn make_directory(directory: &Path) -> Result<(), KeyFileError> {
+fn write_new(directory: &Path, key: SealKey, bytes: &[u8]) -> Result<PathBuf, KeyFileError> {
     synod_service::atomic_file::private::create_directory(directory)
-        .map_err(|error| io_error(directory, error))
+        .map_err(|error| io_error(directory, error))?;
+    let path = directory.join(format!("{key}.{EXTENSION}"));
+    create_private_file(&path, bytes)?;
+    Ok(path)
 }
 
 fn io_error(directory: &Path, source: io::Error) -> KeyFileError {

@@ -5,6 +5,10 @@ use std::path::PathBuf;
 use super::interchange::InterchangeError;
 use super::rules::Refusal;
 
+/// What to do when a file of the protection cannot be put back.
+const IF_LOST: &str = "If it is lost, run `synod-validator key restore`, or risk slashing with \
+                       --dangerously-accept-protection-loss";
+
 /// Why something is not signed, or protection does not open; one sentence each.
 #[derive(Debug, thiserror::Error)]
 pub enum ProtectionError {
@@ -14,7 +18,7 @@ pub enum ProtectionError {
     /// The key is not in the database.
     #[error(
         "the key {0} is not in this protection database; import the history that belongs to it \
-         with `synod-validator protection import`"
+         with `synod-validator protection import`, or if that is lost, run `synod-validator key restore`"
     )]
     UnknownKey(String),
     /// The key is in the database already.
@@ -37,7 +41,7 @@ pub enum ProtectionError {
     /// The database is missing, but the high-water file shows that it existed.
     #[error(
         "there is no protection database in {database}, but {mark} shows that keys have \
-         signed with one; restore it, or continue with --dangerously-accept-protection-loss"
+         signed with one; restore it. {IF_LOST}"
     )]
     Missing {
         /// Where the database should be.
@@ -48,8 +52,7 @@ pub enum ProtectionError {
     /// The database is behind the high-water file.
     #[error(
         "the protection database is at change {found}, but {mark} records {expected}: it \
-         is an older copy, truncated, or another one; restore the right one, or continue with \
-         --dangerously-accept-protection-loss"
+         is an older copy, truncated, or another one; restore the right one. {IF_LOST}"
     )]
     Behind {
         /// The position of the database.
@@ -61,14 +64,13 @@ pub enum ProtectionError {
     },
     /// The second place is gone.
     #[error(
-        "{0}, the high-water file of the protection database, is missing; restore it, or continue with \
-         --dangerously-accept-protection-loss"
+        "{0}, the high-water file of the protection database, is missing; restore it, or name it \
+         with --high-water. {IF_LOST}"
     )]
     HighWaterMissing(PathBuf),
     /// The second place does not hold what was written.
     #[error(
-        "{0}, the high-water file of the protection database, is damaged; restore it, or \
-         continue with --dangerously-accept-protection-loss"
+        "{0}, the high-water file of the protection database, is damaged; restore it. {IF_LOST}"
     )]
     HighWaterDamaged(PathBuf),
     /// A newer program wrote the high-water file.
@@ -93,7 +95,9 @@ pub enum ProtectionError {
         error: std::io::Error,
     },
     /// A row does not hold what was written.
-    #[error("the protection database is damaged: a row of {table} fails its checksum")]
+    #[error(
+        "the protection database is damaged: a row of {table} fails its checksum; run `synod-validator key restore`"
+    )]
     Damaged {
         /// The table.
         table: &'static str,
@@ -116,6 +120,20 @@ pub enum ProtectionError {
 }
 
 impl ProtectionError {
+    /// Returns whether a file does not hold what was written.
+    pub(super) fn is_damage(&self) -> bool {
+        const SQLITE_CORRUPT: u32 = 11;
+        const SQLITE_NOTADB: u32 = 26;
+        match self {
+            Self::Damaged { .. } | Self::HighWaterDamaged(_) => true,
+            Self::Database(error) | Self::Schema(synod_schema::SchemaError::Sql(error)) => error
+                .as_database_error()
+                .and_then(|error| error.code()?.parse::<u32>().ok())
+                .is_some_and(|code| matches!(code & 0xff, SQLITE_CORRUPT | SQLITE_NOTADB)),
+            _ => false,
+        }
+    }
+
     /// Returns the stable code.
     #[must_use]
     pub fn code(&self) -> &'static str {

@@ -87,10 +87,11 @@ impl HighWaterFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(self.io(error)),
         };
-        let mut text = String::new();
+        let mut bytes = Vec::new();
         file.take(MAX_FILE_BYTES)
-            .read_to_string(&mut text)
+            .read_to_end(&mut bytes)
             .map_err(|error| self.io(error))?;
+        let text = String::from_utf8_lossy(&bytes);
         decode(&text).map(Some).map_err(|why| match why {
             Unreadable::Damaged => ProtectionError::HighWaterDamaged(self.0.clone()),
             Unreadable::Newer(found) => ProtectionError::HighWaterNewer {

@@ -1,5 +1,6 @@
 //! Opening the protection database and checking it against the high-water file.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -7,12 +8,13 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteLockingMode};
 use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
 use synod_primitives::hex;
 use synod_schema::Schema;
+use synod_seal::SealKey;
 
 use super::error::ProtectionError;
 use super::head::Head;
 use super::high_water::{HighWater, HighWaterFile};
 use super::rules::Marks;
-use super::{ProtectionOptions, ProtectionPaths, State, rows};
+use super::{MAX_KEYS, ProtectionOptions, ProtectionPaths, State, interchange, rows};
 
 static SCHEMA: Schema = Schema::new(
     "protection database",
@@ -26,10 +28,14 @@ static SCHEMA: Schema = Schema::new(
 /// "SYNP" in the file's header.
 const APPLICATION_ID: &str = "1398361680";
 
+/// Keys to add, and the least watermarks of all keys.
+type Restored<'a> = (&'a [SealKey], Marks);
+
 pub(super) async fn open(
     paths: &ProtectionPaths,
     chain_id: [u8; 32],
     options: ProtectionOptions,
+    restored: Option<Restored<'_>>,
 ) -> Result<State, ProtectionError> {
     let second = HighWaterFile::new(&paths.high_water);
     let marked = match second.read() {
@@ -39,8 +45,9 @@ pub(super) async fn open(
     if let Some(marked) = &marked {
         check_chain(&marked.head, &chain_id)?;
     }
-    let is_there = paths.database.exists();
-    if !is_there && marked.is_some() && !options.accept_loss {
+    if options.accept_loss {
+        set_aside_if_damaged(&paths.database).await?;
+    } else if marked.is_some() && !paths.database.exists() {
         return Err(ProtectionError::Missing {
             database: paths.database.clone(),
             mark: paths.high_water.clone(),
@@ -55,8 +62,8 @@ pub(super) async fn open(
                 head,
                 is_second_written: false,
             };
-            if !is_whole {
-                return accept_loss(state, marked).await;
+            if !is_whole || restored.is_some() {
+                return accept_loss(state, marked, restored).await;
             }
             state.finish(head).await?;
             Ok(state)
@@ -67,6 +74,37 @@ pub(super) async fn open(
             Err(error)
         }
     }
+}
+
+/// Reads every row of a database, and returns its chain; `None` if it is missing or empty.
+pub(super) async fn verify(path: &Path) -> Result<Option<[u8; 32]>, ProtectionError> {
+    if !path.exists() {
+        return Ok(None);
+    }
+    let mut db = connect(path).await?;
+    let read = async {
+        let chain_id = rows::load_head(&mut db).await?.map(|head| head.chain_id);
+        interchange::export(&mut db, &chain_id.unwrap_or_default()).await?;
+        Ok(chain_id)
+    };
+    let chain_id = read.await;
+    db.close().await?;
+    chain_id
+}
+
+/// Renames a damaged database, such as a copy that was made during a write, so that a new one takes its place.
+async fn set_aside_if_damaged(path: &Path) -> Result<(), ProtectionError> {
+    match verify(path).await {
+        Err(error) if error.is_damage() => {}
+        verified => return verified.map(drop),
+    }
+    for (from, to) in [("sqlite-wal", "damaged-wal"), ("sqlite", "damaged")] {
+        match std::fs::rename(path.with_extension(from), path.with_extension(to)) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+            renamed => renamed.map_err(sqlx::Error::Io)?,
+        }
+    }
+    Ok(())
 }
 
 /// Checks the database against the high-water file; returns its head, and whether both are whole.
@@ -144,23 +182,36 @@ async fn create(db: &mut SqliteConnection, chain_id: [u8; 32]) -> Result<Head, P
 }
 
 /// Goes on from the greater of each watermark that is left.
+///
+/// Correctness: one transaction accepts the loss and raises restored keys, so no crash leaves an old copy accepted
+/// with its old watermarks.
 async fn accept_loss(
     mut state: State,
     marked: Option<HighWater>,
+    restored: Option<Restored<'_>>,
 ) -> Result<State, ProtectionError> {
-    tracing::warn!(
-        "continuing with an incomplete protection database: messages whose records were lost can be signed again"
-    );
     let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
     let mut sequence = state.head.sequence;
     if let Some(marked) = marked {
         sequence = sequence.max(marked.head.sequence);
         for (key, marks) in marked.marks {
-            let key = key.to_bytes();
-            let known = rows::load_marks(&mut tx, &key).await?.unwrap_or_default();
-            let joined = known.joined(&below(marks));
-            rows::save_marks(&mut tx, &key, &joined).await?;
+            raise(&mut tx, &key.to_bytes(), marks).await?;
         }
+    }
+    if let Some((keys, floor)) = restored {
+        let known = rows::all_marks(&mut tx).await?;
+        let mut all: BTreeSet<_> = known.into_iter().map(|(key, _)| key).collect();
+        all.extend(keys.iter().map(|key| key.0));
+        if all.len() > MAX_KEYS {
+            return Err(ProtectionError::Full(MAX_KEYS));
+        }
+        for key in &all {
+            raise(&mut tx, key, floor).await?;
+        }
+    } else {
+        tracing::warn!(
+            "continuing with an incomplete protection database: messages whose records were lost can be signed again"
+        );
     }
     let head = Head {
         sequence,
@@ -173,11 +224,17 @@ async fn accept_loss(
     Ok(state)
 }
 
-/// Records, for marks without history, that nothing is known below them.
-fn below(marks: Marks) -> Marks {
-    Marks {
+/// Raises a key's watermarks to marks without history, and records that nothing is known below them.
+async fn raise(
+    db: &mut SqliteConnection,
+    key: &[u8; 32],
+    marks: Marks,
+) -> Result<(), ProtectionError> {
+    let marks = Marks {
         low_slot: marks.low_slot.max(marks.sealed.map(|it| it.0)),
         low_target: marks.low_target.max(marks.voted.map(|it| it.1)),
         ..marks
-    }
+    };
+    let known = rows::load_marks(db, key).await?.unwrap_or_default();
+    rows::save_marks(db, key, &known.joined(&marks)).await
 }

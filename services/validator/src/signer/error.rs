@@ -7,7 +7,10 @@ use synod_seal::SealError;
 use synod_service::ApiError;
 
 use crate::http::problems::SignProblem;
-use crate::protection::ProtectionError;
+use crate::protection::{ProtectionError, Refusal};
+
+/// The member of a problem document with [`SignError::sealed_height`].
+const SEALED_HEIGHT: &str = "sealed_height";
 
 /// Why something is not signed, as one sentence.
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +64,19 @@ impl SignError {
         }
     }
 
+    /// Returns the height that the seal has to state as sealed before, if it was refused for stating less.
+    pub(crate) fn sealed_height(&self) -> Option<u32> {
+        match self {
+            Self::Protection(ProtectionError::Refused(Refusal::ForgetsHeight {
+                known, ..
+            })) => Some(*known),
+            Self::Remote(ClientError::Problem(problem)) => {
+                problem.more.get(SEALED_HEIGHT)?.as_u64()?.try_into().ok()
+            }
+            _ => None,
+        }
+    }
+
     /// Returns whether protection has refused, here or at the remote signer.
     #[must_use]
     pub fn is_refusal(&self) -> bool {
@@ -77,7 +93,11 @@ impl From<SignError> for ApiError {
         let text = error.to_string();
         match &error {
             SignError::Protection(ProtectionError::Refused(refusal)) => {
-                Self::conflict(refusal.code(), text)
+                let problem = Self::conflict(refusal.code(), text);
+                match error.sealed_height() {
+                    Some(height) => problem.with(SEALED_HEIGHT, height),
+                    None => problem,
+                }
             }
             SignError::Protection(ProtectionError::UnknownKey(_)) => {
                 Self::conflict(error.code(), text)

@@ -528,3 +528,42 @@ async fn s16_a_signer_signs_typed_messages_of_its_chain_only() {
     let keys = client.keys().await.expect("keys").keys;
     assert_eq!((keys[0].last_slot, keys[0].last_target), (Some(5), Some(1)));
 }
+
+#[tokio::test]
+async fn a_validator_signs_on_a_node_that_lacks_earlier_blocks() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = FakeNode::new();
+    node.add_foreign_block(&sealing_key(2), 4);
+    node.chain().blocks.remove(0);
+    node.want_seal(&SealPlan::new(&sealing_key(1), 5));
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    validator.wait_for(|it| it.sealed == 1).await;
+    validator.stop().await;
+}
+
+#[tokio::test]
+async fn a_delegate_states_the_sealed_height_that_only_its_remote_signer_knows() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (node, key) = (FakeNode::new(), sealing_key(1));
+    for (slot, height) in [(5, 17), (6, 18), (7, 18)] {
+        node.want_seal(&SealPlan {
+            height,
+            ..SealPlan::new(&key, slot)
+        });
+    }
+    for duty in &mut node.chain().seals {
+        let mut seal = Seal::decode(duty.seal.as_bytes()).expect("a seal");
+        seal.mode = Mode::Dpos;
+        duty.seal = HexBytes(seal.encode());
+    }
+    let (url, token) = start_signer(local_signer(folder.path(), 1).await).await;
+    let signer = Signer::Remote(RemoteSigner::new(&url, token.reveal()).expect("a URL"));
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    let status = validator.wait_for(|it| it.sealed + it.refused == 3).await;
+    assert_eq!((status.sealed, status.refused), (2, 1));
+    assert!(status.last_error.expect("a refusal").contains("but 18 was"));
+    let seal = find_seal(&node.chain().posted[1].transactions()[0]).expect("sealed");
+    assert_eq!(seal.previously_sealed.0, 17);
+    validator.stop().await;
+}

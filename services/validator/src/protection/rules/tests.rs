@@ -1,6 +1,7 @@
 //! Each rule on both sides, and against the predicates that evidence is judged by.
 
 use super::*;
+use crate::restore::Cutoff;
 
 fn seal(mode: Mode, slot: u64, height: u32, digest: u8) -> SealRecord {
     SealRecord {
@@ -152,17 +153,18 @@ fn double_surround_and_regressing_votes_are_refused() {
     );
 }
 
-/// Whatever is asked in whatever order: two seals that are signed never contradict each other
-/// as LIP-0014 reads them, which is stated here once more, from the paper.
+/// The contradiction of LIP-0014, stated here once more, from the paper.
+fn contradicts(a: &SealRecord, b: &SealRecord) -> bool {
+    let order = |it: &SealRecord| (it.previously_sealed, it.prevoted, it.height);
+    let (a, b) = if order(a) <= order(b) { (a, b) } else { (b, a) };
+    (a.prevoted == b.prevoted && a.height >= b.height)
+        || a.height > b.previously_sealed
+        || a.prevoted > b.prevoted
+}
+
+/// Whatever is asked in whatever order.
 #[test]
 fn no_two_delegate_seals_that_are_signed_contradict_each_other() {
-    let contradicts = |a: &SealRecord, b: &SealRecord| {
-        let order = |it: &SealRecord| (it.previously_sealed, it.prevoted, it.height);
-        let (a, b) = if order(a) <= order(b) { (a, b) } else { (b, a) };
-        (a.prevoted == b.prevoted && a.height >= b.height)
-            || a.height > b.previously_sealed
-            || a.prevoted > b.prevoted
-    };
     let mut random = synod_harness::Random::new(11);
     let small = |number: u64| u32::try_from(number).expect("small");
     let mut signed_in_all = 0;
@@ -211,4 +213,60 @@ fn no_two_votes_that_are_signed_contradict_each_other() {
         signed_in_all += signed.len();
     }
     assert!(signed_in_all > 2_000, "{signed_in_all}");
+}
+
+#[test]
+fn a_restored_key_signs_exactly_the_votes_that_no_lost_vote_can_contradict() {
+    let votes_up_to =
+        |last| (1..=last).flat_map(|target| (0..target).map(move |source| vote(source, target)));
+    for (current_slot, last_epoch) in [(0, 0), (2, 0), (3, 1), (18, 4), (19, 5)] {
+        let marks = Cutoff::after(current_slot, 4).pos_marks();
+        for new in votes_up_to(8) {
+            let is_safe = votes_up_to(last_epoch)
+                .all(|lost| lost.target < new.target && lost.source <= new.source);
+            assert_eq!(
+                check_vote(&marks, None, None, &new).is_ok(),
+                is_safe,
+                "{current_slot} {new:?}"
+            );
+        }
+        let at = |slot| code(check_seal(&marks, None, &seal(Mode::Pos, slot, 1, 1)));
+        assert_eq!(
+            [at(current_slot + 2), at(current_slot + 3)],
+            ["slot-passed", "sign"]
+        );
+    }
+}
+
+#[test]
+fn a_restored_delegate_contradicts_no_seal_that_can_be_lost() {
+    let all: Vec<_> = (0..1_000)
+        .map(|digits| SealRecord {
+            previously_sealed: digits / 10 % 10,
+            prevoted: digits / 100,
+            ..seal(Mode::Dpos, 5, digits % 10, 1)
+        })
+        .collect();
+    // Two bootstrap blocks and four slots lead to height 6 at most.
+    for (recovered, final_height, max_stated, max_prevoted) in
+        [(0, Some(4), 6, 3), (0, None, 6, 6), (8, None, 8, 8)]
+    {
+        let marks = Cutoff::after(2, 4)
+            .dpos_marks(2, recovered, final_height)
+            .expect("in range");
+        let signed: Vec<_> = all
+            .iter()
+            .filter(|new| check_seal(&marks, None, new).is_ok())
+            .collect();
+        assert!(!signed.is_empty());
+        for lost in all.iter().filter(|it| {
+            it.height <= 6 && it.previously_sealed <= max_stated && it.prevoted <= max_prevoted
+        }) {
+            assert_eq!(
+                signed.iter().find(|new| contradicts(lost, new)),
+                None,
+                "{lost:?}"
+            );
+        }
+    }
 }

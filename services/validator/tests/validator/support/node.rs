@@ -260,7 +260,8 @@ async fn block_raw(
     let chain = node.chain();
     let mut blocks = chain.blocks.iter();
     let found = blocks.find(|it| HashHex::from_internal(*it.hash().as_bytes()) == hash);
-    let found = found.ok_or_else(|| ApiError::not_found("No such block."))?;
+    let found =
+        found.ok_or_else(|| ApiError::new(StatusCode::GONE, "block-pruned", "No such block."))?;
     Ok(found.raw().clone())
 }
 

@@ -1,0 +1,282 @@
+//! `synod-validator key restore`. Nothing is written before the watermarks are known, and it can be repeated.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use clap::Args;
+use synod_api::node::validator::MAX_VALIDATORS_PAGE;
+use synod_api::node::{ChainStatus, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::validator::ValidatorKey;
+use synod_api::{HashHex, NodeClient};
+use synod_seal::SealKey;
+use synod_service::DataDir;
+use tokio::time::sleep;
+
+use super::{DataArgs, FOUNDER_KEYS, KEYS};
+use crate::clock::Clock;
+use crate::keys::KeyFile;
+use crate::nodes::{Node, NodeEndpoint, NodeProblem};
+use crate::protection::{Marks, Protection};
+use crate::restore::Cutoff;
+use crate::watch::{DoppelgangerWatch, Unrecorded};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The epochs or rounds after which the wait for a final block fails; it usually takes less than three.
+const MAX_WAIT_EPOCHS: u64 = 10;
+const WAY_OUT: &str = "Repeat the command with --before-recovery, which prints how the network's \
+                       operators then resume finality with `synod-node recover`";
+
+#[derive(Debug, Args)]
+pub(super) struct RestoreKeys {
+    #[command(flatten)]
+    place: DataArgs,
+    /// A node of the chain that you trust
+    #[arg(long, value_name = "URL")]
+    node: String,
+    /// Do not wait for a final block, because finality needs these keys. Nothing slashable is signed either, but the network then needs `synod-node recover`
+    #[arg(long)]
+    before_recovery: bool,
+    /// Key files to copy into the data directory; those that it has already are restored too
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+}
+
+impl RestoreKeys {
+    pub(super) async fn run(self) -> Result<()> {
+        if self.files.is_empty() {
+            self.place.check_directory_exists()?;
+        }
+        let data = DataDir::open(&self.place.data)?;
+        let files = self.key_files(&data)?;
+        let paths = self.place.paths();
+        let known = Protection::chain_after_loss(&paths).await?;
+        let network = Network::connect(&self.node, known).await;
+        let network = network.with_context(|| format!("the node {}", self.node))?;
+        let cutoff = network.cutoff().await?;
+        let final_height = if self.before_recovery {
+            None
+        } else {
+            let keys: Vec<_> = files.values().map(describe).collect();
+            Some(network.final_height_after(cutoff, &keys).await?)
+        };
+        let marks = network.marks(cutoff, final_height).await?;
+        let keys: Vec<_> = files.keys().copied().collect();
+        Protection::restore(&paths, network.chain_id.to_bytes(), &keys, marks).await?;
+        install(&data, files.values())?;
+        for key in keys {
+            println!("{key} is restored, and signs after slot {}", cutoff.slot);
+        }
+        println!("{}", self.next_step(network.has_heights, marks.forged));
+        Ok(())
+    }
+
+    /// Reads one file for each key, preferably the one that is in place.
+    fn key_files(&self, data: &DataDir) -> Result<BTreeMap<SealKey, KeyFile>> {
+        let mut files = KeyFile::read_all(&data.join(FOUNDER_KEYS))?;
+        for path in &self.files {
+            files.push(KeyFile::read(path).with_context(|| path.display().to_string())?);
+        }
+        files.extend(KeyFile::read_all(&data.join(KEYS))?);
+        ensure!(
+            !files.is_empty(),
+            "{} has no key file; name one: synod-validator key restore FILE",
+            data.path().display()
+        );
+        Ok(files
+            .into_iter()
+            .map(|file| (file.header().public(), file))
+            .collect())
+    }
+
+    fn next_step(&self, has_heights: bool, height: u32) -> String {
+        match (self.before_recovery, has_heights) {
+            (false, false) => "Start the validator.".to_owned(),
+            (false, true) => format!(
+                "Start the validator. Its blocks count toward finality above height {height}."
+            ),
+            (true, false) => {
+                "Start the validator. If its votes are refused, let it seal a block, and recover \
+                              the network with `synod-node recover --resume-finality`."
+                    .to_owned()
+            }
+            (true, true) => format!(
+                "Recover the network with `synod-node recover --resume-sealing {height}`, and start \
+                 the validator. Finality resumes above that height."
+            ),
+        }
+    }
+}
+
+/// Puts the key files where the signer finds them. A founder's backup may be from before `key activate`.
+fn install<'a>(data: &DataDir, files: impl Iterator<Item = &'a KeyFile>) -> Result<()> {
+    let (directory, inactive) = (data.join(KEYS), data.join(FOUNDER_KEYS));
+    let present = KeyFile::read_all(&directory)?;
+    for file in files.filter(|file| present.iter().all(|it| it.path() != file.path())) {
+        file.copy_to(&directory)?;
+    }
+    for file in KeyFile::read_all(&inactive)? {
+        fs::remove_file(file.path())?;
+    }
+    // It may be missing, or hold other files of the operator.
+    let _ = fs::remove_dir(inactive);
+    Ok(())
+}
+
+fn describe(file: &KeyFile) -> ValidatorKey {
+    let header = file.header();
+    ValidatorKey {
+        key: header.key,
+        delegate: header.public().delegate_hash().to_string(),
+        anchor: header.anchor,
+        last_slot: None,
+        last_target: None,
+    }
+}
+
+/// A chain with stake, as one node reports it.
+struct Network {
+    node: Node,
+    chain_id: HashHex,
+    /// Whether seals vote by the heights that they state (`dpos`).
+    has_heights: bool,
+}
+
+impl Network {
+    async fn connect(url: &str, known: Option<[u8; 32]>) -> Result<Self> {
+        let node = Node::new(&NodeEndpoint {
+            url: url.to_owned(),
+            token: None,
+        })?;
+        let chain = node.client.chain().await?;
+        ensure!(
+            chain.stake.is_some(),
+            "its engine {} has no validators",
+            chain.engine
+        );
+        if chain.initial_sync {
+            eprintln!("Waiting for the node to sync.");
+        }
+        let network = Self {
+            chain_id: known.map_or(chain.chain_id, HashHex::from_bytes),
+            has_heights: node
+                .client
+                .finality_status()
+                .await?
+                .prevoted_height
+                .is_some(),
+            node,
+        };
+        network.synced_chain().await?;
+        Ok(network)
+    }
+
+    fn client(&self) -> &NodeClient {
+        &self.node.client
+    }
+
+    async fn synced_chain(&self) -> Result<ChainStatus, NodeProblem> {
+        loop {
+            match self.node.chain(self.chain_id).await {
+                Err(NodeProblem::Synchronising) => sleep(POLL_INTERVAL).await,
+                chain => return chain,
+            }
+        }
+    }
+
+    async fn validators(&self) -> Result<ValidatorPage> {
+        let query = ValidatorsQuery {
+            cursor: None,
+            limit: Some(MAX_VALIDATORS_PAGE),
+        };
+        Ok(self.client().validators(&query).await?)
+    }
+
+    /// Correctness: a clock that is behind would give a cutoff before slots that were signed.
+    async fn cutoff(&self) -> Result<Cutoff> {
+        let now_s = Clock::system().wall_ms() / 1000;
+        let page = self.validators().await?;
+        let local_slot = slot_at(&page, now_s);
+        ensure!(
+            local_slot <= page.slot.saturating_add(1),
+            "the node's clock is in slot {}, but this machine's is in slot {local_slot}; synchronize the clocks",
+            page.slot
+        );
+        Ok(Cutoff::after(page.slot.max(local_slot), page.epoch_slots))
+    }
+
+    /// Waits until a block after the cutoff is final, and returns its height. Fails if the keys sign meanwhile.
+    async fn final_height_after(&self, cutoff: Cutoff, keys: &[ValidatorKey]) -> Result<u32> {
+        let mut watch = DoppelgangerWatch::new(Unrecorded::Until(cutoff));
+        let (client, chain_id) = (self.client(), self.chain_id.to_bytes());
+        eprintln!("Waiting until a block after slot {} is final.", cutoff.slot);
+        loop {
+            let chain = self.synced_chain().await.context("the node")?;
+            watch
+                .follow(client, chain.best_block_hash, chain.height, &chain_id, keys)
+                .await?;
+            let page = self.validators().await?;
+            let height = chain.finalized.map_or(0, |block| block.height);
+            let headers = client.headers(height, 1).await?.items;
+            if headers
+                .first()
+                .is_some_and(|it| slot_at(&page, it.time.into()) > cutoff.slot)
+            {
+                return Ok(height);
+            }
+            // A node that has just started may not know yet that its validators are outdated.
+            ensure!(
+                page.slot <= cutoff.slot || !self.is_needed(&page, keys),
+                "finality needs these keys, which have a third of the votes or more. {WAY_OUT}"
+            );
+            ensure!(
+                page.epoch <= cutoff.epoch.saturating_add(MAX_WAIT_EPOCHS),
+                "no block after slot {} has become final; check the node with `synod doctor`. If no \
+                 missing validator can be started, finality needs these keys. {WAY_OUT}",
+                cutoff.slot
+            );
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns whether the other validators have no quorum.
+    fn is_needed(&self, page: &ValidatorPage, keys: &[ValidatorKey]) -> bool {
+        let weight = |validator: &ValidatorBody| {
+            if self.has_heights {
+                u64::from(validator.seat.is_some())
+            } else {
+                validator.active_sat.to_sat()
+            }
+        };
+        let is_own = |it: &&ValidatorBody| {
+            keys.iter()
+                .any(|key| key.delegate == it.delegate.to_string())
+        };
+        let own: u64 = page.validators.iter().filter(is_own).map(weight).sum();
+        let total: u64 = page.validators.iter().map(weight).sum();
+        own > 0 && own >= total.div_ceil(3)
+    }
+
+    async fn marks(&self, cutoff: Cutoff, final_height: Option<u32>) -> Result<Marks> {
+        if !self.has_heights {
+            return Ok(cutoff.pos_marks());
+        }
+        let parameters = self.client().chain_parameters().await?;
+        let bootstrap_height = parameters
+            .bootstrap_height
+            .context("the node does not report its bootstrap height; upgrade it")?;
+        cutoff
+            .dpos_marks(
+                bootstrap_height,
+                parameters.signed_height.unwrap_or(0),
+                final_height,
+            )
+            .context("the node's slot is out of range; check its clock")
+    }
+}
+
+fn slot_at(page: &ValidatorPage, time_s: u64) -> u64 {
+    time_s.saturating_sub(page.start_time.into()) / u64::from(page.slot_s.max(1))
+}

@@ -1,0 +1,56 @@
+//! Watermarks for keys whose signing history is lost: bounds on everything that they can have signed.
+//!
+//! The bounds do not use the keys' signatures on the chain, because no block need carry the last ones. ADR 32 has the proof.
+
+use crate::protection::Marks;
+
+/// By how many slots the lost machine may have signed ahead of the node's clock.
+const CLOCK_MARGIN_SLOTS: u64 = 2;
+
+/// The last slot, and its epoch, for which a machine that is off by now can have signed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Cutoff {
+    pub(crate) slot: u64,
+    pub(crate) epoch: u64,
+}
+
+impl Cutoff {
+    /// Returns the cutoff as of the current slot.
+    pub(crate) fn after(current_slot: u64, epoch_slots: u64) -> Self {
+        let slot = current_slot.saturating_add(CLOCK_MARGIN_SLOTS);
+        Self {
+            slot,
+            epoch: (slot - 1) / epoch_slots.max(1),
+        }
+    }
+
+    /// Returns the watermarks under `pos`: as if the key had cast the latest possible vote.
+    pub(crate) fn pos_marks(self) -> Marks {
+        Marks {
+            sealed: Some((self.slot, 0)),
+            voted: self.epoch.checked_sub(1).map(|source| (source, self.epoch)),
+            ..Marks::default()
+        }
+    }
+
+    /// Returns the watermarks under `dpos`; `None` if the height is out of range. `signed_height` is what recoveries make
+    /// seals state, and `final_height` that of a final block after the cutoff, if there is one.
+    pub(crate) fn dpos_marks(
+        self,
+        bootstrap_height: u32,
+        signed_height: u32,
+        final_height: Option<u32>,
+    ) -> Option<Marks> {
+        // No branch has more than one block per slot.
+        let gapless = bootstrap_height.checked_add(self.slot.try_into().ok()?)?;
+        let forged = gapless.max(signed_height);
+        let prevoted = final_height.unwrap_or(forged);
+        Some(Marks {
+            sealed: Some((self.slot, 0)),
+            forged,
+            prevoted,
+            prevoted_height: prevoted,
+            ..Marks::default()
+        })
+    }
+}
