@@ -25,6 +25,8 @@ STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md",
 STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")]
 # Pages about a program that is built on its own; its tests type them.
 TYPED_ELSEWHERE = ["docs/lightning.md"]
+# Its sections are alternatives, which test_replace_machine.py types.
+REPLACEMENT = "docs/replace-machine.md"
 # Its commands need a release build and a quiet machine.
 MEASUREMENTS = "docs/benchmarks.md"
 
