@@ -236,4 +236,5 @@ def test_a_recovery_accepts_a_restored_height_however_many_slots_were_empty(tmp_
     network.stop()
     height = int(re.search(r"--resume-sealing (\d+)", printed)[1])
     assert height > 4000
-    node_program("recover", "--data", tmp_path / "data/nodes/1", "--resume-sealing", height, tmp_path / "resumed.toml")
+    place = ["--data", tmp_path / "data/nodes/1", "--network", tmp_path / "data/network.toml"]
+    node_program("recover", *place, "--resume-sealing", height, tmp_path / "resumed.toml")
