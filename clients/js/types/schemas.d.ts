@@ -823,6 +823,11 @@ export interface components {
             set_aside?: number;
             /** @description Its settings. */
             settings: components["schemas"]["PayoutSettings"];
+            /**
+             * @description Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
+             *     are held. Absent if there are none.
+             */
+            unexplained_spends?: components["schemas"]["HashHex"][];
         };
         /** @description When and how a queue is paid. */
         PayoutSettings: {

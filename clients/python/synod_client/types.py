@@ -524,6 +524,7 @@ class PayoutQueue(TypedDict):
     restored: NotRequired[bool]
     set_aside: NotRequired[int]
     settings: PayoutSettings
+    unexplained_spends: NotRequired[list[str]]
 
 
 class RecordProof(TypedDict):
