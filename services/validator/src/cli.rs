@@ -110,6 +110,7 @@ fn paths(data: &Path, high_water: Option<&Path>) -> ProtectionPaths {
 /// Opens a protection database that must be there: one that is made anew by a start knows
 /// nothing of what its keys have signed.
 async fn open_existing(paths: &ProtectionPaths, options: ProtectionOptions) -> Result<Protection> {
+    paths.check_not_restoring()?;
     let chain_id = if options.accept_loss {
         Protection::chain_after_loss(paths).await?
     } else {

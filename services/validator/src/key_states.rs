@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{KeyState, ValidatorsQuery};
+use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
 use synod_service::Check;
 use tokio::time::sleep;
@@ -49,10 +50,17 @@ async fn fetch(nodes: &[NodeClient], state: &State) -> Option<BTreeMap<HashHex, 
     let node = nodes
         .iter()
         .find(|node| Some(node.root()) == status.node.as_deref())?;
-    let mut missing: BTreeMap<_, _> = status
-        .keys
-        .into_iter()
-        .map(|key| (key.delegate, key.key))
+    read(node, &status.keys).await
+}
+
+/// Reads the states of keys from a node.
+pub(crate) async fn read(
+    node: &NodeClient,
+    keys: &[ValidatorKey],
+) -> Option<BTreeMap<HashHex, KeyState>> {
+    let mut missing: BTreeMap<_, _> = keys
+        .iter()
+        .map(|key| (key.delegate.clone(), key.key))
         .collect();
     let mut states = BTreeMap::new();
     let mut query = ValidatorsQuery {

@@ -88,18 +88,33 @@ impl ProtectionPaths {
             high_water: data.with_file_name(name),
         }
     }
+
+    /// Returns the file that exists from the start of a restore until one completes.
+    pub(crate) fn restore_marker(&self) -> PathBuf {
+        self.database.with_file_name("restoring")
+    }
+
+    /// Correctness: a backup of both files looks whole, so only the marker shows that its watermarks are outdated.
+    pub(crate) fn check_not_restoring(&self) -> Result<(), ProtectionError> {
+        let marker = self.restore_marker();
+        if marker.try_exists().map_err(sqlx::Error::Io)? {
+            return Err(ProtectionError::Restoring(marker));
+        }
+        Ok(())
+    }
 }
 
 impl Protection {
     /// Opens the database of a chain, or makes it.
     ///
     /// # Errors
-    /// It is another chain's, in use, damaged, or behind the high-water file.
+    /// It is another chain's, in use, damaged, being restored, or behind the high-water file.
     pub async fn open(
         paths: &ProtectionPaths,
         chain_id: [u8; 32],
         options: ProtectionOptions,
     ) -> Result<Self, ProtectionError> {
+        paths.check_not_restoring()?;
         let state = open::open(paths, chain_id, options, None).await?;
         Ok(Self {
             chain_id,
@@ -108,16 +123,21 @@ impl Protection {
     }
 
     /// Makes the protection whole from whatever is left of it, and raises the watermarks of `keys` and of all known keys
-    /// to `floor`.
+    /// to `floor`. Returns the greatest resulting watermarks of `keys`.
     pub(crate) async fn restore(
         paths: &ProtectionPaths,
         chain_id: [u8; 32],
         keys: &[SealKey],
         floor: Marks,
-    ) -> Result<(), ProtectionError> {
+    ) -> Result<Marks, ProtectionError> {
         let options = ProtectionOptions { accept_loss: true };
-        let state = open::open(paths, chain_id, options, Some((keys, floor))).await?;
-        Ok(state.db.close().await?)
+        let mut state = open::open(paths, chain_id, options, Some((keys, floor))).await?;
+        let mut marks = floor;
+        for key in keys {
+            marks = marks.joined(&marks_of(&mut state.db, key).await?);
+        }
+        state.db.close().await?;
+        Ok(marks)
     }
 
     /// Reads the chain from the high-water file, or else from the database; `None` if both are missing or damaged.

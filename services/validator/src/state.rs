@@ -34,9 +34,19 @@ pub(crate) struct Progress {
     pub(crate) listed: BTreeMap<HashHex, KeyState>,
     /// The keys that had no reveal for their last block. Nodes cannot know this.
     pub(crate) exhausted: BTreeSet<HashHex>,
+    /// The delegates that vote only above a height which the chain has not reached, with that height.
+    pub(crate) votes_above: BTreeMap<HashHex, u32>,
 }
 
 impl Progress {
+    /// Describes the key that is the last to vote again.
+    pub(crate) fn withheld_votes(&self) -> Option<String> {
+        let (key, height) = self.votes_above.iter().max_by_key(|(_, height)| **height)?;
+        Some(format!(
+            "the key {key} seals, but votes only above height {height}; if that is far, bond a new key"
+        ))
+    }
+
     pub(crate) fn key_states(&self) -> BTreeMap<HashHex, KeyState> {
         let mut states = self.listed.clone();
         states.extend(self.exhausted.iter().map(|key| (*key, KeyState::Exhausted)));
@@ -72,6 +82,7 @@ impl State {
             defects: Vec::new(),
             listed: BTreeMap::new(),
             exhausted: BTreeSet::new(),
+            votes_above: BTreeMap::new(),
         };
         Self {
             chain_id,
@@ -104,7 +115,9 @@ impl State {
         let states = self.progress().key_states();
         let mut status = self.status();
         if status.phase == ValidatorPhase::Active {
-            status.last_error = key_states::problem(&states).or(status.last_error);
+            status.last_error = key_states::problem(&states)
+                .or(status.last_error)
+                .or_else(|| self.progress().withheld_votes());
         }
         ValidatorReport::new(status, states)
     }

@@ -183,6 +183,10 @@ impl Worker {
             }
         }
         self.memory.wait = None;
+        self.state
+            .progress()
+            .votes_above
+            .retain(|_, height| *height > response.height);
         if self.may_sign(&response) {
             self.unsent
                 .resend(&client, &self.signer, &self.memory.keys, &response.duties)
@@ -389,6 +393,7 @@ impl Worker {
         let Some(height) = first.sealed_height() else {
             return Err(first.into());
         };
+        self.unsent.remove(duty);
         let mut seal = Seal::decode(duty.seal.as_bytes()).map_err(|_| DutyError::Malformed)?;
         seal.previously_sealed = Height(height);
         let restated = SealDuty {
@@ -398,6 +403,13 @@ impl Worker {
         match self.seal_as_stated(&restated, slot_ms).await {
             // The first refusal has the height that a recovery needs.
             Err(DutyError::Sign(error)) if error.is_refusal() => Err(first.into()),
+            Ok(()) if height > duty.height => {
+                let mut progress = self.state.progress();
+                if progress.votes_above.insert(duty.key, height).is_none() {
+                    tracing::warn!(problem = progress.withheld_votes(), "a key does not vote");
+                }
+                Ok(())
+            }
             result => result,
         }
     }

@@ -9,6 +9,9 @@ import os
 import re
 import shutil
 import subprocess
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import documented
 import pytest
@@ -24,6 +27,10 @@ def run(name, *arguments, code=0):
     done = subprocess.run([program(name), *map(str, arguments)], capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stderr if code else done.stdout
+
+
+def restore(data, node, *arguments, code=0):
+    return run("synod-validator", "key", "restore", "--data", data, "--node", node, *arguments, code=code)
 
 
 class LiveNode(Node):
@@ -82,7 +89,7 @@ class Site:
         self.folder, self.spec = folder, folder / "data/network.toml"
         self.peer, self.machines, self.others = None, [], []
 
-    def found(self, engine, validators=4):
+    def found(self, engine, validators=4, **spec):
         self.engine, data = engine, self.spec.parent
         if engine == "pow":
             data.mkdir()
@@ -90,7 +97,7 @@ class Site:
         else:
             options = ["--engine", engine, "--nodes", "1", "--validators", str(validators), "--slot-time", "1s", "--mine", "manual"]
             # A slow test machine must not get the delegate jailed.
-            jail = {"jail_window_slots": 1024, "jail_misses": 1024}
+            jail = {"jail_window_slots": 1024, "jail_misses": 1024, **spec}
             network = network_with(self.folder, jail, *options) if engine == "dpos" else Network(self.folder, *options, "--epoch-slots=4")
             assert network.stop() == 0
             shutil.copytree(data / "nodes/1", self.folder / "peer/data")
@@ -119,6 +126,13 @@ class Site:
         while self.others:
             self.others.pop().stop()
 
+    def close(self):
+        self.stop_others()
+        for machine in self.machines:
+            machine.reader.close()
+        if self.peer:
+            self.peer.stop()
+
     def slot(self):
         return get(f"{self.peer.url}/v1/validators").json["slot"]
 
@@ -132,6 +146,8 @@ class Site:
 
     def back_up(self):
         self.old.follow("What to back up")
+        if self.engine in STAKED:
+            self.old.follow("A validator's keys")
         self.old.type("mv backup ../new")
 
     def restore_node(self, source="backup"):
@@ -159,11 +175,7 @@ class Site:
 def site(tmp_path):
     site = Site(tmp_path)
     yield site
-    site.stop_others()
-    for machine in site.machines:
-        machine.reader.close()
-    if site.peer:
-        site.peer.stop()
+    site.close()
 
 
 @pytest.mark.parametrize("source", ["backup", "snapshot"])
@@ -185,6 +197,8 @@ def test_a_miner_replaces_its_machine(site, source):
 @pytest.mark.parametrize("source", [pytest.param("backup", marks=extended), "snapshot"])
 def test_a_validator_replaces_its_machine(site, engine, source):
     old, new = site.found(engine)
+    if source == "snapshot":
+        old.type("rm -r backup")
     site.back_up()
     site.advance()
     old.kill()
@@ -294,6 +308,7 @@ def test_any_backup_is_restored_and_the_high_water_check_stays(site):
         ("rm validator.high-water validator/protection.sqlite*", "no slashing protection"),
         ("rm validator.high-water validator/protection.sqlite*; mv validator/keys validator/founder-keys", "key restore"),
         (r"printf '\377' > validator.high-water", "key restore"),
+        ("sed -i s/prevoted_height/prevoted_heighu/g validator/protection.sqlite", "key restore"),
         ("rm -f validator/*-wal; truncate -s 5000 validator/protection.sqlite", "malformed"),
         ("rm -f validator.high-water validator/*-wal; seq 9999 > validator/protection.sqlite", "key restore"),
     ]:
@@ -304,3 +319,107 @@ def test_any_backup_is_restored_and_the_high_water_check_stays(site):
         assert [file.parent.name for file in new.data.glob("*/*.key")] == ["keys"]
     new.type("rm -r validator && cp -a ../old/backup/validator .")
     assert "older copy" in run(*show, code=1)
+
+
+@pytest.fixture(scope="module")
+def halted(tmp_path_factory):
+    """A network whose only delegate is lost."""
+    site = Site(tmp_path_factory.mktemp("halted"))
+    try:
+        site.found("dpos", validators=1)
+        site.old.kill()
+        yield site
+    finally:
+        site.close()
+
+
+@pytest.fixture
+def backup(halted, tmp_path):
+    """An outdated data directory with its high-water file."""
+    return shutil.copytree(halted.old.folder / "backup", tmp_path / "backup") / "validator"
+
+
+def test_an_incomplete_restore_blocks_the_directory(halted, backup):
+    export = ["protection", "export", backup.parent / "signed.json"]
+    serve = ["--listen", f"127.0.0.1:{free_port()}"]
+    start = ["run", *serve, "--node", halted.peer.url]
+    assert "--before-recovery" in restore(backup, halted.peer.url, code=1)
+    (backup / "keys").rename(backup / "founder-keys")
+    for command in [export, start, [*start, "--dangerously-accept-protection-loss"], ["signer", *serve], ["key", "activate"]]:
+        assert "has not completed" in run("synod-validator", *command, "--data", backup, code=1)
+    restore(backup, halted.peer.url, "--before-recovery")
+    run("synod-validator", *export, "--data", backup)
+
+
+def test_a_restore_begun_by_mistake_is_withdrawn(halted, backup):
+    show = ["synod-validator", "protection", "show", "--data", backup]
+    before = run(*show)
+    restore(backup, halted.peer.url, backup / "missing.key", code=1)
+    os.remove(re.search("delete (.*) instead", run(*show, code=1))[1])
+    assert run(*show) == before
+
+
+@pytest.mark.parametrize("change", [{"time": 2**32 - 1}, {"warnings": ["This computer's date and time are off; synchronize the clocks"]}])
+def test_a_restore_refuses_a_slow_clock(halted, backup, change):
+    class SlowNode(BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = get(halted.peer.url + self.path).json | (change if self.path == "/v1/chain" else {})
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
+
+    with HTTPServer(("127.0.0.1", 0), SlowNode) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            assert "synchronize the clocks" in restore(backup, f"http://127.0.0.1:{server.server_port}", "--before-recovery", code=1)
+        finally:
+            server.shutdown()
+
+
+def test_a_restore_binds_no_directory_to_a_foreign_chain(halted, tmp_path):
+    run("synod-validator", "key", "new", "--founder", "--data", tmp_path / "other", "--passphrase-file", halted.old.folder / "pass")
+    refusal = restore(tmp_path / "new", halted.peer.url, "--before-recovery", *tmp_path.glob("other/*/*.key"), code=1)
+    assert halted.peer.chain()["chain_id"] in refusal and "is unregistered" in refusal
+    assert not (tmp_path / "new/protection.sqlite").exists() and not (tmp_path / "new.high-water").exists()
+
+
+def test_a_restore_replaces_a_truncated_key_file(halted, backup):
+    [good], [file] = halted.old.data.glob("keys/*"), backup.glob("keys/*")
+    os.truncate(file, 50)
+    assert str(file) in restore(backup, halted.peer.url, code=1)
+    for length in (50, good.stat().st_size - 1):
+        os.truncate(file, length)
+        restore(backup, halted.peer.url, "--before-recovery", good)
+        assert file.read_bytes() == good.read_bytes()
+
+
+@extended
+def test_a_delegate_is_restored_after_many_empty_slots(site):
+    old, new = site.found("dpos", time=int(time.time()) - 5000, unbonding_blocks=10000)
+    site.back_up()
+    old.kill()
+    site.restore_node()
+    new.follow("If finality needs the key")
+    for file in re.search("delete (.*) and (.*), and repeat", restore(new.data, new.node, code=1)).groups():
+        os.remove(file)
+    advice = restore(new.data, new.node)
+    assert "Bond a new key now" in advice
+    notice = "votes only " + re.search(r"above height \d+", advice)[0]
+    new.start_validator()
+    wait_for("the notice", lambda: notice in (new.status().get("last_error") or ""))
+    assert notice in new.reader.type("synod doctor --validator http://127.0.0.1:9334")[1]
+    new.type("curl -fs 127.0.0.1:9334/health/ready && kill $! && wait $!")
+    assert notice in (new.folder / "validator.log").read_text()
+
+    # A second delegate is lost, and the removal covers both keys.
+    site.stop_others()
+    wait_for("one tip", lambda: get(f"{new.node}/v1/chain").json["best_block_hash"] == site.peer.chain()["best_block_hash"])
+    new.kill()
+    site.peer.stop()
+    lost = (site.folder / "data/validators/4").rename(site.folder / "lost")
+    removals = " ".join("--remove " + run("synod-validator", "key", "list", "--data", data).split()[2] for data in (lost, new.data))
+    new.type(f"synod-node recover --data node --network network.toml {removals} removed.toml && cp removed.toml {site.spec}")
+    site.peer.start()
+    site.start_others()
+    site.advance()

@@ -1,22 +1,24 @@
-//! `synod-validator key restore`. Nothing is written before the watermarks are known, and it can be repeated.
+//! `synod-validator key restore`. It can be repeated, and the directory signs nothing from its start until it completes.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ChainStatus, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{ChainStatus, KeyState, ValidatorBody, ValidatorPage, ValidatorsQuery};
 use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
 use synod_seal::SealKey;
 use synod_service::DataDir;
+use synod_service::atomic_file::{self, Mode};
 use tokio::time::sleep;
 
 use super::{DataArgs, FOUNDER_KEYS, KEYS};
 use crate::clock::Clock;
+use crate::key_states;
 use crate::keys::KeyFile;
 use crate::nodes::{Node, NodeEndpoint, NodeProblem};
 use crate::protection::{Marks, Protection};
@@ -26,6 +28,10 @@ use crate::watch::{DoppelgangerWatch, Unrecorded};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The epochs or rounds after which the wait for a final block fails; it usually takes less than three.
 const MAX_WAIT_EPOCHS: u64 = 10;
+/// The blocks without a vote beyond which a new key is advised.
+const FAR_BLOCKS: u32 = 100;
+/// Part of a node's warning that its clock differs from those of its peers.
+const CLOCK_WARNING: &str = "date and time";
 const WAY_OUT: &str = "Repeat the command with --before-recovery, which prints how the network's \
                        operators then resume finality with `synod-node recover`";
 
@@ -50,35 +56,64 @@ impl RestoreKeys {
             self.place.check_directory_exists()?;
         }
         let data = DataDir::open(&self.place.data)?;
-        let files = self.key_files(&data)?;
         let paths = self.place.paths();
+        let marker = paths.restore_marker();
+        atomic_file::replace(&marker, b"", Mode::Private)
+            .with_context(|| marker.display().to_string())?;
+        let files = self.key_files(&data)?;
         let known = Protection::chain_after_loss(&paths).await?;
         let network = Network::connect(&self.node, known).await;
         let network = network.with_context(|| format!("the node {}", self.node))?;
         let cutoff = network.cutoff().await?;
+        let keys: Vec<_> = files.values().map(describe).collect();
+        network.check_keys(&keys, known.is_some()).await?;
         let final_height = if self.before_recovery {
             None
         } else {
-            let keys: Vec<_> = files.values().map(describe).collect();
             Some(network.final_height_after(cutoff, &keys).await?)
         };
-        let marks = network.marks(cutoff, final_height).await?;
+        let floor = network.marks(cutoff, final_height).await?;
+        let tip = network.chain_on_time().await?.height;
+        let prevoted = network.client().finality_status().await?.prevoted_height;
         let keys: Vec<_> = files.keys().copied().collect();
-        Protection::restore(&paths, network.chain_id.to_bytes(), &keys, marks).await?;
+        let marks = Protection::restore(&paths, network.chain_id.to_bytes(), &keys, floor).await?;
         install(&data, files.values())?;
+        fs::remove_file(marker)?;
+        fs::File::open(data.path())?.sync_all()?;
+        ensure!(
+            self.before_recovery
+                || prevoted.is_none_or(|it| marks.prevoted <= it.max(floor.prevoted)),
+            "earlier watermarks refuse every seal until height {}, and the chain is at {tip}. If they \
+             are from --before-recovery and no recovery followed, delete {} and {}, and repeat this command",
+            marks.prevoted,
+            paths.database.display(),
+            paths.high_water.display()
+        );
+        let slot = marks.sealed.map_or(cutoff.slot, |(slot, _)| slot);
         for key in keys {
-            println!("{key} is restored, and signs after slot {}", cutoff.slot);
+            println!("{key} is restored, and signs after slot {slot}");
         }
         println!("{}", self.next_step(network.has_heights, marks.forged));
+        let blocks = marks.forged.saturating_sub(tip);
+        if network.has_heights && !self.before_recovery && blocks > FAR_BLOCKS {
+            println!(
+                "That is {blocks} blocks away, and until then the network tolerates one failed delegate \
+                 fewer. Bond a new key now, while blocks still become final."
+            );
+        }
         Ok(())
     }
 
     /// Reads one file for each key, preferably the one that is in place.
     fn key_files(&self, data: &DataDir) -> Result<BTreeMap<SealKey, KeyFile>> {
-        let mut files = KeyFile::read_all(&data.join(FOUNDER_KEYS))?;
+        let mut files = Vec::new();
         for path in &self.files {
-            files.push(KeyFile::read(path).with_context(|| path.display().to_string())?);
+            let file = KeyFile::read(path).with_context(|| path.display().to_string())?;
+            file.repair_in(&data.join(FOUNDER_KEYS))?;
+            file.repair_in(&data.join(KEYS))?;
+            files.push(file);
         }
+        files.splice(..0, KeyFile::read_all(&data.join(FOUNDER_KEYS))?);
         files.extend(KeyFile::read_all(&data.join(KEYS))?);
         ensure!(
             !files.is_empty(),
@@ -156,6 +191,11 @@ impl Network {
             "its engine {} has no validators",
             chain.engine
         );
+        eprintln!(
+            "The network is {}, chain {}.",
+            chain.network, chain.chain_id
+        );
+        check_clock(&chain)?;
         if chain.initial_sync {
             eprintln!("Waiting for the node to sync.");
         }
@@ -186,6 +226,28 @@ impl Network {
         }
     }
 
+    /// Reads the chain, and fails if the node warns about its clock.
+    async fn chain_on_time(&self) -> Result<ChainStatus> {
+        let chain = self.synced_chain().await.context("the node")?;
+        check_clock(&chain)?;
+        Ok(chain)
+    }
+
+    /// Prints the keys' states. A directory is bound only to a chain that knows one of its keys.
+    async fn check_keys(&self, keys: &[ValidatorKey], is_bound: bool) -> Result<()> {
+        let states = key_states::read(self.client(), keys).await;
+        let states = states.context("cannot read the node's validators; repeat the command")?;
+        for (key, state) in &states {
+            eprintln!("The key {key} is {}.", state.name());
+        }
+        ensure!(
+            is_bound || states.values().any(|it| *it != KeyState::Unregistered),
+            "this chain knows none of the keys; name a synced node of their network with --node. \
+             Replace a key without stake with `synod-validator key new` in another directory"
+        );
+        Ok(())
+    }
+
     async fn validators(&self) -> Result<ValidatorPage> {
         let query = ValidatorsQuery {
             cursor: None,
@@ -196,6 +258,7 @@ impl Network {
 
     /// Correctness: a clock that is behind would give a cutoff before slots that were signed.
     async fn cutoff(&self) -> Result<Cutoff> {
+        let chain = self.chain_on_time().await?;
         let now_s = Clock::system().wall_ms() / 1000;
         let page = self.validators().await?;
         let local_slot = slot_at(&page, now_s);
@@ -204,7 +267,14 @@ impl Network {
             "the node's clock is in slot {}, but this machine's is in slot {local_slot}; synchronize the clocks",
             page.slot
         );
-        Ok(Cutoff::after(page.slot.max(local_slot), page.epoch_slots))
+        let cutoff = Cutoff::after(page.slot.max(local_slot), page.epoch_slots);
+        let tip_slot = slot_at(&page, chain.time.into());
+        ensure!(
+            tip_slot <= cutoff.slot,
+            "the node's clock is in slot {}, but its last block is of slot {tip_slot}; synchronize the clocks",
+            page.slot
+        );
+        Ok(cutoff)
     }
 
     /// Waits until a block after the cutoff is final, and returns its height. Fails if the keys sign meanwhile.
@@ -275,6 +345,13 @@ impl Network {
             )
             .context("the node's slot is out of range; check its clock")
     }
+}
+
+fn check_clock(chain: &ChainStatus) -> Result<()> {
+    if let Some(warning) = chain.warnings.iter().find(|it| it.contains(CLOCK_WARNING)) {
+        bail!("a restore needs the right time, but the node warns: {warning}");
+    }
+    Ok(())
 }
 
 fn slot_at(page: &ValidatorPage, time_s: u64) -> u64 {

@@ -14,6 +14,7 @@ use synod_keyfile::{
     create_private_file, random_bytes, read_private_file,
 };
 use synod_seal::SealKey;
+use synod_service::atomic_file::{self, Mode};
 
 use super::{SECRET_BYTES, SealingKey};
 use crate::protection::MAX_KEYS;
@@ -56,6 +57,9 @@ pub enum KeyFileError {
     /// No key could be derived of the passphrase.
     #[error("key file: {0}")]
     Kdf(#[from] KdfError),
+    /// One of a directory's files is damaged.
+    #[error("{0}: {1}; replace it with a good copy")]
+    Damaged(PathBuf, Box<Self>),
     /// Wrong passphrase, or the file was changed.
     #[error("wrong passphrase, or the file {0} was changed")]
     Passphrase(PathBuf),
@@ -65,6 +69,12 @@ pub enum KeyFileError {
     /// The operating system has no randomness.
     #[error(transparent)]
     NoRandomness(#[from] NoRandomness),
+}
+
+impl KeyFileError {
+    fn is_damage(&self) -> bool {
+        matches!(self, Self::Malformed(_) | Self::Header | Self::Kdf(_))
+    }
 }
 
 /// The public part of a key file.
@@ -128,6 +138,22 @@ impl KeyFile {
         write_new(directory, self.header.public(), &self.bytes)
     }
 
+    /// Replaces this key's file in a directory if that is damaged, and keeps the damaged one beside it.
+    pub(crate) fn repair_in(&self, directory: &Path) -> Result<(), KeyFileError> {
+        let path = path_in(directory, self.header.public());
+        let is_damaged = match Self::read(&path) {
+            // A file that is truncated in its ciphertext still parses.
+            Ok(other) => other.bytes != self.bytes && self.bytes.starts_with(&other.bytes),
+            Err(error) => error.is_damage(),
+        };
+        if !is_damaged {
+            return Ok(());
+        }
+        fs::copy(&path, path.with_extension("damaged"))
+            .and_then(|_| atomic_file::replace(&path, &self.bytes, Mode::Private))
+            .map_err(|error| io_error(&path, error))
+    }
+
     /// Returns where the file was read.
     pub(crate) fn path(&self) -> &Path {
         &self.path
@@ -172,7 +198,12 @@ impl KeyFile {
         for entry in entries {
             let path = entry.map_err(io)?.path();
             if path.extension().is_some_and(|it| it == EXTENSION) {
-                files.push(Self::read(&path)?);
+                match Self::read(&path) {
+                    Err(error) if error.is_damage() => {
+                        return Err(KeyFileError::Damaged(path, Box::new(error)));
+                    }
+                    file => files.push(file?),
+                }
             }
             if files.len() > MAX_KEYS {
                 return Err(KeyFileError::TooMany(directory.to_owned()));
@@ -207,10 +238,14 @@ impl KeyFile {
     }
 }
 
+fn path_in(directory: &Path, key: SealKey) -> PathBuf {
+    directory.join(format!("{key}.{EXTENSION}"))
+}
+
 fn write_new(directory: &Path, key: SealKey, bytes: &[u8]) -> Result<PathBuf, KeyFileError> {
-    synod_service::atomic_file::private::create_directory(directory)
+    atomic_file::private::create_directory(directory)
         .map_err(|error| io_error(directory, error))?;
-    let path = directory.join(format!("{key}.{EXTENSION}"));
+    let path = path_in(directory, key);
     create_private_file(&path, bytes)?;
     Ok(path)
 }

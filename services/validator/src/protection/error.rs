@@ -102,11 +102,19 @@ pub enum ProtectionError {
         /// The table.
         table: &'static str,
     },
+    /// A restore has begun, and none has completed.
+    #[error(
+        "`synod-validator key restore` has not completed; repeat it. Only if it was run by mistake, \
+         on a directory that is no copy and whose keys have signed nowhere else, delete {0} instead"
+    )]
+    Restoring(PathBuf),
     /// Another process has the database open.
     #[error("the protection database {0} is in use by another process")]
     InUse(PathBuf),
     /// The database failed.
-    #[error("the protection database failed: {0}")]
+    #[error(
+        "the protection database failed: {0}; if it is damaged, run `synod-validator key restore`"
+    )]
     Database(sqlx::Error),
     /// The schema could not be made.
     #[error(transparent)]
@@ -125,7 +133,17 @@ impl ProtectionError {
         const SQLITE_CORRUPT: u32 = 11;
         const SQLITE_NOTADB: u32 = 26;
         match self {
-            Self::Damaged { .. } | Self::HighWaterDamaged(_) => true,
+            Self::Damaged { .. }
+            | Self::HighWaterDamaged(_)
+            | Self::Database(sqlx::Error::ColumnNotFound(_) | sqlx::Error::ColumnDecode { .. }) => {
+                true
+            }
+            // The schema's version is checked first, so its tables and columns have to exist.
+            Self::Database(sqlx::Error::Database(error))
+                if error.message().starts_with("no such ") =>
+            {
+                true
+            }
             Self::Database(error) | Self::Schema(synod_schema::SchemaError::Sql(error)) => error
                 .as_database_error()
                 .and_then(|error| error.code()?.parse::<u32>().ok())
@@ -150,6 +168,7 @@ impl ProtectionError {
             Self::HighWaterNewer { .. } => "high-water-newer",
             Self::HighWaterIo { .. } => "high-water-io",
             Self::Damaged { .. } => "protection-damaged",
+            Self::Restoring(_) => "protection-restoring",
             Self::InUse(_) => "protection-in-use",
             Self::Database(_) | Self::Schema(_) => "protection-database",
             Self::Random(_) => "no-randomness",

@@ -559,10 +559,17 @@ async fn a_delegate_states_the_sealed_height_that_only_its_remote_signer_knows()
     }
     let (url, token) = start_signer(local_signer(folder.path(), 1).await).await;
     let signer = Signer::Remote(RemoteSigner::new(&url, token.reveal()).expect("a URL"));
-    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    let validator = Validator::start(&[node.start().await], signer, |config| {
+        config.data = Some(folder.path().to_owned());
+    })
+    .await;
     let status = validator.wait_for(|it| it.sealed + it.refused == 3).await;
     assert_eq!((status.sealed, status.refused), (2, 1));
     assert!(status.last_error.expect("a refusal").contains("but 18 was"));
+    for file in std::fs::read_dir(folder.path().join("unsent")).expect("a directory") {
+        let name = file.expect("a file").file_name();
+        assert!(!name.to_string_lossy().starts_with("6-"), "slot 6 is sent");
+    }
     let seal = find_seal(&node.chain().posted[1].transactions()[0]).expect("sealed");
     assert_eq!(seal.previously_sealed.0, 17);
     validator.stop().await;
