@@ -64,7 +64,7 @@ pub(crate) async fn load(reader: &Reader) -> Result<SharedSnapshot> {
     Ok(shared)
 }
 
-/// Validates the snapshot until that is done or shutdown begins.
+/// Validates the snapshot until that is done or shutdown begins; a second time if the node lacks its history.
 ///
 /// # Errors
 /// The snapshot is wrong or a [`StaleSnapshot`], or the storage of the second chain failed. Shutdown has begun.
@@ -72,14 +72,25 @@ pub(super) async fn run(config: NodeConfig, state: AppState, shutdown: Shutdown)
     let Some(snapshot) = state.snapshot.load_full() else {
         return Ok(());
     };
-    if snapshot.record.is_validated {
-        return Ok(());
+    let (record, directory) = (snapshot.record, config.data.join(DIRECTORY));
+    if record.is_validated {
+        if keep::missing(&state, record.height, config.prune.is_some()).is_none() {
+            // An interrupted second validation may have left its chain.
+            let _ = std::fs::remove_dir_all(&directory);
+            return Ok(());
+        }
+        tracing::info!("fetching the blocks below the snapshot again");
     }
-    let directory = config.data.join(DIRECTORY);
     let validated = validate(config, &state, &snapshot).await;
     match validated {
         Ok(false) => Ok(()),
-        Ok(true) => finish(&state, snapshot.record, &directory).await,
+        Ok(true) => finish(&state, record, &directory).await,
+        Err(error) if record.is_validated && !error.is::<StaleSnapshot>() => {
+            tracing::warn!(
+                "the blocks below the snapshot stay missing until the next start: {error:#}"
+            );
+            Ok(())
+        }
         Err(error) => {
             tracing::error!("{error:#}");
             shutdown.begin();
@@ -122,10 +133,15 @@ async fn validate(config: NodeConfig, state: &AppState, snapshot: &SnapshotState
         if !verify_blocks(state, &mut history, snapshot).await? {
             return Ok(false);
         }
-        let engine_state = state.reader.record(Record::ENGINE_STATE).await?;
-        history
-            .compare(record, engine_state.filter(|it| !it.is_empty()))
-            .await?;
+        if record.is_validated {
+            // The node may have left the snapshot's block since.
+            history.flush(None).await?;
+        } else {
+            let engine_state = state.reader.record(Record::ENGINE_STATE).await?;
+            history
+                .compare(record, engine_state.filter(|it| !it.is_empty()))
+                .await?;
+        }
         keep::copy_blocks(state, &history.reader, record.height, prunes).await
     };
     let validated = validated.await;
@@ -133,20 +149,26 @@ async fn validate(config: NodeConfig, state: &AppState, snapshot: &SnapshotState
     validated.and_then(|is_done| closed.map(|()| is_done))
 }
 
-/// Verifies all blocks up to the snapshot's; returns false when shutdown begins before.
+/// Verifies all blocks up to the snapshot's, or the missing ones of a validated snapshot; returns false when shutdown begins before.
 async fn verify_blocks(
     state: &AppState,
     history: &mut HistoryChain,
     snapshot: &SnapshotState,
 ) -> Result<bool> {
+    let last = match state.chain.prune_height() {
+        Some(lowest) if snapshot.record.is_validated => {
+            Height(lowest.saturating_sub(1)).min(snapshot.record.height)
+        }
+        _ => snapshot.record.height,
+    };
     let (mut turn, mut failures) = (0, 0);
     while !state.shutdown.is_stopping() {
         let height = history.height();
         snapshot.checked.store(height.0, Ordering::Release);
-        if height >= snapshot.record.height {
+        if height >= last {
             return Ok(true);
         }
-        let count = (snapshot.record.height.0 - height.0).min(BATCH_BLOCKS);
+        let count = (last.0 - height.0).min(BATCH_BLOCKS);
         let wanted = state
             .reader
             .active_chain(height.next(), count as usize)

@@ -130,7 +130,7 @@ impl HistoryChain {
     }
 
     /// Writes everything; returns whether the engine confirms a state.
-    async fn flush(&mut self, engine_state: Option<Bytes>) -> Result<bool> {
+    pub(super) async fn flush(&mut self, engine_state: Option<Bytes>) -> Result<bool> {
         let Some(mut node) = self.node.take() else {
             return Ok(true);
         };

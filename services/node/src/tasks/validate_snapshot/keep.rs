@@ -2,6 +2,8 @@
 //!
 //! The highest go first, so after every step the node is an ordinary pruned one.
 
+use std::ops::Range;
+
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use synod_node_core::MIN_BLOCKS_KEPT;
@@ -15,8 +17,16 @@ use crate::state::AppState;
 const STEP_BLOCKS: u32 = 8192;
 const STEP_BYTES: usize = 4 << 20;
 
-/// Copies the blocks up to `snapshot`; a node that prunes gets only those that it would never delete. Returns false
-/// when shutdown begins before.
+/// Returns the heights up to `snapshot` that the node lacks; if it prunes, only those that it would never delete.
+pub(super) fn missing(state: &AppState, snapshot: Height, prunes: bool) -> Option<Range<u32>> {
+    let next = state.chain.view().height.next();
+    let always_kept = next.0.saturating_sub(MIN_BLOCKS_KEPT);
+    let lowest = if prunes { always_kept.max(1) } else { 1 };
+    let end = state.chain.prune_height()?;
+    (lowest < end && end <= snapshot.next().0).then_some(lowest..end)
+}
+
+/// Copies the [`missing`] blocks; returns false when shutdown begins before.
 pub(super) async fn copy_blocks(
     state: &AppState,
     history: &Reader,
@@ -24,19 +34,10 @@ pub(super) async fn copy_blocks(
     prunes: bool,
 ) -> Result<bool> {
     while !state.shutdown.is_stopping() {
-        let always_kept = state
-            .chain
-            .view()
-            .height
-            .next()
-            .0
-            .saturating_sub(MIN_BLOCKS_KEPT);
-        let lowest = if prunes { always_kept.max(1) } else { 1 };
-        let end = state.chain.prune_height().unwrap_or(0);
-        if end <= lowest || end > snapshot.next().0 {
+        let Some(Range { start, end }) = missing(state, snapshot, prunes) else {
             return Ok(true);
-        }
-        let first = end.saturating_sub(STEP_BLOCKS).max(lowest);
+        };
+        let first = end.saturating_sub(STEP_BLOCKS).max(start);
         let blocks = read_highest(history, Height(first), end - first).await?;
         let stored = state
             .chain
