@@ -9,7 +9,7 @@ mod stability;
 pub(crate) mod sync;
 mod thresholds;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -87,9 +87,9 @@ impl Kind {
 pub(crate) struct Monitor {
     started: u64,
     thresholds: Thresholds,
-    /// Whether the node has caught up with its configured peers since its start.
-    has_synced: AtomicBool,
-    /// Whether it has had an outbound peer since its start.
+    /// The configured peers from which the first sync since the start is over.
+    synced: Mutex<BTreeSet<PeerId>>,
+    /// Whether the node has had an outbound peer, in this run or according to its address book.
     had_peer: AtomicBool,
     comparisons: Mutex<divergence::Comparisons>,
     /// When the node last had a peer.
@@ -107,13 +107,13 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(crate) fn new(spec: &ChainSpec, certificate_expiry: Option<u64>) -> Self {
+    pub(crate) fn new(spec: &ChainSpec, certificate_expiry: Option<u64>, had_peer: bool) -> Self {
         let recoveries = spec.recoveries.iter().enumerate();
         Self {
             started: clock::now(),
             thresholds: Thresholds::new(spec),
-            has_synced: false.into(),
-            had_peer: false.into(),
+            synced: Mutex::default(),
+            had_peer: had_peer.into(),
             comparisons: Mutex::default(),
             connected: clock::now().into(),
             certificate_expiry,
@@ -146,11 +146,12 @@ impl Monitor {
     }
 
     fn isolation(&self, peers: &[PeerState], now: u64, is_test: bool) -> Option<String> {
-        if !is_test && peers.iter().any(|it| it.is_connected && !it.is_inbound()) {
+        if peers.iter().any(|it| it.is_connected && !it.is_inbound()) {
             self.had_peer.store(true, Ordering::Relaxed);
         }
         let configured = peers.iter().find(|it| it.is_configured());
-        let expects_peers = configured.is_some() || self.had_peer.load(Ordering::Relaxed);
+        let expects_peers =
+            configured.is_some() || !is_test && self.had_peer.load(Ordering::Relaxed);
         if !expects_peers || sync::has_peer(peers) {
             self.connected.store(now, Ordering::Relaxed);
             return None;

@@ -71,6 +71,9 @@ pub trait NodeBackend: Clone + Send + Sync + 'static {
     /// Returns the tip of the active chain.
     fn tip(&self) -> Tip;
 
+    /// Names a block that was found invalid, with the rule that it breaks if that is stored.
+    fn describe_invalid(&self, hash: BlockHash) -> impl Future<Output = String> + Send;
+
     /// Returns how the consensus engine ranks the tips that peers claim.
     fn ranking(&self) -> Ranking;
 

@@ -13,6 +13,8 @@ use crate::state::AppState;
 
 /// For how many seconds handshakes must disagree: three in a row. A block reaches a peer sooner at any block time.
 const MIN_DIVERGED_S: u64 = 15;
+/// For how many seconds a peer that was dropped for its chain is reported. It is banned, so it may never return.
+const DROPPED_S: u64 = 600;
 
 /// What the handshakes of each peer have shown.
 pub(super) type Comparisons = BTreeMap<PeerId, Comparison>;
@@ -69,6 +71,8 @@ async fn compare_peer(state: &AppState, peer: &PeerState, last: Comparison) -> O
             let (name, cause) = (name(peer)?, cause(state, &view, peer, &theirs).await);
             let what = if is_shared {
                 "does not adopt this node's blocks"
+            } else if is_refused_as(peer, "time-too-new") {
+                "has blocks that are ahead of this node's clock"
             } else {
                 "is on another chain than this node"
             };
@@ -92,6 +96,10 @@ async fn is_active(state: &AppState, tip: Tip) -> Option<bool> {
     Some(state.reader.active_hash(tip.height).await.ok()? == Some(tip.hash))
 }
 
+fn is_refused_as(peer: &PeerState, code: &str) -> bool {
+    peer.refusal.as_ref().is_some_and(|it| it.starts_with(code))
+}
+
 fn name(peer: &PeerState) -> Option<String> {
     let url = peer.url.as_ref().map(ToString::to_string);
     url.or_else(|| peer.address.map(|it| format!("at {it}")))
@@ -112,12 +120,22 @@ async fn cause(state: &AppState, view: &ChainView, peer: &PeerState, theirs: &Ti
             "this node's tip is {ahead_s} s ahead of the peer's clock, and {allowed_s} s are allowed (time-too-new); \
              synchronize the clocks with NTP"
         )
+    } else if is_refused_as(peer, "bad-fork-prior-to-pruned")
+        && let Some(snapshot) = state.snapshot.load_full()
+        && state.chain.prune_height() == Some(snapshot.record.height.next().0)
+    {
+        let remedy = if peer.is_configured() {
+            "wait until it has fetched them from a peer that keeps all blocks"
+        } else {
+            "if the snapshot is stale, name a peer that you trust with --peer"
+        };
+        format!("that chain forks below this node's snapshot, where it has no blocks yet; {remedy}")
     } else if let Some(refusal) = &peer.refusal {
         format!("this node refuses its headers ({refusal})")
     } else if state.chain.prune_height() > Some(theirs.height.next().0) {
         "it needs blocks that this node has pruned; give it a peer that keeps all blocks".to_owned()
     } else {
-        "run `synod doctor --node` on the peer, and compare the final blocks and versions of both nodes".to_owned()
+        "look for `refusal=` in the peer's log, run `synod doctor --node` on it, and compare the final blocks and versions of both nodes".to_owned()
     }
 }
 
@@ -127,9 +145,24 @@ pub(super) fn warning(state: &AppState, peers: &[PeerState]) -> Option<String> {
     let (witnesses, comparisons) = (sync::witnesses(peers), lock(&state.monitor.comparisons));
     let diverged = |peer: &PeerState| comparisons.get(&peer.id).filter(|it| it.warning.is_some());
     let is_alone = witnesses.iter().all(|peer| diverged(peer).is_some());
-    witnesses.iter().find_map(|peer| {
+    let connected = witnesses.iter().find_map(|peer| {
         let comparison = diverged(peer)?;
         let is_split = peer.is_configured() && !comparison.is_shared;
         comparison.warning.clone().filter(|_| is_alone || is_split)
+    });
+    connected.or_else(|| {
+        let dropped = state.peers.registry().last_refused()?;
+        // The sessions of a peer that is dropped again and again are too short for a warning of their own.
+        let is_alone = witnesses.iter().all(|peer| {
+            peer.is_inbound() && sync::is_same_node(peer, &dropped) && comparisons.get(&peer.id).is_none_or(|it| !it.is_shared)
+        });
+        let is_recent = clock::now().abs_diff(dropped.last_seen?) <= DROPPED_S;
+        let (name, refusal) = (name(&dropped)?, dropped.refusal?);
+        (is_alone && is_recent && !super::is_test_network(state)).then(|| {
+            format!(
+                "The peer {name} was dropped for its chain ({refusal}), and no other peer confirms this node's; \
+                 compare the versions and chain specs of both nodes"
+            )
+        })
     })
 }

@@ -1,7 +1,5 @@
 //! Compares the node with its peers: whether it is behind them, has stopped catching up, or has another time.
 
-use std::sync::atomic::Ordering;
-
 use synod_gossip::PeerState;
 use synod_gossip::registry::PeerAhead;
 use synod_node_core::ChainView;
@@ -10,6 +8,7 @@ use synod_primitives::PeerId;
 use crate::clock;
 use crate::config::DevControl;
 use crate::http::dev::DevState;
+use crate::locks::lock;
 use crate::state::AppState;
 
 /// For how many seconds an inbound peer counts after its last request: three handshakes.
@@ -17,6 +16,20 @@ const INBOUND_SILENCE_S: u64 = 30;
 
 fn is_silent(peer: &PeerState) -> bool {
     peer.is_inbound() && peer.last_seen < Some(clock::now().saturating_sub(INBOUND_SILENCE_S))
+}
+
+/// Returns whether two connections claim to be with the same node.
+pub(super) fn is_same_node(one: &PeerState, other: &PeerState) -> bool {
+    let id = |peer: &PeerState| peer.handshake.as_ref().map(|it| it.node_id);
+    id(one) == id(other)
+}
+
+/// Returns whether an inbound peer has left this session for a newer one.
+fn is_replaced(peer: &PeerState, peers: &[PeerState]) -> bool {
+    peer.is_inbound()
+        && peers
+            .iter()
+            .any(|it| it.id > peer.id && it.address == peer.address && is_same_node(it, peer))
 }
 
 /// Returns whether any peer is connected.
@@ -32,7 +45,7 @@ pub(super) fn witnesses(peers: &[PeerState]) -> Vec<&PeerState> {
     let rank = |peer: &PeerState| (peer.is_configured(), !peer.is_inbound());
     let reachable = peers
         .iter()
-        .filter(|it| it.is_reachable() && !is_silent(it));
+        .filter(|it| it.is_reachable() && !is_silent(it) && !is_replaced(it, peers));
     let best = reachable.clone().map(rank).max();
     reachable.filter(|it| Some(rank(it)) == best).collect()
 }
@@ -64,18 +77,18 @@ pub(super) fn is_catching_up(state: &AppState, view: &ChainView, id: PeerId) -> 
         .any(|it| it.state.id == id && it.claim.is_being_met(&view.tip(), it.now_ms))
 }
 
-/// Ends the first sync once the node has met a configured peer, and is not catching up with any.
+/// Ends the first sync from each configured peer that the node has met and does not wait for.
 pub(crate) fn observe_first_sync(state: &AppState) {
-    if state
-        .peers
-        .registry()
-        .list()
+    let (peers, view) = (state.peers.registry().list(), state.chain.view());
+    let mut awaited = peers_ahead(state, &view);
+    awaited.retain(|it| reason_to_wait(state, &view, it).is_some());
+    let met = peers
         .iter()
-        .any(|it| it.is_connected && it.is_configured())
-        && template_refusal(state, &state.chain.view()).is_none()
-    {
-        state.monitor.has_synced.store(true, Ordering::Relaxed);
-    }
+        .filter(|it| it.is_connected && it.is_configured())
+        .map(|it| it.id);
+    let mut synced = lock(&state.monitor.synced);
+    synced.retain(|id| peers.iter().any(|it| it.id == *id));
+    synced.extend(met.filter(|id| awaited.iter().all(|it| it.state.id != *id)));
 }
 
 /// Returns a warning if a reachable peer's verified headers show that the node is far behind.
@@ -91,35 +104,48 @@ pub(crate) fn far_behind(state: &AppState, view: &ChainView) -> Option<String> {
 }
 
 /// Returns why miners get no templates, if the node is far behind a configured peer, or in its first sync from one.
-/// That peer is believed before its headers arrive, until the sync stalls.
+/// That peer is believed before its headers arrive, until the sync stalls without a known obstacle.
 ///
 /// Security: anyone can become a discovered peer. By withholding the blocks of its headers, it could otherwise stop all
 /// miners permanently, since they would never overtake those headers.
 pub(crate) fn template_refusal(state: &AppState, view: &ChainView) -> Option<String> {
     let peers = peers_ahead(state, view);
-    let own = view.tip();
-    // Tests connect nodes and mine at once.
-    let is_first =
-        !state.monitor.has_synced.load(Ordering::Relaxed) && !super::is_test_network(state);
     peers
         .iter()
         .filter(|it| it.state.is_configured())
-        .find_map(|peer| {
-            let is_believed = peer.state.is_connected && peer.claim.is_being_met(&own, peer.now_ms);
-            let is_far = peer.claim.is_far_ahead(&own, peer.now_ms)
-                || is_believed && peer.claim.is_far(&own);
-            let what = if is_far {
-                "far behind"
-            } else {
-                "in its first sync from"
-            };
-            let url = peer.state.url.as_ref()?;
-            (is_far || is_believed && is_first).then(|| format!(
-            "This node is {what} the peer {url}, at height {} of {}; wait until it has synced, \
-             or remove that peer if it does not deliver its blocks",
-            view.height, peer.height
-        ))
-        })
+        .find_map(|peer| reason_to_wait(state, view, peer))
+}
+
+fn reason_to_wait(state: &AppState, view: &ChainView, peer: &PeerAhead) -> Option<String> {
+    let own = view.tip();
+    // Tests connect nodes and mine at once.
+    let is_first =
+        !lock(&state.monitor.synced).contains(&peer.state.id) && !super::is_test_network(state);
+    let obstacle = if state.chain.is_storage_full() {
+        Some("it continues when its disk has space")
+    } else if peer.state.handshake.as_ref()?.prune_height > Some(own.height.next().0) {
+        Some("the next blocks must come from a peer that still has them")
+    } else {
+        None
+    };
+    let is_believed =
+        obstacle.is_some() || peer.state.is_connected && peer.claim.is_being_met(&own, peer.now_ms);
+    let what =
+        if peer.claim.is_far_ahead(&own, peer.now_ms) || is_believed && peer.claim.is_far(&own) {
+            "far behind"
+        } else if is_believed && is_first {
+            "in its first sync from"
+        } else {
+            return None;
+        };
+    let remedy = obstacle.unwrap_or(
+        "wait until it has synced, or remove that peer if it does not deliver its blocks",
+    );
+    let url = peer.state.url.as_ref()?;
+    Some(format!(
+        "This node is {what} the peer {url}, at height {} of {}; {remedy}",
+        view.height, peer.height
+    ))
 }
 
 /// Returns a warning if peers are ahead and none brings the node closer, unless the cause has a warning of its own.
@@ -128,6 +154,7 @@ pub(super) fn stall(state: &AppState, view: &ChainView) -> Option<String> {
     peers.retain(|peer| peer.state.is_configured() || !peer.claim.is_refuted());
     let has_cause = view.needs_trust.is_some()
         || view.heavier_invalid.is_some()
+        || state.chain.is_storage_full()
         || state
             .peers
             .downloads()

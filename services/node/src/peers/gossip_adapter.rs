@@ -8,7 +8,7 @@ use synod_gossip::{
 };
 use synod_mempool::{Arrival, Options, Rejected, RejectionClass};
 use synod_node_core::{
-    Accepted, Admission, Blame, Chain, Durability, HeaderSync, Placement, Refusal,
+    Accepted, Admission, Blame, BlockStatus, Chain, Durability, HeaderSync, Placement, Refusal,
     SubmittedTransaction,
 };
 use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
@@ -79,6 +79,13 @@ impl NodeBackend for GossipAdapter {
         self.chain.prune_height()
     }
 
+    async fn describe_invalid(&self, hash: BlockHash) -> String {
+        let record = self.reader.find_header(hash).await.ok().flatten();
+        record
+            .and_then(|it| describe_failure(&it.status))
+            .unwrap_or_else(|| format!("block {hash} is invalid"))
+    }
+
     async fn should_fetch(&self, theirs: Tip) -> bool {
         let query = self
             .chain
@@ -128,7 +135,7 @@ impl NodeBackend for GossipAdapter {
                 Err(_) if is_tolerant => Verdict::Declined,
                 Err(refusal) => blame(refusal),
             };
-            let refusal = judged.as_ref().err().map(ToString::to_string);
+            let refusal = describe_refusal(node.chain(), &page, judged.as_ref().err());
             let step = judged.unwrap_or_default();
             Ok(HeadersOutcome {
                 sync,
@@ -271,6 +278,35 @@ impl NodeBackend for GossipAdapter {
         // All are queued before the first one is awaited, so they are verified together.
         futures_util::future::join_all(admissions).await
     }
+}
+
+fn describe_failure(status: &BlockStatus) -> Option<String> {
+    match status {
+        BlockStatus::Failed { code, at } => Some(format!("block {at} is invalid: {code}")),
+        _ => None,
+    }
+}
+
+/// Names the block and the rule that keep a page of headers from being adopted. Known headers of an invalid branch
+/// cause no `refusal`.
+fn describe_refusal(
+    chain: &Chain,
+    page: &[(Header, Bytes)],
+    refusal: Option<&Refusal>,
+) -> Option<String> {
+    let tree = chain.tree();
+    let failure = |hash| describe_failure(&tree.entry(tree.find(hash)?).record.status);
+    let mut hashes = page.iter().map(|(header, _)| header.block_hash());
+    let Some(refusal) = refusal else {
+        return failure(hashes.next_back()?);
+    };
+    let at = refusal
+        .at
+        .or_else(|| hashes.find(|it| tree.find(*it).is_none()));
+    Some(match at {
+        Some(at) => failure(at).unwrap_or_else(|| format!("{refusal}; block {at}")),
+        None => refusal.to_string(),
+    })
 }
 
 fn blame(refusal: &Refusal) -> Verdict {

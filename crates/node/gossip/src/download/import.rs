@@ -41,14 +41,14 @@ impl<N: NodeBackend> BlockDownloads<N> {
                     () = self.queue.ready() => continue,
                 }
             };
-            self.finish(&block, verdict);
+            self.finish(&block, verdict).await;
             if verdict == Verdict::Unavailable {
                 // All results are awaited before any of these blocks is queued again, to keep their
                 // order. A block may be an orphan only because the node did not look at its parent.
                 while let Some((block, verdict)) = importing.next().await {
                     let retry = verdict == Verdict::Orphan;
                     let verdict = if retry { Verdict::Unavailable } else { verdict };
-                    self.finish(&block, verdict);
+                    self.finish(&block, verdict).await;
                 }
                 sleep(BUSY_DELAY).await;
             }
@@ -56,7 +56,7 @@ impl<N: NodeBackend> BlockDownloads<N> {
         }
     }
 
-    fn finish(&self, block: &ReceivedBlock, verdict: Verdict) {
+    async fn finish(&self, block: &ReceivedBlock, verdict: Verdict) {
         let result = match verdict {
             Verdict::Accepted => ImportResult::Accepted,
             Verdict::Orphan | Verdict::Declined => ImportResult::Declined,
@@ -66,6 +66,9 @@ impl<N: NodeBackend> BlockDownloads<N> {
                 ImportResult::Mutated
             }
             Verdict::Misbehavior => {
+                let refusal = self.node.describe_invalid(block.hash).await;
+                self.registry
+                    .record_refusal(block.from, verdict, Some(&refusal));
                 self.registry
                     .penalize(block.from, penalty::INVALID_BLOCK, "an invalid block");
                 ImportResult::Declined

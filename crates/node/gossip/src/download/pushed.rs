@@ -23,7 +23,7 @@ impl<N: NodeBackend> BlockDownloads<N> {
         let sync = self.registry.take_header_sync(peer);
         let outcome = self.node.process_headers(sync, page, has_more).await;
         self.registry
-            .update(peer, |state| state.refusal = outcome.refusal);
+            .record_refusal(peer, outcome.verdict, outcome.refusal.as_deref());
         match outcome.verdict {
             Verdict::Misbehavior => {
                 self.registry

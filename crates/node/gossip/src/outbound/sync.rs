@@ -44,9 +44,11 @@ impl<N: NodeBackend> Session<N> {
             let outcome = node
                 .process_headers(sync, page.headers, page.has_more)
                 .await;
-            self.context
-                .registry
-                .update(self.peer.id, |state| state.refusal = outcome.refusal);
+            self.context.registry.record_refusal(
+                self.peer.id,
+                outcome.verdict,
+                outcome.refusal.as_deref(),
+            );
             match outcome.verdict {
                 Verdict::Misbehavior => return Err(SessionError::Misbehavior("invalid headers")),
                 Verdict::Unavailable => return Err(SessionError::Busy),

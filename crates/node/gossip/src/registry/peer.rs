@@ -80,7 +80,7 @@ pub struct PeerState {
     pub misbehavior: u32,
     /// The latest error.
     pub last_error: Option<String>,
-    /// Why this node refused its latest page of headers, if it did.
+    /// Why this node refused its latest headers or block, if it did.
     pub refusal: Option<String>,
     /// The bytes exchanged with it.
     pub traffic: Arc<Traffic>,

@@ -35,6 +35,8 @@ pub(super) struct Peers<S> {
     pub(super) members: Vec<PeerId>,
     /// The bytes exchanged with peers that are gone.
     pub(super) past_traffic: Traffic,
+    /// The last peer that was dropped with a refused chain.
+    pub(super) last_refused: Option<PeerState>,
     next_id: PeerId,
 }
 
@@ -47,6 +49,7 @@ impl<S> Default for Peers<S> {
             removed_urls: BoundedSet::default(),
             members: Vec::new(),
             past_traffic: Traffic::default(),
+            last_refused: None,
             next_id: PeerId(0),
         }
     }

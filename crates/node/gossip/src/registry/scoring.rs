@@ -2,7 +2,8 @@
 
 use synod_primitives::PeerId;
 
-use super::{PeerRegistry, penalty};
+use super::{PeerRegistry, PeerState, penalty};
+use crate::backend::Verdict;
 use crate::net::{HostPrefix, PeerUrl};
 
 impl<S> PeerRegistry<S> {
@@ -27,6 +28,36 @@ impl<S> PeerRegistry<S> {
         });
     }
 
+    /// Records why this node refused a peer's latest headers or block, if it did, and logs a new reason.
+    pub(crate) fn record_refusal(&self, id: PeerId, verdict: Verdict, refusal: Option<&str>) {
+        let to_log = self.update(id, |state| {
+            let is_new = refusal.is_some() && state.refusal.as_deref() != refusal;
+            state.refusal = refusal.map(str::to_owned);
+            // The line about a dropped peer has the reason too.
+            let is_kept = verdict != Verdict::Misbehavior || state.origin.is_manual();
+            (is_new && is_kept).then(|| (state.url.clone(), state.address))
+        });
+        if let Some((url, address)) = to_log.flatten()
+            && self.may_log()
+        {
+            let url = url.as_ref().map(PeerUrl::as_str);
+            let address = address.map(tracing::field::display);
+            tracing::info!(
+                peer = id.0,
+                url,
+                address,
+                refusal,
+                "did not adopt a peer's blocks"
+            );
+        }
+    }
+
+    /// Returns the last peer that was dropped with a refused chain.
+    #[must_use]
+    pub fn last_refused(&self) -> Option<PeerState> {
+        self.lock().last_refused.clone()
+    }
+
     /// Adds to the misbehaviour score of a peer; drops and bans it at the limit.
     ///
     /// Security: a peer that the operator added is kept. Otherwise an attacker who can make it look
@@ -43,6 +74,10 @@ impl<S> PeerRegistry<S> {
             return;
         }
         let (url, address) = (state.url.clone(), state.address);
+        let refusal = state.refusal.clone();
+        if refusal.is_some() {
+            peers.last_refused = Some(state.clone());
+        }
         peers.remove(id);
         if let Some(url) = &url {
             peers.discouraged_urls.insert(url.clone());
@@ -58,7 +93,15 @@ impl<S> PeerRegistry<S> {
         }
         if self.may_log() {
             let url = url.as_ref().map(PeerUrl::as_str);
-            tracing::warn!(peer = id.0, url, why, "dropped a peer for misbehaviour");
+            let address = address.map(tracing::field::display);
+            tracing::warn!(
+                peer = id.0,
+                url,
+                address,
+                why,
+                refusal,
+                "dropped a peer for misbehaviour"
+            );
         }
     }
 }

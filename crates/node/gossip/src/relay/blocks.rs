@@ -51,6 +51,8 @@ impl<N: NodeBackend> Relay<N> {
             Verdict::Accepted => Ok(()),
             Verdict::Misbehavior => {
                 self.registry
+                    .record_refusal(peer, outcome.verdict, outcome.refusal.as_deref());
+                self.registry
                     .penalize(peer, penalty::INVALID_HEADERS, "an invalid header");
                 Err(BlockOutcome::Misbehavior)
             }
@@ -132,6 +134,9 @@ impl<N: NodeBackend> Relay<N> {
                 BlockOutcome::Misbehavior
             }
             Verdict::Misbehavior => {
+                let refusal = self.node.describe_invalid(hash).await;
+                self.registry
+                    .record_refusal(peer, Verdict::Misbehavior, Some(&refusal));
                 self.registry
                     .penalize(peer, penalty::INVALID_BLOCK, "an invalid block");
                 BlockOutcome::Misbehavior
