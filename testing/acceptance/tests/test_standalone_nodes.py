@@ -111,6 +111,9 @@ def test_a_node_from_a_snapshot_keeps_the_history_and_leaves_a_stale_block(tmp_p
     assert new.get("/v1/state").json == old.get("/v1/state").json
     assert new.process.stop() == 0
     tool("verify", "--data", new.data, "--level=4", "--blocks=20")
+    if prune_height:
+        new = start("new", spec, "--peer", old.url)
+        wait_for("the rest of the history", lambda: new.get(f"/v1/blocks/{blocks[0]}/raw").status == 200)
 
 
 @pytest.mark.parametrize("is_available", [True, False])
@@ -165,6 +168,14 @@ def test_only_the_first_sync_from_a_configured_peer_stops_mining(start, founded,
     wait_for("the claim", lambda: node.chain()["initial_sync"])
     assert node.get(TEMPLATE).status == 503
     wait_for("an unready node", lambda: node.get("/health/ready").status == 503)
+
+
+def test_a_peer_that_is_new_too_does_not_end_the_first_sync_from_another(start, founded, slow_peer):
+    node = start("node", founded, "--peer", start("fresh", founded).url)
+    wait_for("the connection", lambda: "connected to a peer" in node.log.read_text())
+    node.post("/v1/peers", {"url": slow_peer})
+    wait_for("the claim", lambda: node.chain()["initial_sync"])
+    assert node.get(TEMPLATE).status == 503
 
 
 def test_a_node_without_its_peers_leaves_a_premature_transaction_undecided(start, founded):
@@ -242,6 +253,59 @@ def test_a_founder_reports_the_loss_of_its_only_peer(start, founded):
     assert founder.chain()["warnings"] == []
     guest.process.kill()
     shake_hands_until(founder, lambda: founder.warns("cut off from its peers"))
+    assert founder.process.stop() == 0
+    founder = start("founder", founded)
+    founder.set_time(int(time.time()) + 60)
+    assert founder.warns("cut off from its peers")
+
+
+@pytest.mark.parametrize("is_alone", [True, False])
+def test_a_node_names_the_block_for_which_it_drops_a_peer(start, founded, is_alone):
+    node, guest = start("node", founded), start("guest", founded)
+    block = guest.mine(2)[0]
+    node.copy_blocks(guest, [block])
+    node.post("/dev/v1/chain/invalidate", {"hash": block})
+    if not is_alone:
+        node.mine(3, RIVAL)
+        witness = start("witness", founded, "--peer", node.url)
+        wait_for("the witness", lambda: witness.chain()["height"] == 3)
+        guest.mine(2)
+    guest.post("/v1/peers", {"url": node.url})
+    wait_for("the log line", lambda: f'address=127.0.0.1 why="invalid headers" refusal="block {block}' in node.log.read_text())
+    if is_alone:
+        wait_for("the warning", lambda: node.warns(f"block {block} is invalid"))
+    else:
+        assert not node.warns("was dropped")
+    assert node.get(TEMPLATE).status == 200
+
+
+def test_a_stale_snapshot_without_a_configured_peer_is_reported_with_the_remedy(tmp_path, start):
+    lost, peer = start("lost"), start("peer")
+    lost.mine(2)
+    peer.mine(3, RIVAL)
+    new = start("new", load_snapshot(lost, tmp_path))
+    new.post("/v1/peers/connections", {"url": peer.url, "dial": "once"})
+    shake_hands_until(new, lambda: new.warns("is on another chain"))
+    assert new.warns("snapshot") and new.warns("--peer")
+
+
+def test_a_slow_clock_is_not_reported_as_another_chain(start, founded):
+    peer, node = start("peer", founded), start("node", founded)
+    peer.set_time(int(time.time()) + 5000)
+    peer.mine(1)
+    node.post("/v1/peers", {"url": peer.url})
+    shake_hands_until(node, lambda: node.warns("time-too-new"))
+    assert not node.warns("another chain")
+
+
+def test_a_node_below_the_blocks_of_its_configured_peer_gives_no_work(tmp_path, start):
+    old = start("old")
+    old.mine(150)
+    spec = load_snapshot(old, tmp_path)
+    node = start("node", spec, "--peer", start("new", spec).url)
+    wait_for("the claim", lambda: node.chain()["initial_sync"])
+    response = node.get(TEMPLATE)
+    assert response.status == 503 and "a peer that still has them" in response.text
 
 
 def sha256d(data):
