@@ -68,7 +68,7 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
     let status = report.status;
     let remedy = match status.phase {
         ValidatorPhase::Active => {
-            // The error is about a key if one cannot seal, and otherwise about the last seal or vote.
+            // The error is about a key if one cannot seal or vote, and otherwise about the last seal or vote.
             let is_disabled = report.key_states.values().any(|state| {
                 matches!(
                     state,
@@ -76,7 +76,7 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
                 )
             });
             let problem = status.last_error.map(|error| {
-                if is_disabled {
+                if is_disabled || error.contains("votes only above") {
                     error
                 } else {
                     failed_duty(&error, status.refused)
