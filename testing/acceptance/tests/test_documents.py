@@ -20,7 +20,11 @@ SCHEMATHESIS = pathlib.Path(sys.executable).with_name("schemathesis")
 
 
 @pytest.fixture
-def regtest(tmp_path):
+def regtest(tmp_path, monkeypatch):
+    # Without HWI, a valid request for a wallet's signer gets 501. This one finds no device.
+    (tmp_path / "hwi").write_text("#!/bin/sh\necho '{\"error\": \"no such device\", \"code\": -3}'\n")
+    (tmp_path / "hwi").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     network = Network(tmp_path, "--preset", "regtest", "--nodes", "1")
     yield network
     assert network.stop() == 0
