@@ -23,7 +23,7 @@ class Shop:
         self.network, self.folder, self.files = network, folder, folder / "wallets"
         (folder / "password").touch(0o600)
         (folder / "password").write_text(WALLET_PASSPHRASE)
-        variables = {"SYNOD_WALLET_DIR": str(self.files), "SYNOD_EXPLORER": network.endpoints["explorer"]["api"]}
+        variables = {"SYNOD_WALLET_DIR": str(self.files), "SYNOD_EXPLORER": network.endpoints["explorer"]["esplora_root"]}
         self.program = Program(folder, variables, "synod-wallet", "serve")
         self.payee = Script(b"\x00\x14" + random.Random(folder.name).randbytes(20)).address(NETWORKS["regtest"])
 

@@ -69,7 +69,8 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 
 /// Those of [`routes()`] that wallets read beside the Esplora API.
 pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
-    revalidated(OpenApiRouter::new().routes(routes!(backend_info::backend_info)))
+    let routes = OpenApiRouter::new().routes(routes!(backend_info::backend_info));
+    revalidated(routes.routes(routes!(cpfp::cpfp)))
 }
 
 /// Routes that stay open.
