@@ -89,6 +89,11 @@ impl HotWallet {
         Ok(())
     }
 
+    /// Records a raw transaction that this wallet has signed for its caller to broadcast, so that it suggests no restore.
+    pub async fn expect_spend(&self, txid: Txid) -> Result<(), HotError> {
+        Ok(self.store.expect_spend(txid).await?)
+    }
+
     /// Returns the spends among the new transactions of a sync, with their heights.
     pub(super) fn new_spends(
         &self,

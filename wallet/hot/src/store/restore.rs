@@ -77,6 +77,16 @@ impl Store {
         Ok(())
     }
 
+    pub(crate) async fn expect_spend(&self, txid: Txid) -> Result<(), StoreError> {
+        let query =
+            sqlx::query("INSERT OR IGNORE INTO unexplained_spends VALUES (?, 'reconciled')");
+        query
+            .bind(&txid[..])
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
     /// Returns whether a spend had no attempt when a sync found it.
     pub(crate) async fn was_unexplained(&self, txid: Txid) -> Result<bool, StoreError> {
         let query = sqlx::query("SELECT 1 FROM unexplained_spends WHERE txid = ?").bind(&txid[..]);

@@ -164,6 +164,8 @@ pub(super) async fn sign(
         .read(|it| it.sign_raw(&mut transaction, &keys, given));
     let signed = signed.await.and_then(|it| it.map_err(HotError::Psbt));
     let signed = signed.map_err(of_hot)?.into_iter();
+    let txid = transaction.compute_txid();
+    wallet.hot().expect_spend(txid).await.map_err(of_hot)?;
     Ok(Json(SignedTransaction {
         raw: serialize(&transaction).into(),
         signed_inputs: signed.filter_map(|it| it.try_into().ok()).collect(),
