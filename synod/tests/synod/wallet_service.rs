@@ -2,8 +2,8 @@
 
 use synod_api::control::{FaucetPayment, MineNetworkBlocks, WaitFor};
 use synod_api::wallet::{
-    BondStake, CreatePayment, DelegateStake, PaymentDirection, Recipient, UnbondStake,
-    WalletPaymentState as State, WithdrawStake,
+    BondStake, CreatePayment, DelegateStake, PaymentBody, PaymentDirection, Recipient,
+    TransactionState, UnbondStake, WalletPaymentState as State, WithdrawStake,
 };
 use synod_api::{ControlClient, HashHex};
 
@@ -130,7 +130,10 @@ async fn stake_on(folder: &std::path::Path, engine: &str, kind: &str) -> (Networ
             .unbond("faucet", &unbond, Some("key"))
             .await
             .expect("repeated"),
-        unbonded
+        PaymentBody {
+            state: TransactionState::Confirmed,
+            ..unbonded
+        }
     );
     let after = wallets.stake("faucet").await.expect("the stake");
     let unbonding = after.stake.iter().find(|it| it.kind == "unbonding");

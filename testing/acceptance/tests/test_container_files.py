@@ -71,7 +71,7 @@ def test_the_alerts_name_only_metrics_that_services_export(tmp_path):
         (tmp_path / engine).mkdir()
         network = Network(tmp_path / engine, "--engine", engine, *more)
         try:
-            for root in [network.node(), network.pages, *(it["url"] for it in network.endpoints["validators"])]:
+            for root in [network.node(), network.pages, network.endpoints["wallet"]["url"], *(it["url"] for it in network.endpoints["validators"])]:
                 exported |= set(re.findall(r"^\w+", get(f"{root}/metrics").text, re.M))
         finally:
             assert network.stop() == 0

@@ -1,6 +1,7 @@
 """examples/exchange keeps each customer's account right under faults, and its queue drains without an operator.
 
-The variables of test_exchange.py choose the engine, the seed and the duration. SYNOD_EXCHANGE_VOLUMES=1 restores copied files instead of backups.
+The variables of test_exchange.py choose the engine, the seed and the duration.
+SYNOD_EXCHANGE_VOLUMES=1 restores copied files instead of backups.
 """
 
 import contextlib

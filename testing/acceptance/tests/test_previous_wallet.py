@@ -39,7 +39,8 @@ def respond(network, method, path, *rest):
 
 
 def lists(network):
-    return {name: respond(network, "GET", f"/{name}?limit=1000")["items"] for name in ("payments", "withdrawals", "payouts", "account-events")}
+    lists = ("payments", "withdrawals", "payouts", "account-events")
+    return {name: respond(network, "GET", f"/{name}?limit=1000")["items"] for name in lists}
 
 
 def next_request(chance, step, seen):

@@ -274,4 +274,5 @@ def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(sh
     shop.post("/payments", "order")
     shop.service.call("POST", "/v1/wallets", {"name": "imported", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "account": 0})
     for name in "watched", "imported":
-        assert shop.service.call("POST", f"/v1/wallets/{name}/psbts", {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}, "new")
+        body = {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}
+        assert shop.service.call("POST", f"/v1/wallets/{name}/psbts", body, "new")

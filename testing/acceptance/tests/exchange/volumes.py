@@ -60,7 +60,8 @@ class CustomersOnVolumes(Customers):
     def check(self):
         super().check()
         script = address_to_scriptpubkey(SOMEBODY).data
-        paid = collections.Counter(it.nValue for transaction in read_chain(self.deployment) for it in transaction.vout if it.scriptPubKey == script)
+        outputs = (it for transaction in read_chain(self.deployment) for it in transaction.vout)
+        paid = collections.Counter(it.nValue for it in outputs if it.scriptPubKey == script)
         for amount_sat, count in paid.items():
             self.journal.count("outcomes", "salary paid")
             if count > 1:
