@@ -248,8 +248,9 @@ def test_a_branch_of_its_own_is_reported_with_the_invalid_block(start):
 
 def test_a_founder_reports_the_loss_of_its_only_peer(start, founded):
     founder, guest = start("founder", founded), start("guest", founded)
+    guest.mine(1)
     founder.post("/v1/peers/connections", {"url": guest.url, "dial": "once"})
-    wait_for("the connection", lambda: "connected to a peer" in founder.log.read_text())
+    wait_for("the guest's block", lambda: founder.chain()["height"] == 1)
     assert founder.chain()["warnings"] == []
     guest.process.kill()
     shake_hands_until(founder, lambda: founder.warns("cut off from its peers"))

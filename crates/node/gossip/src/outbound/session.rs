@@ -130,6 +130,8 @@ impl<N: NodeBackend> Session<N> {
         // The reader ends with this connection, when it is dropped.
         let (_reader, mut messages) = StreamReader::start(self.client.clone());
         self.exchange_addresses().await?;
+        // A peer that was dialed directly enters the book only by announcing itself.
+        self.context.addresses.book().record_success(&self.url, now);
         let mut is_first = true;
         loop {
             self.exchange(&mut messages, is_first).await?;
