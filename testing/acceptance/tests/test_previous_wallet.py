@@ -16,12 +16,14 @@ from network import SOMEBODY
 PREVIOUS = os.environ.get("SYNOD_PREVIOUS_BIN")
 OPTIONS = ("--preset", "regtest", "--mine", "manual", "--nodes", "1", "--seed", "1", "--wallet", "shop=1btc")
 STEPS = 50
+# The length of a signature depends on the txids that it covers. Fees are compared.
+RANDOM_FIELDS = ("created_at", "vout", "vsize", "fee_rate_sat_vb")
 
 
 def comparable(value, txids):
     """Leaves out times and what is random: event ids, the order of a replacement's outputs, and so txids, which are numbered."""
     if isinstance(value, dict):
-        kept = {key: item for key, item in value.items() if key not in ("created_at", "vout") and not str(item).startswith("evt_")}
+        kept = {key: item for key, item in value.items() if key not in RANDOM_FIELDS and not str(item).startswith("evt_")}
         if "recipients" in kept:
             kept["recipients"] = sorted(kept["recipients"], key=lambda it: it["amount_sat"])
         return {key: comparable(item, txids) for key, item in kept.items()}
@@ -39,8 +41,8 @@ def respond(network, method, path, *rest):
 
 
 def lists(network):
-    lists = ("payments", "withdrawals", "payouts", "account-events")
-    return {name: respond(network, "GET", f"/{name}?limit=1000")["items"] for name in lists}
+    names = ("payments", "withdrawals", "payouts", "account-events")
+    return {name: respond(network, "GET", f"/{name}?limit=1000")["items"] for name in names}
 
 
 def next_request(chance, step, seen):
