@@ -1,7 +1,8 @@
 //! `cargo xtask dist`: an archive and a Debian package of all programs under `target/dist`.
 //!
-//! Both hold the same files, laid out as below `/usr`. The same programs give the same bytes: the
-//! order is sorted, the owner is root, and every time is that of the commit.
+//! Both hold the same files, laid out as below `/usr`; the package adds the units and settings of
+//! `packaging/`. The same programs give the same bytes: the order is sorted, the owner is root, and
+//! every time is that of the commit.
 
 mod archive;
 mod debian;
@@ -108,8 +109,9 @@ pub fn package(programs: &Path, out: &Path, release: &Release) -> Result<Vec<Pat
     if root.exists() {
         fs::remove_dir_all(&root)?;
     }
-    tree::build(&root, programs)?;
-    let mut made = vec![archive::write(&root, out, release)?];
+    let usr = root.join("usr");
+    tree::build(&usr, programs)?;
+    let mut made = vec![archive::write(&usr, out, release)?];
     if let Some(architecture) = debian::architecture(&release.target) {
         made.push(debian::write(&root, out, release, architecture)?);
     }

@@ -1,5 +1,6 @@
 //! Reproducible archives, whose bytes depend only on names and contents.
 
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -34,20 +35,17 @@ impl<W: Write> Archive<W> {
             return self.add(EntryType::Regular, name, mode, size, file);
         }
         self.add(EntryType::Directory, name, 0o755, 0, io::empty())?;
-        let entries: Result<Vec<_>, _> = fs::read_dir(from)?.collect();
-        let mut names: Vec<_> = entries?.iter().map(fs::DirEntry::file_name).collect();
-        names.sort();
-        for entry in names {
+        for entry in sorted_names(from)? {
             self.add_tree(&from.join(&entry), &name.join(&entry))?;
         }
         Ok(())
     }
 
     /// Adds one file of our own making.
-    pub(super) fn add_text(&mut self, name: &str, text: &str) -> Result<()> {
+    pub(super) fn add_text(&mut self, name: &str, mode: u32, text: &str) -> Result<()> {
         let size = text.len() as u64;
         let name = Path::new(name);
-        self.add(EntryType::Regular, name, 0o644, size, text.as_bytes())
+        self.add(EntryType::Regular, name, mode, size, text.as_bytes())
     }
 
     fn add(
@@ -73,6 +71,14 @@ impl<W: Write> Archive<W> {
     pub(super) fn finish(self) -> Result<W> {
         Ok(self.tar.into_inner()?.finish()?)
     }
+}
+
+/// The names of a directory's entries, sorted.
+pub(super) fn sorted_names(directory: &Path) -> Result<Vec<OsString>> {
+    let entries: Result<Vec<_>, _> = fs::read_dir(directory)?.collect();
+    let mut names: Vec<_> = entries?.iter().map(fs::DirEntry::file_name).collect();
+    names.sort();
+    Ok(names)
 }
 
 /// Programs are the files in `bin`; the modes of a checkout's files depend on its user.

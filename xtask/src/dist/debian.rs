@@ -6,8 +6,9 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use super::archive::Archive;
+use super::archive::{Archive, sorted_names};
 use super::{PROGRAMS, Release};
+use crate::metadata;
 
 /// What the package libc6 brings, with libgcc-s1, on which it depends itself.
 const LIBC6: [&str; 7] = [
@@ -30,17 +31,28 @@ pub(super) fn architecture(target: &str) -> Option<&'static str> {
     }
 }
 
-/// Writes `synod_VERSION_ARCHITECTURE.deb`.
+/// Adds units and settings to `root`, and writes it as `synod_VERSION_ARCHITECTURE.deb`.
 pub(super) fn write(
     root: &Path,
     out: &Path,
     release: &Release,
     architecture: &str,
 ) -> Result<PathBuf> {
+    let sources = metadata::root().join("packaging");
+    write_units(&sources.join("systemd"), root)?;
+    let conffiles = copy_settings(&sources.join("etc"), root)?;
+    let description = control_file(root, release, architecture)?;
     let mut control = Archive::new(Vec::new(), release);
-    control.add_text("control", &control_file(root, release, architecture)?)?;
+    control.add_text("control", 0o644, &description)?;
+    control.add_text("conffiles", 0o644, &conffiles)?;
+    for name in ["postinst", "postrm", "prerm"] {
+        let script = fs::read_to_string(sources.join("debian").join(name)).context(name)?;
+        control.add_text(name, 0o755, &script)?;
+    }
     let mut files = Archive::new(Vec::new(), release);
-    files.add_tree(root, Path::new("usr"))?;
+    for name in sorted_names(root)? {
+        files.add_tree(&root.join(&name), Path::new(&name))?;
+    }
     let members = [
         ("debian-binary", b"2.0\n".to_vec()),
         ("control.tar.gz", control.finish()?),
@@ -57,10 +69,36 @@ pub(super) fn write(
     Ok(path)
 }
 
+/// Writes each unit, followed by the settings that all of them share.
+fn write_units(from: &Path, root: &Path) -> Result<()> {
+    let to = root.join("usr/lib/systemd/system");
+    fs::create_dir_all(&to)?;
+    let common = fs::read_to_string(from.join("common.conf"))?;
+    for name in sorted_names(from)? {
+        let unit = from.join(&name);
+        if unit.extension().is_some_and(|it| it == "service") {
+            fs::write(to.join(name), fs::read_to_string(unit)? + &common)?;
+        }
+    }
+    Ok(())
+}
+
+/// Fills `/etc/synod`. Returns the list `conffiles`, by which dpkg keeps the operator's changes.
+fn copy_settings(from: &Path, root: &Path) -> Result<String> {
+    let to = root.join("etc/synod");
+    fs::create_dir_all(&to)?;
+    let mut conffiles = String::new();
+    for name in sorted_names(from)? {
+        fs::copy(from.join(&name), to.join(&name))?;
+        conffiles += &format!("/etc/synod/{}\n", name.to_string_lossy());
+    }
+    Ok(conffiles)
+}
+
 fn control_file(root: &Path, release: &Release, architecture: &str) -> Result<String> {
     let version = &release.version;
     let size = size_of(root)?.div_ceil(1024);
-    let libc = libc_version(&root.join("bin"))?;
+    let libc = libc_version(&root.join("usr/bin"))?;
     Ok(format!(
         "\
 Package: synod
@@ -68,7 +106,7 @@ Version: {version}
 Architecture: {architecture}
 Maintainer: Synod maintainers <maintainers@synod.invalid>
 Installed-Size: {size}
-Depends: libc6 (>= {libc})
+Depends: libc6 (>= {libc}), passwd
 Recommends: ca-certificates
 Section: net
 Priority: optional

@@ -23,13 +23,16 @@ License: MIT or Apache-2.0
  that the programs are linked with in third-party-licences.txt.
 ";
 
-/// Fills `root` with programs, man pages, completions and licences.
+/// Fills `root` with programs, man pages, completions, alert rules and licences.
 pub(super) fn build(root: &Path, programs: &Path) -> Result<()> {
     copy_programs(programs, &root.join("bin"))?;
     let share = root.join("share");
     let synod = root.join("bin/synod");
     execute(Command::new(synod).arg("manuals").arg(&share))?;
     compress_pages(&share.join("man/man1"))?;
+    fs::create_dir_all(share.join("synod"))?;
+    let alerts = metadata::root().join("docker/prometheus/alerts.yml");
+    fs::copy(alerts, share.join("synod/alerts.yml")).context("alerts.yml")?;
     write_licences(&share.join("doc/synod"))
 }
 

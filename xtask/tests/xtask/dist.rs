@@ -26,7 +26,7 @@ fn entries(archive: impl Read, root: &str, time: u64) -> BTreeSet<String> {
     entries.collect()
 }
 
-/// The members of a Debian package: version, control file, paths below `usr`.
+/// The members of a Debian package: version, control file, paths.
 fn read_package(path: &Path, time: u64) -> (String, String, BTreeSet<String>) {
     let mut package = ar::Archive::new(File::open(path).expect("there"));
     let mut version = String::new();
@@ -36,10 +36,10 @@ fn read_package(path: &Path, time: u64) -> (String, String, BTreeSet<String>) {
     let control = package.next_entry().expect("the control files");
     let control = read_control(control.expect("read"));
     let member = package.next_entry().expect("the files").expect("read");
-    (version, control, entries(member, "usr", time))
+    (version, control, entries(member, "", time))
 }
 
-/// The text of the only control file.
+/// The text of the file `control`.
 fn read_control(archive: impl Read) -> String {
     let mut archive = tar::Archive::new(GzDecoder::new(archive));
     let mut entries = archive.entries().expect("a tar");
@@ -87,10 +87,15 @@ fn archive_and_package_hold_programs_pages_completions_and_licences() {
         .iter()
         .filter(|it| it.extension().is_some_and(|it| it == "deb"))
     {
-        let (version, control, same_files) = read_package(package, release.time);
+        let (version, control, paths) = read_package(package, release.time);
         assert_eq!(version, "2.0\n");
         assert!(control.contains("\nDepends: libc6 (>= 2."), "{control}");
         assert!(control.contains("\nRecommends: ca-certificates\n"));
+        let below_usr = paths.iter().filter_map(|it| it.strip_prefix("usr"));
+        let same_files: BTreeSet<_> = below_usr
+            .map(|it| it.trim_start_matches('/').to_owned())
+            .filter(|it| !it.starts_with("lib"))
+            .collect();
         assert_eq!(same_files, files);
         check_with_dpkg(package, out.path());
     }
@@ -101,7 +106,7 @@ fn archive_and_package_hold_programs_pages_completions_and_licences() {
 fn check_with_dpkg(package: &Path, out: &Path) {
     let root = out.join("root");
     let unpacked = Command::new("dpkg-deb")
-        .arg("-x")
+        .arg("--raw-extract")
         .arg(package)
         .arg(&root)
         .status();
@@ -114,6 +119,38 @@ fn check_with_dpkg(package: &Path, out: &Path) {
         .arg("--version")
         .output();
     assert!(version.expect("it starts").stdout.starts_with(b"synod "));
+    check_services(&root);
+}
+
+/// The package has what the acceptance tests install from its sources, and enables no unit.
+fn check_services(root: &Path) {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../packaging");
+    let source = |path: &str| fs::read_to_string(sources.join(path)).expect(path);
+    let packaged = |path: &str| fs::read_to_string(root.join(path)).expect(path);
+    let count = |path: &str| fs::read_dir(root.join(path)).expect(path).count();
+    let services = ["explorer", "miner", "node", "rpc", "validator", "wallet"];
+    let mut settings = vec!["environment".to_owned(), "nginx.conf".to_owned()];
+    for name in services {
+        let unit = source(&format!("systemd/synod-{name}.service"));
+        assert_eq!(
+            packaged(&format!("usr/lib/systemd/system/synod-{name}.service")),
+            unit + &source("systemd/common.conf")
+        );
+        settings.push(format!("{name}.toml"));
+    }
+    assert_eq!(count("usr/lib/systemd/system"), services.len());
+    assert_eq!(count("etc"), 1);
+    for name in settings {
+        let path = format!("etc/synod/{name}");
+        assert_eq!(packaged(&path), source(&format!("etc/{name}")));
+        assert!(packaged("DEBIAN/conffiles").contains(&format!("/{path}\n")));
+    }
+    for name in ["postinst", "postrm", "prerm"] {
+        let script = source(&format!("debian/{name}"));
+        assert_eq!(packaged(&format!("DEBIAN/{name}")), script);
+    }
+    let alerts = source("../docker/prometheus/alerts.yml");
+    assert_eq!(packaged("usr/share/synod/alerts.yml"), alerts);
 }
 
 fn check_sums(out: &Path, count: usize) {
