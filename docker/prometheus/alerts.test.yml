@@ -19,7 +19,47 @@ tests:
           - { labels: '{alertname="ServiceDown", job="a", instance="miner"}', value: 1 }
           - { labels: '{alertname="ServiceDown", job="gone", instance="node"}', value: 1 }
 
-  - name: a chain stands still when none of its nodes has a new block
+  - name: the outage of a whole network is reported until it ends
+    interval: 1m
+    input_series:
+      - { series: 'up{job="a", instance="node"}', values: 1 0x1600 1x5 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 2h, exp_samples: &down [{ labels: '{alertname="ServiceDown", job="a", instance="node"}', value: 1 }] }
+      - { expr: *firing, eval_time: 1601m, exp_samples: *down }
+      - { expr: *firing, eval_time: 1602m, exp_samples: [] }
+
+  - name: the time without a block follows the block time of the chain
+    interval: 1m
+    input_series:
+      - { series: 'synod_block_interval_seconds{job="fast"}', values: 1x210 }
+      - { series: 'synod_tip_time_seconds{job="fast"}', values: 0x210 }
+      - { series: 'synod_block_interval_seconds{job="slow"}', values: 600x210 }
+      - { series: 'synod_tip_time_seconds{job="slow"}', values: 0x210 }
+      - { series: 'synod_block_interval_seconds{job="on demand"}', values: 0x210 }
+      - { series: 'synod_tip_time_seconds{job="on demand"}', values: 0x210 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 2m, exp_samples: [] }
+      - { expr: *firing, eval_time: 3m, exp_samples: [&fast { labels: '{alertname="NoNewBlocks", job="fast"}', value: 1 }] }
+      - { expr: *firing, eval_time: 201m, exp_samples: [*fast] }
+      - { expr: *firing, eval_time: 202m, exp_samples: [*fast, { labels: '{alertname="NoNewBlocks", job="slow"}', value: 1 }] }
+
+  - name: a check or an upstream fails for a minute
+    interval: 1m
+    input_series:
+      - { series: 'synod_health_check{job="bad", check="explorer"}', values: 1x7 0 0 }
+      - { series: 'synod_health_check{job="bad", check="sync"}', values: 1x9 }
+      - { series: 'synod_health_check{job="brief", check="explorer"}', values: 1x8 0 }
+      - { series: 'synod_upstream_usable{job="bad", upstream="one"}', values: 1x7 0 0 }
+      - { series: 'synod_upstream_usable{job="bad", upstream="two"}', values: 1x9 }
+      - { series: 'synod_upstream_usable{job="brief", upstream="one"}', values: 1x8 0 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="HealthCheckFails", job="bad"}', value: 1 }
+          - { labels: '{alertname="UpstreamUnusable", job="bad"}', value: 1 }
+
+  - name: without a block time, a chain stands still when none of its nodes has had a block for five minutes
     interval: 1m
     input_series:
       - { series: 'synod_tip_time_seconds{job="a", instance="1"}', values: 0x9 }

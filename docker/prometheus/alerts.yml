@@ -2,18 +2,33 @@
 groups:
   - name: synod
     rules:
-      # A network of which nothing has answered for an hour is meant to be down.
+      # A network that has never responded was not started. Once raised, the alert sustains itself, also over a restart of Prometheus.
       - alert: ServiceDown
-        expr: up == 0 and on (job) max by (job) (max_over_time(up[1h])) == 1
+        expr: up == 0 and on (job) (max_over_time(up[1d]) == 1 or last_over_time(ALERTS{alertname="ServiceDown"}[1d]))
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} does not answer" }
 
-      - alert: NoNewBlocks
-        expr: time() - max by (job) (synod_tip_time_seconds) > 300
+      - alert: HealthCheckFails
+        expr: synod_health_check == 0
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.job }} has had no block for five minutes" }
+        annotations: { summary: "{{ $labels.instance }} fails its check {{ $labels.check }}; GET /health/ready has the cause" }
+
+      - alert: UpstreamUnusable
+        expr: synod_upstream_usable == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot use {{ $labels.upstream }}" }
+
+      # An interval of 0 means blocks on demand. Nodes of earlier releases report none.
+      - alert: NoNewBlocks
+        expr: >
+          time() - max by (job) (synod_tip_time_seconds) > clamp_min(20 * max by (job) (synod_block_interval_seconds > 0), 60)
+            or (time() - max by (job) (synod_tip_time_seconds) > 300 unless on (job) synod_block_interval_seconds)
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.job }} has had no block for {{ $value | humanizeDuration }}" }
 
       - alert: StorageFull
         expr: synod_storage_full == 1
