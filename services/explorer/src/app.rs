@@ -17,6 +17,7 @@ use synod_explorer_index::index::Indexer;
 use synod_explorer_index::lightning::Lightning;
 use synod_explorer_index::node::Node;
 use synod_explorer_index::snapshot::Snapshots;
+use synod_explorer_index::store::{Store, Writer};
 use synod_service::{
     AccessPolicy, App, DataDir, Health, Metrics, ServiceFuture, Shutdown, ignore_trailing_slash,
     serve,
@@ -80,7 +81,11 @@ async fn follow_and_serve(
     shutdown: Shutdown,
 ) -> Result<(), ExplorerError> {
     let data = DataDir::open(&config.data)?;
-    let (store, writer) = index_file::open(&config, &data).await?;
+    let node = Node::from_pool(config.nodes()?);
+    let Some((store, writer)) = open_index(&config, &data, &listeners.main, &shutdown).await?
+    else {
+        return Ok(());
+    };
     let live = config.handle.live.clone();
     let snapshots = Snapshots::new(store.clone());
     let mut indexer = Indexer::new(writer, snapshots.clone()).await?;
@@ -89,10 +94,6 @@ async fn follow_and_serve(
         indexer.clear().await?;
     }
     indexer.apply_backlog().await?;
-    let node = match &config.failover {
-        Some(client) => Node::switchable(client.clone()),
-        None => Node::new(NodeClient::new(&config.node_url)?),
-    };
     let (clock, catch_up_timeout) = (Clock::default(), config.catch_up_timeout);
     let (follower, handle) = Follower::new(
         indexer,
@@ -174,6 +175,22 @@ async fn follow_and_serve(
     explorer.snapshots.close().await;
     followed?;
     Ok(())
+}
+
+/// Opens the index, and waits for a database server that is down; `None` at shutdown.
+async fn open_index(
+    config: &ExplorerConfig,
+    data: &DataDir,
+    listener: &TcpListener,
+    shutdown: &Shutdown,
+) -> Result<Option<(Store, Writer)>, ExplorerError> {
+    let open = || index_file::open(config, data);
+    if config.database.is_none() {
+        return open().await.map(Some);
+    }
+    let app = || App::new(Document::openapi(), &config.limits).access(config.access.clone());
+    let is_down = |error: &ExplorerError| matches!(error, ExplorerError::DatabaseDown(_));
+    synod_service::wait_for_dependency("database", (listener, app), shutdown, open, is_down).await
 }
 
 /// Starts the tasks that end with the shutdown.

@@ -7,8 +7,8 @@ use std::time::Duration;
 use synod_api::NodeClient;
 use synod_api::node::Retarget;
 use synod_explorer_index::names::Names;
+use synod_service::upstreams::Nodes;
 use synod_service::{AccessPolicy, Limits};
-use tokio::sync::watch;
 
 use crate::console::Console;
 use crate::electrum::ElectrumConfig;
@@ -18,10 +18,10 @@ use crate::handle::ExplorerHandle;
 /// What an explorer needs to run.
 #[derive(Clone, Debug)]
 pub struct ExplorerConfig {
-    /// The base URL of the node to follow, such as `http://127.0.0.1:9330`.
+    /// The base URLs of the nodes to follow, such as `http://127.0.0.1:9330`, separated by commas.
     pub node_url: String,
-    /// The node to follow instead of `node_url`, for a caller that switches nodes when one fails.
-    pub failover: Option<watch::Receiver<NodeClient>>,
+    /// The nodes to use instead, for a caller that moves the explorer between them.
+    pub pool: Option<Nodes>,
     /// Whether fee estimates are reused for a second; otherwise each request is passed to the node.
     pub caches_fees: bool,
     /// The data directory; the index is `explorer.sqlite` in it unless a database is named.
@@ -73,12 +73,18 @@ const MAX_REQUESTS: usize = 1024;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl ExplorerConfig {
+    pub(crate) fn nodes(&self) -> Result<Nodes, synod_api::ClientError> {
+        self.pool
+            .clone()
+            .map_or_else(|| Nodes::parse(&self.node_url), Ok)
+    }
+
     /// The settings for a node and a data directory, everything else as usual.
     #[must_use]
     pub fn new(node_url: impl Into<String>, data: impl Into<PathBuf>) -> Self {
         Self {
             node_url: node_url.into(),
-            failover: None,
+            pool: None,
             caches_fees: true,
             data: data.into(),
             database: None,

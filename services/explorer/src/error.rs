@@ -15,6 +15,9 @@ pub enum ExplorerError {
     /// The index cannot be opened.
     #[error("{0}")]
     Index(String),
+    /// The database server cannot be reached.
+    #[error("{0}")]
+    DatabaseDown(String),
     /// The node's address is no address.
     #[error(transparent)]
     Node(#[from] ClientError),
@@ -31,7 +34,12 @@ pub enum ExplorerError {
 
 impl From<StoreError> for ExplorerError {
     fn from(error: StoreError) -> Self {
-        Self::Index(error.to_string())
+        match error {
+            StoreError::Connect {
+                is_refused: false, ..
+            } => Self::DatabaseDown(error.to_string()),
+            _ => Self::Index(error.to_string()),
+        }
     }
 }
 

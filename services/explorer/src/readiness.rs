@@ -4,6 +4,7 @@ use std::sync::atomic::AtomicI64;
 
 use prometheus_client::metrics::gauge::Gauge;
 use synod_explorer_index::follow::{Lag, NodeFault, Progress};
+use synod_service::health::DEGRADED_HEADER;
 use synod_service::{Health, Metrics};
 
 use crate::http::state::Explorer;
@@ -25,12 +26,17 @@ pub(crate) async fn watch(explorer: Explorer, health: Health, metrics: Metrics) 
             count.clone(),
         );
     });
+    explorer.node.pool.register(&metrics);
     let (mut progress, mut views) = (explorer.follower.progress(), explorer.snapshots.changes());
     loop {
-        let now = *progress.borrow_and_update();
+        progress.borrow_and_update();
+        let now = current(&explorer);
+        // The follower logs what holds up a start.
+        let is_starting = !now.has_caught_up && now.fault.is_none() && !now.is_index_failing;
         views.borrow_and_update();
         for (check, failure) in [(&node, node_failure(now)), (&index, index_failure(now))] {
             match failure {
+                Some(cause) if is_starting => check.starting(cause),
                 Some(cause) => check.fail(cause),
                 None => check.pass(),
             }
@@ -44,6 +50,22 @@ pub(crate) async fn watch(explorer: Explorer, health: Health, metrics: Metrics) 
             Ok(()) = views.changed() => {}
         }
     }
+}
+
+/// Returns the header that tells wallets why this explorer cannot serve them now, if that is so.
+pub(crate) fn degraded(explorer: &Explorer) -> Option<[(&'static str, String); 1]> {
+    let mut progress = current(explorer);
+    // Wallets compare heights themselves, and a slow index still passes payments on.
+    progress.lag = None;
+    let problem = node_failure(progress).or_else(|| index_failure(progress))?;
+    Some([(DEGRADED_HEADER, problem)])
+}
+
+fn current(explorer: &Explorer) -> Progress {
+    let mut progress = *explorer.follower.progress().borrow();
+    // Under `synod up` the operator follows a minority on purpose.
+    progress.is_node_behind &= explorer.instance.is_none();
+    progress
 }
 
 fn node_failure(progress: Progress) -> Option<String> {
@@ -65,6 +87,8 @@ fn node_failure(progress: Progress) -> Option<String> {
 fn index_failure(progress: Progress) -> Option<String> {
     if progress.is_index_failing {
         Some("the index database failed; see the log for the cause".into())
+    } else if progress.is_node_behind {
+        Some("the node lacks blocks of the index; if the network was restored or recovered, restart the explorer once with --reindex".into())
     } else if let Some(Lag { served, node }) = progress.lag {
         Some(format!(
             "the index is behind the node: at height {served} of {node}"

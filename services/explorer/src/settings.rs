@@ -42,10 +42,10 @@ pub struct Arguments {
     /// Several explorers may share a database [default: SQLite in the data directory].
     #[arg(long, value_name = "URL")]
     database: Option<String>,
-    /// Base URL of the node to follow [default: http://127.0.0.1:9330].
+    /// Base URL of the node to follow; repeat it to fail over between several [default: http://127.0.0.1:9330].
     #[arg(long, value_name = "URL")]
-    node: Option<String>,
-    /// File with that node's token; the Network page then shows the tip of each of its peers.
+    node: Vec<String>,
+    /// File with the first node's token; the Network page then shows the tip of each of its peers.
     #[arg(long, value_name = "FILE")]
     node_token_file: Option<String>,
     /// Base URL of another node whose tip is shown; repeatable.
@@ -110,9 +110,9 @@ struct Settings {
     data: PathBuf,
     /// A PostgreSQL connection string for the index, such as `postgres://user@host/name`.
     database: Option<String>,
-    /// The base URL of the node to follow.
+    /// The base URL of the node to follow, or several in the order of preference, separated by commas.
     node: String,
-    /// A file with the token of that node, for the list of its peers.
+    /// A file with the token of the first node, for the list of its peers.
     node_token_file: Option<PathBuf>,
     /// The base URLs of other nodes whose tips are shown.
     other_nodes: Vec<String>,
@@ -190,7 +190,10 @@ impl Arguments {
         let texts = [
             ("data", &self.data),
             ("database", &self.database),
-            ("node", &self.node),
+            (
+                "node",
+                &(!self.node.is_empty()).then(|| self.node.join(",")),
+            ),
             ("node_token_file", &self.node_token_file),
             ("lightning", &self.lightning),
             ("listen", &self.listen),
@@ -271,7 +274,7 @@ impl Settings {
         config.database = self.database;
         config.other_nodes = self.other_nodes;
         if let Some(file) = &self.node_token_file {
-            let node = NodeClient::new(&config.node_url)?;
+            let node = NodeClient::new(synod_service::upstreams::split_urls(&config.node_url)[0])?;
             config.peers_source = Some(node.with_token(&read_token(file)?)?);
         }
         if let Some(root) = self.lightning {

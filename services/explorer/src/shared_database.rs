@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Keeps the names and the readiness check up to date until shutdown.
 pub(crate) async fn watch(explorer: Explorer, check: Check) {
     let watching = async {
-        let (mut revision, mut logged) = (None, None);
+        let mut revision = None;
         loop {
             let failure = match timeout(TIMEOUT, reload_names(&explorer, &mut revision)).await {
                 Ok(reloaded) => reloaded.err().map(|error| error.to_string()),
@@ -23,13 +23,8 @@ pub(crate) async fn watch(explorer: Explorer, check: Check) {
             };
             match &failure {
                 None => check.pass(),
-                Some(error) if failure != logged => {
-                    tracing::warn!(%error, "the index database does not respond");
-                    check.fail("the index database does not respond");
-                }
-                Some(_) => {}
+                Some(error) => check.fail_with("the index database does not respond", error),
             }
-            logged = failure;
             sleep(POLL).await;
         }
     };

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use synod_api::NodeClient;
 use synod_service::{AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, serve};
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, mpsc, watch};
@@ -43,9 +42,8 @@ async fn mine_and_serve(
     shutdown: Shutdown,
 ) -> Result<(), MinerError> {
     let shutdown = shutdown.child();
-    let node = NodeClient::new(&config.node)?;
     let kernel = Kernel::fastest();
-    let (state, requests) = State::new(&config, node, kernel)?;
+    let (state, requests) = State::new(&config, kernel)?;
     let (found_sender, found) = mpsc::channel(FOUND_QUEUE);
     let extra_nonces = match config.only_extra_nonce {
         Some(only) => (only, 0),
@@ -53,6 +51,7 @@ async fn mine_and_serve(
     };
     let searchers = SearchThreads::new(kernel, extra_nonces, found_sender);
     let (health, metrics) = (Health::default(), Metrics::default());
+    state.nodes.register(&metrics);
     let (templates, newest) = watch::channel(None);
     let refresh = Arc::new(Notify::new());
     let follower = Follower {

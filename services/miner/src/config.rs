@@ -8,11 +8,11 @@ use std::time::Duration;
 use clap::Parser;
 use serde::Deserialize;
 use synod_api::miner::{MAX_THREADS, MinerStatus, MiningPolicy};
-use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, NodeClient, Payout};
+use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, Payout};
 use synod_service::config::{ConfigError, Sources};
 use synod_service::logging::LogFormat;
+use synod_service::upstreams::Nodes;
 use synod_service::{DataDir, Token, WebOrigin, auth::TokenError};
-use tokio::sync::watch;
 use toml::{Table, Value};
 
 use crate::handle::MinerHandle;
@@ -28,10 +28,10 @@ pub const SAVED_SETTINGS_FILE: &str = "choices.json";
 /// What [`run`](crate::run) needs.
 #[derive(Debug, Clone)]
 pub struct MinerConfig {
-    /// The node's base URL.
+    /// The base URLs of the nodes, separated by commas.
     pub node: String,
-    /// The node to mine on instead of `node`, for a caller that switches nodes when one fails.
-    pub failover: Option<watch::Receiver<NodeClient>>,
+    /// The nodes to use instead, for a caller that moves the miner between them.
+    pub pool: Option<Nodes>,
     /// Settings from the command line, which override those that an earlier run saved.
     pub given: MiningSettings,
     /// Settings that apply unless another source sets them. Without a payout the miner waits for `PUT /v1/payout`.
@@ -76,7 +76,7 @@ impl MinerConfig {
         };
         Self {
             node: node.to_owned(),
-            failover: None,
+            pool: None,
             given: MiningSettings::default(),
             defaults,
             saved_settings: None,
@@ -109,7 +109,7 @@ pub fn all_processors() -> u16 {
 pub struct Settings {
     /// The address to listen on.
     pub listen: SocketAddr,
-    /// The node's base URL.
+    /// The node's base URL, or several in the order of preference, separated by commas.
     pub node: String,
     /// The payout address.
     pub payout: String,
@@ -209,9 +209,9 @@ pub struct Arguments {
     /// The address to listen on [default: 127.0.0.1:9331]
     #[arg(long, value_name = "ADDR")]
     listen: Option<SocketAddr>,
-    /// The node's base URL [default: http://127.0.0.1:9330]
+    /// The node's base URL; repeat it to fail over between several [default: http://127.0.0.1:9330]
     #[arg(long, value_name = "URL")]
-    node: Option<String>,
+    node: Vec<String>,
     /// The payout address
     #[arg(long, value_name = "ADDRESS")]
     payout: Option<String>,
@@ -267,7 +267,7 @@ impl Arguments {
             self.data.map(|it| it.to_string_lossy().into_owned()),
         );
         set("listen", self.listen.map(|it| it.to_string()));
-        set("node", self.node);
+        set("node", (!self.node.is_empty()).then(|| self.node.join(",")));
         set("payout", self.payout);
         set("payout_from", self.payout_from.map(|it| it.to_string()));
         set("policy", self.policy);

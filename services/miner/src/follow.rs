@@ -87,7 +87,8 @@ impl Follower {
     /// Runs until shutdown.
     pub(crate) async fn run(self) {
         let mut controls = self.state.controls.subscribe();
-        let mut nodes = self.state.nodes.clone();
+        self.state.nodes.probed().await;
+        let mut nodes = self.state.nodes.switches();
         let (mut chain, mut known) = (None, None);
         let mut backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF);
         while !self.shutdown.is_stopping() {
@@ -252,8 +253,6 @@ impl Follower {
             let was_known = progress.last_error.as_ref() == Some(&reason);
             if !was_known && error.is_permanent() {
                 tracing::error!(reason, "cannot mine");
-            } else if !was_known {
-                tracing::warn!(reason, "could not get a block template");
             }
             progress.is_node_reachable = error.is_node_reachable();
             progress.blocked_reason = error.is_permanent().then(|| reason.clone());

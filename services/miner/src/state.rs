@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use synod_api::miner::{MAX_THREADS, MinedBlock, MinerStatus, MiningPolicy};
 use synod_api::{HashHex, NodeClient, Payout};
 use synod_service::ApiError;
+use synod_service::upstreams::Nodes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::awaited_services::AwaitedServices;
@@ -83,8 +84,7 @@ pub(crate) struct Mined {
 /// The tasks' common state; clones share it.
 #[derive(Clone)]
 pub(crate) struct State {
-    /// The node; it changes on failover.
-    pub(crate) nodes: watch::Receiver<NodeClient>,
+    pub(crate) nodes: Nodes,
     pub(crate) controls: watch::Sender<Controls>,
     pub(crate) requests: mpsc::Sender<MineRequest>,
     /// The services to wait for after requested blocks.
@@ -99,7 +99,6 @@ pub(crate) struct State {
 impl State {
     pub(crate) fn new(
         config: &MinerConfig,
-        node: NodeClient,
         kernel: Kernel,
     ) -> Result<(Self, mpsc::Receiver<MineRequest>), MinerError> {
         let settings = EffectiveSettings::open(
@@ -120,9 +119,9 @@ impl State {
         let (requests, receiver) = mpsc::channel(MAX_REQUESTS);
         let state = Self {
             nodes: config
-                .failover
+                .pool
                 .clone()
-                .unwrap_or_else(|| watch::channel(node).1),
+                .map_or_else(|| Nodes::parse(&config.node), Ok)?,
             controls: watch::Sender::new(controls),
             requests,
             others: Arc::new(others.map_err(MinerError::WaitFor)?),
@@ -137,7 +136,7 @@ impl State {
 
     /// Returns the node that is mined on at the moment.
     pub(crate) fn node(&self) -> NodeClient {
-        self.nodes.borrow().clone()
+        self.nodes.current()
     }
 
     /// Changes settings over REST, saves them for the next start, and returns the state

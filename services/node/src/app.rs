@@ -145,7 +145,6 @@ fn readiness(state: &AppState) -> Health {
     let trust = health.check("trust");
     trust.pass();
     if let Some(needs) = state.chain.view().needs_trust {
-        tracing::warn!("{needs}");
         trust.fail(needs.to_string());
     }
     health

@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
-use synod_api::validator::ValidatorStatus;
-use synod_api::{ClientError, Payout};
+use synod_api::validator::{ValidatorNode, ValidatorStatus};
+use synod_api::{ClientError, HashHex, Payout};
+use synod_service::upstreams::{Nodes, PROBE_INTERVAL};
 use synod_service::{
     AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin,
     serve,
@@ -14,13 +16,13 @@ use tokio::net::TcpListener;
 
 use crate::clock::Clock;
 use crate::metrics::ValidatorMetrics;
-use crate::nodes::{Node, NodeEndpoint};
+use crate::nodes::NodeEndpoint;
 use crate::signer::{LocalSigner, SignError, Signer};
 use crate::state::State;
 use crate::unsent::UnsentBlocks;
 use crate::watch::Doppelganger;
 use crate::worker::{RoundState, Worker};
-use crate::{http, key_states, status_line, survey};
+use crate::{http, key_states, status_line};
 
 /// What [`run`] needs.
 #[derive(Debug)]
@@ -29,6 +31,8 @@ pub struct ValidatorConfig {
     pub nodes: Vec<NodeEndpoint>,
     /// While it is set, the other nodes receive no requests; used for deliberate network partitions.
     pub first_node_only: Arc<AtomicBool>,
+    /// The time between two probes of the nodes.
+    pub probe_interval: Duration,
     /// Who signs.
     pub signer: Signer,
     /// The data directory, which keeps a delegate's block until a node has it; without one a restart loses that block.
@@ -60,6 +64,7 @@ impl ValidatorConfig {
         Self {
             nodes,
             first_node_only: Arc::default(),
+            probe_interval: PROBE_INTERVAL,
             signer,
             data: None,
             payout: None,
@@ -101,8 +106,8 @@ pub enum ValidatorError {
 /// wanted. A task that ends early stops the others.
 ///
 /// # Errors
-/// A URL or token cannot be used, the signer does not respond at startup, another process signs
-/// with our keys, the listener fails, or a task panics. An unreachable node is not an error: the
+/// A URL or token cannot be used, the signer refuses at startup, another process signs
+/// with our keys, the listener fails, or a task panics. An unreachable node or signer is not an error: the
 /// validator waits for it.
 pub fn run(
     config: ValidatorConfig,
@@ -118,10 +123,29 @@ async fn sign_and_serve(
     shutdown: Shutdown,
 ) -> Result<(), ValidatorError> {
     let shutdown = shutdown.child();
-    let nodes = config.nodes.iter().map(Node::new);
+    let nodes = config.nodes.iter().map(NodeEndpoint::client);
     let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-    let chain_id = config.signer.chain_id().await?;
-    let shown = nodes.iter().map(|node| node.shown.clone()).collect();
+    let app = || App::new(http::document(), &Limits::default()).access(ACCESS);
+    let read_chain_id = || async { Ok(config.signer.chain_id().await?) };
+    let is_down = |error: &_| matches!(error, ValidatorError::Signer(SignError::Remote(it)) if it.is_transient());
+    let waited = synod_service::wait_for_dependency(
+        "signer",
+        (&listener, app),
+        &shutdown,
+        read_chain_id,
+        is_down,
+    );
+    let Some(chain_id) = waited.await? else {
+        return Ok(());
+    };
+    let pool = Nodes::new(nodes.clone(), config.probe_interval);
+    pool.expect_chain(HashHex::from_bytes(chain_id).to_string());
+    let shown = Vec::from_iter(nodes.iter().map(|node| ValidatorNode {
+        url: node.root().to_owned(),
+        healthy: false,
+        ahead_ms: None,
+        problem: Some("not contacted yet".to_owned()),
+    }));
     let state = State::new(chain_id, config.signer.place(), shown);
     if let Some(earlier) = &config.resumes {
         state.resume(earlier);
@@ -129,8 +153,10 @@ async fn sign_and_serve(
     let (health, metrics) = (Health::default(), Metrics::default());
     let keys_check = health.check("consensus");
     keys_check.pass();
+    pool.register(&metrics);
     let worker = Worker {
         nodes,
+        pool,
         first_node_only: config.first_node_only,
         signer: config.signer,
         chain_id,
@@ -172,15 +198,9 @@ async fn sign_and_serve(
 
 /// Runs the worker, and beside it the requests that no duty may wait for.
 async fn work(worker: Worker, keys_check: Check) -> Result<(), Doppelganger> {
-    let nodes: Vec<_> = worker
-        .nodes
-        .iter()
-        .map(|node| node.client.clone())
-        .collect();
-    let (state, first_node_only) = (worker.state.clone(), Arc::clone(&worker.first_node_only));
+    let (nodes, state) = (worker.nodes.clone(), worker.state.clone());
     tokio::select! {
         result = worker.run() => result,
-        never = survey::run(&nodes, &first_node_only, &state) => match never {},
         never = key_states::run(&nodes, &state, &keys_check) => match never {},
     }
 }

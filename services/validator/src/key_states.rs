@@ -22,7 +22,6 @@ const MAX_PAGES: usize = 20;
 
 /// Keeps the keys' states up to date. The check fails while every key needs its operator.
 pub(crate) async fn run(nodes: &[NodeClient], state: &State, check: &Check) -> Infallible {
-    let mut logged = None;
     loop {
         let Some(states) = fetch(nodes, state).await else {
             sleep(RETRY_INTERVAL).await;
@@ -36,10 +35,6 @@ pub(crate) async fn run(nodes: &[NodeClient], state: &State, check: &Check) -> I
             Some(problem) => check.warn(problem.clone()),
             None => check.pass(),
         }
-        if problem.is_some() && problem != logged {
-            tracing::warn!(problem = problem.as_deref(), "a key cannot seal");
-        }
-        logged = problem;
         sleep(INTERVAL).await;
     }
 }

@@ -26,7 +26,6 @@ mod restore;
 pub mod signer;
 mod state;
 mod status_line;
-mod survey;
 mod unsent;
 mod watch;
 mod worker;

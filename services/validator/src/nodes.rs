@@ -1,16 +1,13 @@
-//! The nodes that a validator uses, in order of preference.
+//! Requests to one node of a validator.
 
 use std::time::Duration;
 
 use synod_api::client::ClientOptions;
 use synod_api::node::{ChainStatus, Duties, DutiesQuery, DutiesTip};
-use synod_api::validator::ValidatorNode;
 use synod_api::{ClientError, HashHex, NodeClient, Payout};
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::clock::{Clock, ahead_ms};
-use crate::survey::Defect;
+use crate::clock::Clock;
 
 /// The longest time that a short request may take.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -64,23 +61,14 @@ impl From<ClientError> for NodeProblem {
     }
 }
 
-/// A node, and what was found out about it.
-#[derive(Debug)]
-pub(crate) struct Node {
-    pub(crate) client: NodeClient,
-    pub(crate) shown: ValidatorNode,
-    last: Option<LastResponse>,
-    defect: Option<Defect>,
-    /// After a timeout: the task that ends once the node no longer times out.
-    probe: JoinSet<()>,
-}
-
 /// The state from the last response, unless a later attempt failed.
-#[derive(Debug, Clone, Copy)]
-struct LastResponse {
-    cursor: u64,
+#[derive(Debug)]
+pub(crate) struct LastResponse {
+    /// The node's URL: each has its own cursor.
+    pub(crate) node: String,
+    pub(crate) cursor: u64,
     /// The tip's height.
-    height: u32,
+    pub(crate) height: u32,
 }
 
 /// A request to a node.
@@ -94,6 +82,7 @@ pub(crate) struct DutyRequest<'a> {
     pub(crate) payout: Option<&'a Payout>,
     /// How long to wait for a new duty.
     pub(crate) wait: Duration,
+    pub(crate) last: Option<LastResponse>,
 }
 
 /// The response of a healthy node.
@@ -106,151 +95,76 @@ pub(crate) struct DutyResponse {
     pub(crate) wall_ms: u64,
 }
 
-impl Node {
-    pub(crate) fn new(endpoint: &NodeEndpoint) -> Result<Self, ClientError> {
+impl NodeEndpoint {
+    pub(crate) fn client(&self) -> Result<NodeClient, ClientError> {
         let options = ClientOptions {
             connect_timeout: TIMEOUT,
             timeout: TIMEOUT,
             ..ClientOptions::default()
         };
-        let client = NodeClient::with_options(&endpoint.url, options)?;
-        let client = match &endpoint.token {
-            Some(token) => client.with_token(token)?,
-            None => client,
-        };
-        let shown = ValidatorNode {
-            url: client.root().to_owned(),
-            healthy: false,
-            ahead_ms: None,
-            problem: Some("not contacted yet".to_owned()),
-        };
-        Ok(Self {
-            client,
-            shown,
-            last: None,
-            defect: None,
-            probe: JoinSet::new(),
-        })
-    }
-
-    /// Returns the result of the last request, or else the node's defect.
-    pub(crate) fn status(&self) -> ValidatorNode {
-        let mut status = self.shown.clone();
-        if let Some(defect) = self.defect.filter(|_| status.healthy) {
-            status.healthy = false;
-            status.problem = Some(defect.to_string());
+        let client = NodeClient::with_options(&self.url, options)?;
+        match &self.token {
+            Some(token) => client.with_token(token),
+            None => Ok(client),
         }
-        status
-    }
-
-    /// Returns whether requests to the node time out, as those to a paused process do.
-    fn is_unresponsive(&mut self) -> bool {
-        self.probe.try_join_next();
-        !self.probe.is_empty()
-    }
-
-    /// Watches in the background for the node to respond again, so that no duty waits for it.
-    fn start_probe(&mut self) {
-        let client = self.client.clone();
-        self.probe
-            .spawn(async move { while let Err(ClientError::Timeout) = client.chain().await {} });
-    }
-
-    /// Requests duties.
-    pub(crate) async fn ask(
-        &mut self,
-        request: &DutyRequest<'_>,
-        clock: &Clock,
-    ) -> Result<DutyResponse, NodeProblem> {
-        let result = self.try_request(request, clock).await;
-        match &result {
-            Ok(response) => {
-                self.shown.healthy = true;
-                self.shown.problem = None;
-                self.shown.ahead_ms = Some(ahead_ms(response.wall_ms, response.duties.now_ms));
-                self.last = Some(LastResponse {
-                    cursor: response.duties.cursor,
-                    height: response.height,
-                });
-            }
-            Err(problem) => {
-                self.shown.healthy = false;
-                self.shown.problem = Some(problem.to_string());
-                self.last = None;
-                let is_timeout = matches!(problem, NodeProblem::Client(ClientError::Timeout));
-                if is_timeout && !self.is_unresponsive() {
-                    self.start_probe();
-                }
-            }
-        }
-        result
-    }
-
-    async fn try_request(
-        &self,
-        request: &DutyRequest<'_>,
-        clock: &Clock,
-    ) -> Result<DutyResponse, NodeProblem> {
-        let wanted = request.chain_id;
-        let height = match self.last {
-            Some(last) => last.height,
-            None => self.chain(wanted).await?.height,
-        };
-        let payout = request.payout.map(|it| it.at(height.saturating_add(1)));
-        let wait_ms = u64::try_from(request.wait.as_millis()).unwrap_or(u64::MAX);
-        let query = DutiesQuery {
-            keys: request.keys.clone(),
-            payout: payout.filter(|it| !it.is_empty()).map(str::to_owned),
-            after: self.last.map(|it| it.cursor),
-            wait_ms: self.last.map(|_| wait_ms),
-        };
-        let response = timeout(request.wait + GRACE, self.client.duties_and_tip(&query));
-        let response = response.await.map_err(|_| ClientError::Timeout)??;
-        let duties = response.duties;
-        let wall_ms = clock.wall_ms();
-        check_chain(duties.chain_id, wanted)?;
-        if duties.slot_ms == 0 || duties.epoch_slots == 0 {
-            return Err(NodeProblem::Slots);
-        }
-        let tip = match response.tip {
-            Some(tip) if tip.initial_sync => return Err(NodeProblem::Synchronising),
-            Some(tip) => tip,
-            None => tip_of(&self.chain(wanted).await?),
-        };
-        Ok(DutyResponse {
-            tip: tip.hash,
-            height: tip.height,
-            duties,
-            wall_ms,
-        })
-    }
-
-    /// Reads the state of the node's chain, which has to be ours and up to date.
-    pub(crate) async fn chain(&self, wanted: HashHex) -> Result<ChainStatus, NodeProblem> {
-        let chain = self.client.chain().await?;
-        check_chain(chain.chain_id, wanted)?;
-        if let Some(reason) = chain.needs_trust {
-            return Err(NodeProblem::NeedsTrust(reason));
-        }
-        if chain.initial_sync {
-            return Err(NodeProblem::Synchronising);
-        }
-        Ok(chain)
     }
 }
 
-/// Records the defects of a survey, and returns the indexes of the nodes in the order in which they are tried.
-pub(crate) fn rank(nodes: &mut [Node], defects: &[Option<Defect>]) -> Vec<usize> {
-    for (index, node) in nodes.iter_mut().enumerate() {
-        let defect = defects.get(index).copied().flatten();
-        if let (None, Some(defect)) = (node.defect, defect) {
-            tracing::warn!(node = node.shown.url, %defect, "this node may be cut off; preferring another one");
-        }
-        node.defect = defect;
+/// Requests duties.
+pub(crate) async fn duties(
+    node: &NodeClient,
+    request: &DutyRequest<'_>,
+    clock: &Clock,
+) -> Result<DutyResponse, NodeProblem> {
+    let wanted = request.chain_id;
+    let last = request.last.as_ref().filter(|it| it.node == node.root());
+    let height = match last {
+        Some(last) => last.height,
+        None => current_chain(node, wanted).await?.height,
+    };
+    let payout = request.payout.map(|it| it.at(height.saturating_add(1)));
+    let wait_ms = u64::try_from(request.wait.as_millis()).unwrap_or(u64::MAX);
+    let query = DutiesQuery {
+        keys: request.keys.clone(),
+        payout: payout.filter(|it| !it.is_empty()).map(str::to_owned),
+        after: last.map(|it| it.cursor),
+        wait_ms: last.map(|_| wait_ms),
+    };
+    let response = timeout(request.wait + GRACE, node.duties_and_tip(&query));
+    let response = response.await.map_err(|_| ClientError::Timeout)??;
+    let duties = response.duties;
+    let wall_ms = clock.wall_ms();
+    check_chain(duties.chain_id, wanted)?;
+    if duties.slot_ms == 0 || duties.epoch_slots == 0 {
+        return Err(NodeProblem::Slots);
     }
-    let mut order: Vec<_> = (0..nodes.len()).collect();
-    order.sort_by_cached_key(|index| (nodes[*index].is_unresponsive(), nodes[*index].defect));
-    order
+    let tip = match response.tip {
+        Some(tip) if tip.initial_sync => return Err(NodeProblem::Synchronising),
+        Some(tip) => tip,
+        None => tip_of(&current_chain(node, wanted).await?),
+    };
+    Ok(DutyResponse {
+        tip: tip.hash,
+        height: tip.height,
+        duties,
+        wall_ms,
+    })
+}
+
+/// Reads the state of the node's chain, which has to be ours and up to date.
+pub(crate) async fn current_chain(
+    node: &NodeClient,
+    wanted: HashHex,
+) -> Result<ChainStatus, NodeProblem> {
+    let chain = node.chain().await?;
+    check_chain(chain.chain_id, wanted)?;
+    if let Some(reason) = chain.needs_trust {
+        return Err(NodeProblem::NeedsTrust(reason));
+    }
+    if chain.initial_sync {
+        return Err(NodeProblem::Synchronising);
+    }
+    Ok(chain)
 }
 
 fn tip_of(chain: &ChainStatus) -> DutiesTip {

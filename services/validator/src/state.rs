@@ -11,7 +11,6 @@ use synod_api::validator::{
 use tokio::sync::watch;
 
 use crate::key_states;
-use crate::survey::Defect;
 
 /// What has come of it.
 #[derive(Debug, Clone)]
@@ -28,8 +27,6 @@ pub(crate) struct Progress {
     pub(crate) missed: u64,
     pub(crate) last_seal: Option<LastSeal>,
     pub(crate) last_error: Option<String>,
-    /// The defect of each node in the last survey; empty without one.
-    pub(crate) defects: Vec<Option<Defect>>,
     /// The keys' states as a node lists them.
     pub(crate) listed: BTreeMap<HashHex, KeyState>,
     /// The keys that had no reveal for their last block. Nodes cannot know this.
@@ -79,7 +76,6 @@ impl State {
             missed: 0,
             last_seal: None,
             last_error: None,
-            defects: Vec::new(),
             listed: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             votes_above: BTreeMap::new(),

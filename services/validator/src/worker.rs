@@ -13,13 +13,14 @@ use synod_api::validator::{LastSeal, ValidatorKey, ValidatorPhase};
 use synod_api::{HashHex, HexBytes, NodeClient, Payout};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{Checkpoint, Epoch, Seal, SealKey, VoteLink};
+use synod_service::upstreams::{Defect, Nodes};
 use synod_service::{Backoff, Check, Shutdown};
 use tokio::time::timeout;
 
-use crate::clock::{Clock, ClockGuard};
+use crate::clock::{Clock, ClockGuard, ahead_ms};
 use crate::key_states::are_all_disabled;
 use crate::metrics::ValidatorMetrics;
-use crate::nodes::{DutyRequest, DutyResponse, Node, rank};
+use crate::nodes::{self, DutyRequest, DutyResponse, LastResponse};
 use crate::signer::{SignError, Signer, checkpoint};
 use crate::state::State;
 use crate::unsent::{self, UnsentBlocks};
@@ -42,7 +43,9 @@ const MAX_DONE: usize = 1024;
 
 /// The task.
 pub(crate) struct Worker {
-    pub(crate) nodes: Vec<Node>,
+    pub(crate) nodes: Vec<NodeClient>,
+    /// Chooses among [`Self::usable_nodes`].
+    pub(crate) pool: Nodes,
     pub(crate) first_node_only: Arc<AtomicBool>,
     pub(crate) signer: Signer,
     pub(crate) chain_id: [u8; 32],
@@ -62,6 +65,7 @@ pub(crate) struct Worker {
 pub(crate) struct RoundState {
     /// The keys, with what they last signed.
     keys: Vec<ValidatorKey>,
+    last: Option<LastResponse>,
     guard: ClockGuard,
     watch: DoppelgangerWatch,
     done: VecDeque<Duty>,
@@ -155,7 +159,7 @@ impl Worker {
         if self.memory.keys.is_empty() && !self.read_keys().await {
             return Ok(false);
         }
-        let (index, response) = match self.ask().await {
+        let (client, response) = match self.ask().await {
             Ok(found) => found,
             Err(reason) => {
                 self.memory.watch.interrupt();
@@ -168,7 +172,6 @@ impl Worker {
         if !self.read_keys().await {
             return Ok(false);
         }
-        let client = self.nodes[index].client.clone();
         let RoundState { watch, keys, .. } = &mut self.memory;
         match watch
             .follow(&client, response.tip, response.height, &self.chain_id, keys)
@@ -220,73 +223,72 @@ impl Worker {
     }
 
     /// Returns the nodes that may currently receive requests.
-    fn usable_nodes(&self) -> &[Node] {
+    fn usable_nodes(&self) -> &[NodeClient] {
         match self.nodes.get(..1) {
             Some(first) if self.first_node_only.load(Ordering::Relaxed) => first,
             _ => &self.nodes,
         }
     }
 
-    /// Requests duties from the nodes in their order, cut-off and unresponsive ones last, until one gives them; else returns why none does.
-    async fn ask(&mut self) -> Result<(usize, DutyResponse), String> {
+    /// Requests duties from the best node; else returns why none gives them.
+    async fn ask(&mut self) -> Result<(NodeClient, DutyResponse), String> {
         let keys: Vec<_> = self
             .memory
             .keys
             .iter()
             .map(|it| it.key.to_string())
             .collect();
-        let request = DutyRequest {
+        let request = &DutyRequest {
+            last: self.memory.last.take(),
             chain_id: HashHex::from_bytes(self.chain_id),
             keys: keys.join(","),
             payout: self.payout.as_ref(),
             wait: self.memory.wait.unwrap_or(MIN_DUTY_WAIT),
         };
-        let (mut found, mut problems) = (None, Vec::new());
-        let usable = self.usable_nodes().len();
-        let defects = self.state.progress().defects.clone();
-        for index in rank(&mut self.nodes[..usable], &defects) {
-            let node = &mut self.nodes[index];
-            let before = node.shown.problem.clone();
-            match node.ask(&request, &self.clock).await {
+        let (usable, clock) = (self.usable_nodes(), &self.clock);
+        if self.pool.all().len() != usable.len() {
+            self.pool.replace(usable);
+        }
+        let send = |node| async move { (nodes::duties(&node, request, clock).await, node) };
+        let asked = self.pool.request(send, |(result, _)| {
+            result.as_ref().err().map(ToString::to_string)
+        });
+        let (result, node) = asked.await;
+        let (mut progress, mut problems) = (self.state.progress(), Vec::new());
+        for (shown, defect) in progress.nodes.iter_mut().zip(self.pool.defects()) {
+            shown.problem = match &result {
+                _ if shown.url != node.root() => defect.map(|it| it.to_string()),
+                Err(problem) => Some(problem.to_string()),
                 Ok(response) => {
-                    found = Some((index, response));
-                    break;
+                    shown.ahead_ms = Some(ahead_ms(response.wall_ms, response.duties.now_ms));
+                    let lasting =
+                        defect.filter(|it| matches!(it, Defect::NoPeers | Defect::Behind));
+                    lasting.map(|it| it.to_string())
                 }
-                Err(problem) => {
-                    let text = format!("{}: {problem}", node.shown.url);
-                    problems.push((text, node.shown.problem != before));
-                }
-            }
+            };
+            shown.healthy = shown.problem.is_none();
+            problems.extend(
+                shown
+                    .problem
+                    .iter()
+                    .map(|it| format!("{}: {it}", shown.url)),
+            );
         }
-        let mut progress = self.state.progress();
-        progress.nodes = self.nodes.iter().map(Node::status).collect();
-        progress.node = found
-            .as_ref()
-            .map(|(index, _)| self.nodes[*index].shown.url.clone());
-        drop(progress);
-        if let Some(found) = found {
-            for (problem, _) in problems.iter().filter(|(_, is_new)| *is_new) {
-                tracing::warn!(
-                    problem,
-                    "cannot get duties from this node; using another one"
-                );
-            }
-            return Ok(found);
-        }
-        let problems: Vec<_> = problems.into_iter().map(|(problem, _)| problem).collect();
-        Err(format!(
-            "cannot get duties from any node: {}",
-            problems.join("; ")
-        ))
+        progress.node = result.is_ok().then(|| node.root().to_owned());
+        let response = result
+            .map_err(|_| format!("cannot get duties from any node: {}", problems.join("; ")))?;
+        self.memory.last = Some(LastResponse {
+            node: node.root().to_owned(),
+            cursor: response.duties.cursor,
+            height: response.height,
+        });
+        Ok((node, response))
     }
 
     fn wait_for(&self, phase: ValidatorPhase, reason: String) {
         self.check.fail(reason.clone());
         self.metrics.set_signing(false);
         let mut progress = self.state.progress();
-        if progress.last_error.as_ref() != Some(&reason) {
-            tracing::warn!(reason, "signing paused");
-        }
         progress.phase = phase;
         progress.last_error = Some(reason);
     }
@@ -470,7 +472,7 @@ impl Worker {
         F: Future<Output = Result<(), String>> + Send + 'static,
     {
         let posts = self.usable_nodes().iter().map(|node| {
-            let (url, posted) = (node.shown.url.clone(), post(node.client.clone()));
+            let (url, posted) = (node.root().to_owned(), post(node.clone()));
             tokio::spawn(async move {
                 let posted = timeout(POST_TIMEOUT, posted).await;
                 let posted = posted.unwrap_or_else(|_| Err("the request timed out".to_owned()));

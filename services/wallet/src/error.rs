@@ -193,7 +193,7 @@ fn remedy(code: &str) -> Option<&'static str> {
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",
         "too-few-keys" => "Lower `amount_sat` or `anonymity_set`.",
         "chain-does-not-connect" => {
-            "If the network was recreated, restart the service. If the error remains, run `synod-wallet sync --new-network -w NAME --dir WALLET_DIR --explorer URL` with the settings of the service."
+            "If the network was restored or recovered, POST /v1/wallets/{name}/rescan. If it was recreated, restart the service. If the error remains, run `synod-wallet sync --new-network -w NAME --dir WALLET_DIR --explorer URL` with the settings of the service."
         }
         _ => return None,
     })

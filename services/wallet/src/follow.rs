@@ -1,11 +1,15 @@
-//! The task that immediately syncs the open wallets that have an event stream or webhooks.
+//! The tasks that sync wallets: all of them in turn, and immediately those that have an event stream or webhooks.
 
 use std::{sync::Arc, time::Duration};
 
-use synod_service::Shutdown;
+use synod_service::{Check, Shutdown};
+use synod_wallet_core::wallet::WalletError;
+use synod_wallet_hot::{explorer::Explorer, hot::HotError, store::Work};
 
-use super::{CHANGE_WAIT, OpenWallet, Wallets, sync_open};
+use super::{OpenWallet, Wallets, WalletsError};
 
+/// The duration of one long poll for a change.
+const CHANGE_WAIT: Duration = Duration::from_secs(10);
 /// The pause between two polls, which batches changes in quick succession.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -30,7 +34,11 @@ pub(super) async fn follow(wallets: Arc<Wallets>, retry: Duration, shutdown: Shu
         let pause = match state {
             Ok(None) => return,
             Ok(state) if state == shown => PAUSE,
-            Ok(state) if sync_open(subscribed(&wallets).await, explorer, &shutdown).await => {
+            Ok(state)
+                if sync_open(subscribed(&wallets).await, explorer, &shutdown)
+                    .await
+                    .is_ok() =>
+            {
                 shown = state;
                 PAUSE
             }
@@ -53,4 +61,92 @@ async fn subscribed(wallets: &Wallets) -> Vec<Arc<OpenWallet>> {
     subscribed.sort_by_key(Arc::as_ptr);
     subscribed.dedup_by_key(|wallet| Arc::as_ptr(wallet));
     subscribed
+}
+
+/// Syncs every open wallet whenever the explorer shows something new, and keeps the checks `explorer` and `sync`.
+pub(super) async fn sync_all(
+    wallets: Arc<Wallets>,
+    pause: Duration,
+    [upstream, sync]: [Check; 2],
+    shutdown: Shutdown,
+) {
+    let explorer = wallets.explorer();
+    let wait = CHANGE_WAIT.min(explorer.timeout() / 2);
+    let mut shown: Option<String> = None;
+    sync.pass();
+    while !shutdown.is_stopping() {
+        let condition = tokio::select! {
+            () = shutdown.stopping() => return,
+            condition = explorer.condition(shown.as_deref(), wait) => condition,
+        };
+        // After a problem the next request does not wait, so that its end is noticed.
+        shown = match condition {
+            Ok((state, problem)) => {
+                match &problem {
+                    Some(problem) => upstream.fail(format!("the explorer is not ready: {problem}")),
+                    None => upstream.pass(),
+                }
+                let is_done = sync_round(&wallets, &sync, &shutdown).await;
+                state.filter(|_| is_done && problem.is_none())
+            }
+            Err(error) => {
+                upstream.fail_with("the explorer is unreachable", &error.cause());
+                None
+            }
+        };
+        // Changes in quick succession are synced together.
+        tokio::select! {
+            () = shutdown.stopping() => return,
+            () = tokio::time::sleep(pause) => {}
+        }
+    }
+}
+
+/// Returns whether all wallets were synced. One that is up to date and has nothing to send makes no requests.
+async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) -> bool {
+    let (mut round, mut errors) = (wallets.round(Work::Sync).await, Vec::new());
+    while !shutdown.is_stopping()
+        && let Some(wallet) = round.next().await
+    {
+        errors.extend(
+            sync_open(vec![wallet], wallets.explorer(), shutdown)
+                .await
+                .err(),
+        );
+    }
+    let has = |is_meant: fn(&HotError) -> bool| {
+        errors
+            .iter()
+            .any(|it| matches!(it, WalletsError::Hot(error) if is_meant(error)))
+    };
+    if has(|it| matches!(it, HotError::Wallet(WalletError::CannotConnect))) {
+        check.fail(
+            "the explorer lacks blocks of a wallet, which the log names; if the network was restored or recovered, \
+             POST /v1/wallets/{name}/rescan",
+        );
+    } else if has(|_| true) {
+        check.fail("a wallet cannot be synced; see the log for the cause");
+    } else {
+        check.pass();
+    }
+    errors.is_empty()
+}
+
+/// Syncs some wallets; returns the last error.
+async fn sync_open(
+    wallets: Vec<Arc<OpenWallet>>,
+    explorer: &Explorer,
+    shutdown: &Shutdown,
+) -> Result<(), WalletsError> {
+    let mut result = Ok(());
+    for wallet in wallets {
+        if shutdown.is_stopping() {
+            break;
+        }
+        if let Err(error) = wallet.refresh_subscribers(explorer).await {
+            tracing::warn!(wallet = wallet.hot().name(), %error, "sync failed");
+            result = Err(error);
+        }
+    }
+    result
 }

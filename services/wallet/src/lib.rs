@@ -33,10 +33,9 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use axum::Router;
 use synod_service::{
-    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
+    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
 use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork};
-use synod_wallet_hot::store::Work;
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
@@ -219,7 +218,8 @@ async fn sync_and_serve(
     synod_service::atomic_file::private::create_directory(&config.data_dir)?;
     let token = Token::load_or_create(&config.data_dir.join(TOKEN_FILE))?;
     let (health, metrics) = (Health::default(), Metrics::default());
-    let explorer = health.check("explorer");
+    let checks = [health.check("explorer"), health.check("sync")];
+    wallets.explorer().register(&metrics);
     let state = AppState {
         wallets: Arc::clone(&wallets),
         shutdown: shutdown.clone(),
@@ -238,10 +238,10 @@ async fn sync_and_serve(
         config.sync_interval,
         shutdown.clone(),
     ));
-    let sync = tokio::spawn(sync_all(
+    let sync = tokio::spawn(follow::sync_all(
         wallets,
         config.sync_interval,
-        explorer,
+        checks,
         shutdown.clone(),
     ));
     let served = serve(listener, app, shutdown, config.limits.clone()).await;
@@ -290,62 +290,4 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
     let mut document = Document::openapi();
     document.merge(routes);
     synod_service::docs::complete(document)
-}
-
-/// The duration of one long poll for a change.
-const CHANGE_WAIT: Duration = Duration::from_secs(10);
-
-/// Syncs every open wallet whenever the explorer shows something new.
-async fn sync_all(wallets: Arc<Wallets>, pause: Duration, explorer: Check, shutdown: Shutdown) {
-    let mut shown = None;
-    while !shutdown.is_stopping() {
-        let wait = CHANGE_WAIT.min(wallets.explorer().timeout() / 2);
-        let state = tokio::select! {
-            () = shutdown.stopping() => return,
-            state = wallets.explorer().state(shown.as_deref(), wait) => state,
-        };
-        match state {
-            Ok(state) => {
-                explorer.pass();
-                shown = state;
-                // A wallet that has all of it, and nothing left to send, makes no further requests.
-                let mut round = wallets.round(Work::Sync).await;
-                while !shutdown.is_stopping()
-                    && let Some(wallet) = round.next().await
-                {
-                    if !sync_open(vec![wallet], wallets.explorer(), &shutdown).await {
-                        shown = None;
-                    }
-                }
-            }
-            Err(error) => {
-                tracing::debug!(%error, "the explorer is unreachable");
-                explorer.fail("the explorer is unreachable");
-            }
-        }
-        // Changes in quick succession are synced together.
-        tokio::select! {
-            () = shutdown.stopping() => return,
-            () = tokio::time::sleep(pause) => {}
-        }
-    }
-}
-
-/// Syncs some wallets; returns whether all succeeded.
-async fn sync_open(
-    wallets: Vec<Arc<OpenWallet>>,
-    explorer: &Explorer,
-    shutdown: &Shutdown,
-) -> bool {
-    let mut is_done = true;
-    for wallet in wallets {
-        if shutdown.is_stopping() {
-            break;
-        }
-        if let Err(error) = wallet.refresh_subscribers(explorer).await {
-            tracing::warn!(wallet = wallet.hot().name(), %error, "sync failed");
-            is_done = false;
-        }
-    }
-    is_done
 }

@@ -5,13 +5,13 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
 use synod_api::endpoints::{CompatEndpoints, TokenEndpoint};
-use synod_api::{AmountSat, MinerClient, NodeClient, Payout, ValidatorClient, WalletClient};
+use synod_api::{AmountSat, MinerClient, Payout, ValidatorClient, WalletClient};
 use synod_explorer::{
     Console, ExplorerConfig, Listeners, Names, Operator, Producer, ProducerClient, Retarget,
     WalletFaucet,
 };
 use synod_service::DataDir;
-use tokio::sync::watch;
+use synod_service::upstreams::Nodes;
 
 use super::group::Group;
 use super::listeners::url;
@@ -42,7 +42,7 @@ pub(super) struct ExplorerContext<'a> {
 /// A URL, the token or the file of labels cannot be used.
 pub(super) fn start(
     context: &ExplorerContext<'_>,
-    followed: watch::Receiver<NodeClient>,
+    followed: Nodes,
     console: Console,
     listeners: Listeners,
     group: &mut Group,
@@ -58,8 +58,8 @@ pub(super) fn start(
     let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
     let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
-    let mut config = ExplorerConfig::new(followed.borrow().root(), data.join("explorer"));
-    config.failover = Some(followed);
+    let mut config = ExplorerConfig::new(followed.current().root(), data.join("explorer"));
+    config.pool = Some(followed);
     // A wallet that is refused while the index catches up would wait a quarter of a second before it retries.
     config.esplora_waits_for_index = true;
     config.caches_fees = false;

@@ -1,7 +1,7 @@
 //! Controls individual nodes of a running network: stops, pauses and connectivity.
 
-mod failover;
 mod faulty_link;
+mod handover;
 mod links;
 
 use std::collections::BTreeMap;
@@ -16,8 +16,8 @@ use synod_api::control::{NetworkNode, NetworkNodes, NodeState, SetNodeState};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use self::failover::NodeChoice;
 use self::faulty_link::FaultyLink;
+use self::handover::NodeChoice;
 use super::node_task::{DesiredState, Reply};
 use crate::failure::{Exit, Failure};
 
@@ -167,7 +167,7 @@ impl NodeControl {
             // Services leave the node first, so that none of their requests is lost.
             let mut planned = self.list().nodes;
             planned[index].state = wanted.state;
-            self.fail_over(&planned).await;
+            self.hand_over(&planned).await;
         }
         let (reply, done) = oneshot::channel();
         let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
@@ -184,7 +184,7 @@ impl NodeControl {
         if wanted.state == NodeState::Running {
             let is_ready = ready(name, &node.client).await;
             self.cut(&[]).await?;
-            self.fail_over(&self.list().nodes).await;
+            self.hand_over(&self.list().nodes).await;
             is_ready?;
         }
         Ok(self.list())

@@ -20,13 +20,14 @@ pub(crate) async fn until_ready(service: &ExplorerClient) {
     }
 }
 
-/// Accepts a failed readiness check if only a node's check `consensus` fails, which depends on the other nodes.
+/// Accepts a failed readiness check if only a node's check `consensus` fails, which depends on the other nodes, or
+/// the wallet service's check `sync`, whose remedy needs a running network.
 pub(super) fn started(readiness: Result<(), ClientError>) -> Result<(), ClientError> {
     if let Err(ClientError::Problem(problem)) = &readiness
         && let Some(checks) = problem.more.get("checks").and_then(|it| it.as_object())
         && checks
             .iter()
-            .all(|(name, it)| name == "consensus" || it == "ok")
+            .all(|(name, it)| matches!(name.as_str(), "consensus" | "sync") || it == "ok")
     {
         return Ok(());
     }

@@ -81,6 +81,8 @@ pub(super) async fn start(
             watch_slots: Some(0),
             // Else it would carry blocks and votes past a partition or a slow link.
             first_node_only: Arc::clone(&context.node_control.has_faults),
+            // No host can be lost here, and a busy machine should not look like it.
+            probe_interval: 2 * synod_service::upstreams::PROBE_INTERVAL,
             ..ValidatorConfig::new(nodes(context.nodes, number), Signer::Local(signer), token)
         };
         let stop = group.stop.clone();

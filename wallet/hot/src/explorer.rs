@@ -8,6 +8,7 @@ mod contract;
 mod feed;
 mod http;
 pub mod identity;
+mod pool;
 mod records;
 mod scan;
 mod scripts;
@@ -78,6 +79,15 @@ pub enum ExplorerError {
 }
 
 impl ExplorerError {
+    /// Returns the message without the URL, which may hold a password.
+    pub fn cause(&self) -> String {
+        match self {
+            Self::Unreachable { reason, .. } => reason.clone(),
+            Self::Timeout(_) => "the request timed out".to_owned(),
+            other => other.to_string(),
+        }
+    }
+
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
@@ -92,30 +102,25 @@ impl ExplorerError {
     }
 }
 
-/// A connection to one explorer.
+/// A client of one explorer, or of several that replace each other.
 #[derive(Debug, Clone)]
 pub struct Explorer {
-    http: http::Http,
+    http: pool::Pool,
     timeout: Duration,
-    /// Whether the explorer has the batch sync routes, once that is known.
-    has_batch_sync: Arc<OnceLock<bool>>,
     /// See [`Self::expecting_fee_rate`].
     feed_fee_rate: Option<Arc<OnceLock<FeeRate>>>,
 }
 
 impl Explorer {
     /// Creates a client from the URL of an Esplora API, with or without `/api`, and the timeout of each request.
+    /// Several URLs are separated by commas.
     ///
     /// # Errors
     /// [`ExplorerError::Url`] unless it begins with `http://` or `https://`.
     pub fn new(url: &str, timeout: Duration) -> Result<Self, ExplorerError> {
         Ok(Self {
-            http: http::Http::new(
-                url.trim_end_matches('/'),
-                timeout.max(Duration::from_secs(1)),
-            )?,
+            http: pool::Pool::new(url, timeout.max(Duration::from_secs(1)))?,
             timeout,
-            has_batch_sync: Arc::default(),
             feed_fee_rate: None,
         })
     }
@@ -128,6 +133,11 @@ impl Explorer {
             feed_fee_rate: is_needed.then(Arc::default),
             ..self.clone()
         }
+    }
+
+    /// Adds the gauges of the explorers.
+    pub fn register(&self, metrics: &synod_service::Metrics) {
+        self.http.0.register(metrics);
     }
 
     /// Returns the timeout of each request.

@@ -165,6 +165,7 @@ impl App {
             .checks_statuses
             .then(|| DocumentedStatuses::new(Arc::clone(&document)));
         let documents = Documents::new(Arc::clone(&document));
+        self.metrics.register_health(&self.health);
         let (own, _) = OpenApiRouter::new()
             .merge(health::routes(self.health))
             .merge(metrics::routes(self.metrics.clone()))

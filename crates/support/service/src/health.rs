@@ -1,16 +1,23 @@
-//! Liveness and readiness checks.
+//! Liveness and readiness checks. Each check logs its changes, and has a gauge.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::{MetricType, gauge::ConstGauge};
 use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::ApiError;
+
+/// The response header in which a service that still serves reads tells its clients why it is not ready.
+pub const DEGRADED_HEADER: &str = "synod-degraded";
 
 /// The named readiness checks of a service.
 ///
@@ -20,8 +27,38 @@ pub struct Health {
     checks: Arc<Mutex<BTreeMap<&'static str, Outcome>>>,
 }
 
-/// The text of a check that passes, or why it fails.
-type Outcome = Result<String, String>;
+/// The state of a check.
+#[derive(Debug)]
+struct Outcome {
+    level: Level,
+    /// What clients see.
+    text: String,
+    /// What only the log shows.
+    cause: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Level {
+    Starting,
+    Passing,
+    Warning,
+    Failing,
+}
+
+impl Outcome {
+    fn is_ready(&self) -> bool {
+        matches!(self.level, Level::Passing | Level::Warning)
+    }
+
+    /// Returns the texts without their numbers, which count seconds and blocks.
+    fn wording(&self) -> impl Iterator<Item = char> {
+        let cause = self.cause.as_deref().unwrap_or_default();
+        self.text
+            .chars()
+            .chain(cause.chars())
+            .filter(|it| !it.is_ascii_hexdigit())
+    }
+}
 
 /// One readiness check.
 #[derive(Debug, Clone)]
@@ -34,17 +71,18 @@ impl Health {
     /// Adds a check that fails until [`Check::pass`] is called.
     #[must_use]
     pub fn check(&self, name: &'static str) -> Check {
-        self.lock().insert(name, Err("starting".to_owned()));
-        Check {
+        let check = Check {
             name,
             health: self.clone(),
-        }
+        };
+        check.starting("starting");
+        check
     }
 
     /// Returns whether every check passes.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.lock().values().all(Result::is_ok)
+        self.lock().values().all(Outcome::is_ready)
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Outcome>> {
@@ -53,20 +91,60 @@ impl Health {
     }
 }
 
+impl Collector for Health {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let help = "0 while this check of /health/ready fails";
+        let mut metric =
+            encoder.encode_descriptor("synod_health_check", help, None, MetricType::Gauge)?;
+        for (name, outcome) in self.lock().iter() {
+            let gauge = ConstGauge::new(i64::from(outcome.is_ready()));
+            gauge.encode(metric.encode_family(&[("check", *name)])?)?;
+        }
+        Ok(())
+    }
+}
+
 impl Check {
     /// Marks the check as passing.
     pub fn pass(&self) {
-        self.warn("ok");
+        self.set(Level::Passing, "ok".to_owned(), None);
     }
 
     /// Reports a problem despite which the service is ready.
     pub fn warn(&self, warning: impl Into<String>) {
-        self.health.lock().insert(self.name, Ok(warning.into()));
+        self.set(Level::Warning, warning.into(), None);
     }
 
     /// Marks the check as failing; the reason is shown to untrusted clients.
     pub fn fail(&self, reason: impl Into<String>) {
-        self.health.lock().insert(self.name, Err(reason.into()));
+        self.set(Level::Failing, reason.into(), None);
+    }
+
+    /// As [`Self::fail`], with a cause that only the log shows.
+    pub fn fail_with(&self, reason: impl Into<String>, cause: &dyn fmt::Display) {
+        self.set(Level::Failing, reason.into(), Some(cause.to_string()));
+    }
+
+    /// As [`Self::fail`], for a step of every start, which is not logged.
+    pub fn starting(&self, reason: impl Into<String>) {
+        self.set(Level::Starting, reason.into(), None);
+    }
+
+    fn set(&self, level: Level, text: String, cause: Option<String>) {
+        let (check, now) = (self.name, Outcome { level, text, cause });
+        let mut checks = self.health.lock();
+        if let Some(before) = checks.get(check)
+            && (before.level != level || before.wording().ne(now.wording()))
+        {
+            let (reason, cause) = (now.text.as_str(), now.cause.as_deref());
+            match (before.level, level) {
+                (_, Level::Starting) | (Level::Starting, Level::Passing) => {}
+                (_, Level::Passing) => tracing::info!(check, "health check passes"),
+                (_, Level::Warning) => tracing::warn!(check, reason, "health check warns"),
+                (_, Level::Failing) => tracing::warn!(check, reason, cause, "health check fails"),
+            }
+        }
+        checks.insert(check, now);
     }
 }
 
@@ -120,7 +198,7 @@ async fn ready(State(health): State<Health>) -> Response {
     let checks: BTreeMap<_, _> = health
         .lock()
         .iter()
-        .map(|(name, reason)| (*name, reason.clone().unwrap_or_else(|it| it)))
+        .map(|(name, outcome)| (*name, outcome.text.clone()))
         .collect();
     if health.is_ready() {
         return respond("ready", checks);

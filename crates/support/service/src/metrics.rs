@@ -1,6 +1,6 @@
 //! Metrics in the OpenMetrics text format.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::Duration;
 
 use axum::extract::State;
@@ -14,7 +14,7 @@ use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::ApiError;
+use crate::{ApiError, Health};
 
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 /// Upper bounds of the latency buckets, in seconds.
@@ -26,6 +26,7 @@ const BUCKETS: [f64; 10] = [0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1.0, 5.0
 #[derive(Clone)]
 pub struct Metrics {
     registry: Arc<Mutex<Registry>>,
+    health: Arc<Once>,
     requests: Family<RequestLabels, Counter>,
     seconds: Family<RouteLabels, Histogram, fn() -> Histogram>,
 }
@@ -56,6 +57,7 @@ impl Default for Metrics {
         );
         Self {
             registry: Arc::new(Mutex::new(registry)),
+            health: Arc::new(Once::new()),
             requests,
             seconds,
         }
@@ -66,6 +68,12 @@ impl Metrics {
     /// Lets the service register metrics of its own.
     pub fn register(&self, add: impl FnOnce(&mut Registry)) {
         add(&mut self.registry.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+
+    /// Adds the gauges of the checks, once for all listeners of a service.
+    pub(crate) fn register_health(&self, health: &Health) {
+        let add = |registry: &mut Registry| registry.register_collector(Box::new(health.clone()));
+        self.health.call_once(|| self.register(add));
     }
 
     /// Security: labels come from the router's own paths and known methods, never from the request, so

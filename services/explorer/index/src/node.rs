@@ -15,7 +15,8 @@ use synod_api::node::{
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
-use tokio::sync::{Mutex, watch};
+use synod_service::upstreams::Nodes;
+use tokio::sync::Mutex;
 
 use crate::store::Tip;
 
@@ -64,7 +65,8 @@ impl NodeChain {
 /// The node that the explorer follows.
 #[derive(Clone, Debug)]
 pub struct Node {
-    client: watch::Receiver<NodeClient>,
+    /// The nodes to choose from.
+    pub pool: Nodes,
     /// Its last mempool status.
     mempool: Arc<Mutex<Option<CachedMempool>>>,
 }
@@ -107,42 +109,56 @@ fn decode_blocks(mut body: Bytes) -> Option<Vec<Block>> {
     Some(blocks)
 }
 
+/// Returns the error if it shows that a node cannot serve, so that another may.
+fn outage<T>(result: &Result<T, ClientError>) -> Option<String> {
+    let error = result.as_ref().err()?;
+    // Without a code it is from the connection or a proxy.
+    let is_outage =
+        error.is_transient() && matches!(error.code(), None | Some("node-behind" | "storage-full"));
+    is_outage.then(|| error.to_string())
+}
+
 impl Node {
     /// Follows the node behind a client.
     pub fn new(client: NodeClient) -> Self {
-        Self::switchable(watch::channel(client).1)
+        Self::from_pool(Nodes::single(client))
     }
 
-    /// Follows whichever node the channel names at the time; all must be of the same network.
-    pub fn switchable(client: watch::Receiver<NodeClient>) -> Self {
+    /// Follows whichever node of a pool is in use.
+    pub fn from_pool(pool: Nodes) -> Self {
         let mempool = Arc::default();
-        Self { client, mempool }
+        Self { pool, mempool }
     }
 
-    pub(crate) fn client(&self) -> NodeClient {
-        self.client.borrow().clone()
+    fn client(&self) -> NodeClient {
+        self.pool.current()
     }
 
-    /// Reports each switch to another node.
-    pub(crate) fn switches(&self) -> watch::Receiver<NodeClient> {
-        self.client.clone()
+    /// Sends a request, which moves to another node if this one is lost.
+    pub(crate) async fn request<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        send: impl FnMut(NodeClient) -> F,
+    ) -> Result<T, ClientError> {
+        self.pool.request(send, outage).await
     }
 
     /// Identifies the current node, since each node numbers its own events.
     pub(crate) fn id(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        self.client.borrow().root().hash(&mut hasher);
+        self.client().root().hash(&mut hasher);
         hasher.finish()
     }
 
     /// Where the node is, for messages.
     pub fn url(&self) -> String {
-        self.client.borrow().root().to_owned()
+        self.client().root().to_owned()
     }
 
     /// Reads the node's chain status.
     pub async fn chain(&self) -> Result<NodeChain, NodeError> {
-        let status = self.client().chain().await?;
+        let status = self
+            .request(|node| async move { node.chain().await })
+            .await?;
         let tip = Tip {
             height: status.height,
             hash: block_hash(status.best_block_hash),
@@ -165,7 +181,9 @@ impl Node {
 
     /// Lists hashes of the node's active chain from a height on; the node may give fewer.
     pub async fn hashes(&self, from: u32, limit: u32) -> Result<Vec<(u32, BlockHash)>, NodeError> {
-        let page = self.client().headers(from, limit).await?;
+        let page = self
+            .request(|node| async move { node.headers(from, limit).await })
+            .await?;
         Ok(page
             .items
             .iter()
@@ -176,7 +194,10 @@ impl Node {
     /// Reads consecutive blocks of the node's active chain in one request; the node may give fewer. It gives none above its
     /// tip, if they are pruned, or if it is older than 0.3.0.
     pub(crate) async fn block_range(&self, from: u32, limit: u32) -> Result<Vec<Block>, NodeError> {
-        match self.client().blocks_raw(from, limit).await {
+        match self
+            .request(|node| async move { node.blocks_raw(from, limit).await })
+            .await
+        {
             Err(error) if error.status() == Some(404) => Ok(Vec::new()),
             body => decode_blocks(body?).ok_or(NodeError::MalformedBlocks(from)),
         }
@@ -194,7 +215,9 @@ impl Node {
 
     async fn block(self, hash: BlockHash) -> Result<Block, NodeError> {
         let name = HashHex::from_internal(hash.to_bytes());
-        let raw = self.client().block_raw(name).await?;
+        let raw = self
+            .request(|node| async move { node.block_raw(name).await })
+            .await?;
         let block = Block::decode(&raw)
             .ok()
             .filter(|block| block.hash() == hash);
@@ -203,7 +226,9 @@ impl Node {
 
     /// Reads the mempool's size: transactions, virtual bytes, fees in satoshis.
     pub(crate) async fn mempool_size(&self) -> Result<(u64, u64, u64), NodeError> {
-        let status = self.client().mempool().await?;
+        let status = self
+            .request(|node| async move { node.mempool().await })
+            .await?;
         Ok((
             status.transactions,
             status.vsize,
@@ -251,9 +276,9 @@ impl Node {
         let mut entries = Vec::new();
         let mut cursor: Option<String> = None;
         loop {
+            let after = cursor.as_deref();
             let page = self
-                .client()
-                .mempool_entries(cursor.as_deref(), MEMPOOL_PAGE)
+                .request(|node| async move { node.mempool_entries(after, MEMPOOL_PAGE).await })
                 .await?;
             let new = page.items.iter();
             entries.extend(new.map(|entry| (entry.ancestor_count, entry.time, txid(entry.txid))));
@@ -297,8 +322,14 @@ impl Node {
     async fn transaction(self, id: Txid, source: Source) -> Result<Option<Transaction>, NodeError> {
         let name = HashHex::from_internal(id.to_bytes());
         let response = match source {
-            Source::Current => self.client().transaction_raw(name).await,
-            Source::Recent => self.client().recent_transaction(name).await,
+            Source::Current => {
+                self.request(|node| async move { node.transaction_raw(name).await })
+                    .await
+            }
+            Source::Recent => {
+                self.request(|node| async move { node.recent_transaction(name).await })
+                    .await
+            }
         };
         match response {
             Ok(raw) => {
@@ -312,13 +343,26 @@ impl Node {
 
     /// Submits a transaction to the node, which keeps nothing that it rejects.
     pub async fn submit(&self, raw: Bytes) -> Result<Txid, ClientError> {
-        let accepted = self.client().submit_transaction_unless_orphan(raw).await?;
-        Ok(txid(accepted.txid))
+        let mut attempts = 0;
+        let submitted = self.request(|node| {
+            attempts += 1;
+            let raw = raw.clone();
+            async move { node.submit_transaction_unless_orphan(raw).await }
+        });
+        match submitted.await {
+            // Correctness: the lost node may have accepted it, so the next one's rejection is not definite.
+            Err(error) if attempts > 1 && !error.is_transient() => Err(ClientError::Transport(
+                format!("the node was lost, and the next one responded: {error}"),
+            )),
+            result => Ok(txid(result?.txid)),
+        }
     }
 
     /// Tests whether the node would accept a transaction.
     pub async fn test(&self, raw: Bytes) -> Result<synod_api::node::TestTransaction, ClientError> {
-        self.client().test_transaction(raw).await
+        let raw = &raw;
+        self.request(|node| async move { node.test_transaction(raw.clone()).await })
+            .await
     }
 
     /// Submits a package of dependent transactions to the node.
@@ -328,7 +372,10 @@ impl Node {
 
     /// Reads the difficulty adjustment schedule; nodes before 0.3.0 report none.
     pub(crate) async fn retarget(&self) -> Result<Option<Retarget>, NodeError> {
-        match self.client().chain_parameters().await {
+        match self
+            .request(|node| async move { node.chain_parameters().await })
+            .await
+        {
             Err(error) if error.status() == Some(404) => Ok(None),
             parameters => Ok(parameters?.retarget),
         }
@@ -336,12 +383,15 @@ impl Node {
 
     /// Returns whether the node mines blocks on request, as development nodes do.
     pub async fn can_mine(&self) -> bool {
-        self.client().dev_clock().await.is_ok()
+        self.request(|node| async move { node.dev_clock().await })
+            .await
+            .is_ok()
     }
 
     /// Reads the clock of a development node.
     pub(crate) async fn clock(&self) -> Result<DevClock, ClientError> {
-        self.client().dev_clock().await
+        self.request(|node| async move { node.dev_clock().await })
+            .await
     }
 
     /// Has the node mine blocks that pay an address; returns their hashes.
@@ -351,22 +401,26 @@ impl Node {
 
     /// Asks for the next block with its transactions, as it would pay an address.
     pub async fn template(&self, payout: &str) -> Result<Template, ClientError> {
-        let query = TemplateQuery {
+        let query = &TemplateQuery {
             payout: payout.to_owned(),
             transactions: Some(true),
             ..TemplateQuery::default()
         };
-        self.client().template(&query).await
+        self.request(|node| async move { node.template(query).await })
+            .await
     }
 
     /// Lists the ends of all branches.
     pub async fn tips(&self) -> Result<Vec<ChainTip>, ClientError> {
-        self.client().tips().await
+        self.request(|node| async move { node.tips().await }).await
     }
 
     /// Reads the height of the stake amendment, which a restart of the node can change.
     pub async fn amendment_height(&self) -> Result<Option<u32>, ClientError> {
-        Ok(self.client().chain_parameters().await?.amendment_height)
+        Ok(self
+            .request(|node| async move { node.chain_parameters().await })
+            .await?
+            .amendment_height)
     }
 
     /// Reads a page of validators.
@@ -374,48 +428,60 @@ impl Node {
         &self,
         query: &ValidatorsQuery,
     ) -> Result<ValidatorPage<ValidatorDetails>, ClientError> {
-        self.client().validator_details(query).await
+        self.request(|node| async move { node.validator_details(query).await })
+            .await
     }
 
     /// Reads the members of a permissioned network.
     pub async fn members(&self) -> Result<MemberStatus, ClientError> {
-        self.client().members().await
+        self.request(|node| async move { node.members().await })
+            .await
     }
 
     /// Reads the prevotes and precommits of the latest round.
     pub async fn member_votes(&self) -> Result<MemberVotes, ClientError> {
-        self.client().member_votes().await
+        self.request(|node| async move { node.member_votes().await })
+            .await
     }
 
     /// Reads the finality status.
     pub async fn finality(&self) -> Result<FinalityStatus, ClientError> {
-        self.client().finality_status().await
+        self.request(|node| async move { node.finality_status().await })
+            .await
     }
 
     /// Reads the proof that a block is final.
     pub async fn finality_proof(&self, block: BlockHash) -> Result<FinalityProof, ClientError> {
         let hash = HashHex::from_internal(block.to_bytes());
-        self.client().finality(hash).await
+        self.request(|node| async move { node.finality(hash).await })
+            .await
     }
 
     /// Reads the decided membership changes.
     pub async fn member_history(&self) -> Result<MemberHistory, ClientError> {
-        self.client().member_history().await
+        self.request(|node| async move { node.member_history().await })
+            .await
     }
 
     /// Returns a block at least as high as any that the network had committed before this call.
     pub async fn committed(&self) -> Result<Tip, ClientError> {
-        self.client().committed().await.map(tip_of)
+        self.request(|node| async move { node.committed().await })
+            .await
+            .map(tip_of)
     }
 
     /// Reads the evidence of equivocation.
     pub async fn evidence(&self) -> Result<EvidencePage, ClientError> {
-        self.client().evidence().await
+        self.request(|node| async move { node.evidence().await })
+            .await
     }
 
     /// Asks for the id of the node's newest event; `None` from nodes of releases that do not report it.
     pub(crate) async fn newest_event(&self) -> Result<Option<u64>, ClientError> {
-        match self.client().newest_event().await {
+        match self
+            .request(|node| async move { node.newest_event().await })
+            .await
+        {
             Ok(newest) => Ok(Some(newest.id)),
             Err(error) if error.status() == Some(404) => Ok(None),
             Err(error) => Err(error),

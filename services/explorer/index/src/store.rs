@@ -88,9 +88,14 @@ pub enum StoreError {
     /// The connection string cannot be parsed.
     #[error("invalid database connection string: {0}")]
     ConnectionString(String),
-    /// No host accepted a connection; the text names each with its cause.
-    #[error("cannot connect to PostgreSQL at {0}")]
-    Connect(String),
+    /// No host accepted a connection.
+    #[error("cannot connect to PostgreSQL at {causes}")]
+    Connect {
+        /// Each host with its cause.
+        causes: String,
+        /// Whether all refused the login or lack the database, which waiting does not change.
+        is_refused: bool,
+    },
     /// The explorer is shutting down.
     #[error("the index database is closed")]
     Closed,

@@ -26,21 +26,12 @@ pub(crate) fn warning(peers: &PeerNetwork<GossipAdapter>) -> Option<String> {
 pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut was_missing = false;
     loop {
         tokio::select! {
             () = shutdown.stopping() => return,
             _ = ticks.tick() => {}
         }
-        let warning = warning(&state.peers);
-        if warning.is_some() != was_missing {
-            was_missing = warning.is_some();
-            match &warning {
-                Some(warning) => tracing::warn!("{warning}"),
-                None => tracing::info!("a peer has the blocks that this node needs"),
-            }
-        }
-        match warning {
+        match warning(&state.peers) {
             Some(warning) => check.fail(warning),
             None => check.pass(),
         }

@@ -20,7 +20,7 @@ use super::{DataArgs, FOUNDER_KEYS, KEYS};
 use crate::clock::Clock;
 use crate::key_states;
 use crate::keys::KeyFile;
-use crate::nodes::{Node, NodeEndpoint, NodeProblem};
+use crate::nodes::{NodeEndpoint, NodeProblem, current_chain};
 use crate::protection::{Marks, Protection};
 use crate::restore::Cutoff;
 use crate::watch::{DoppelgangerWatch, Unrecorded};
@@ -173,7 +173,7 @@ fn describe(file: &KeyFile) -> ValidatorKey {
 
 /// A chain with stake, as one node reports it.
 struct Network {
-    node: Node,
+    node: NodeClient,
     chain_id: HashHex,
     /// Whether seals vote by the heights that they state (`dpos`).
     has_heights: bool,
@@ -181,11 +181,12 @@ struct Network {
 
 impl Network {
     async fn connect(url: &str, known: Option<[u8; 32]>) -> Result<Self> {
-        let node = Node::new(&NodeEndpoint {
+        let node = NodeEndpoint {
             url: url.to_owned(),
             token: None,
-        })?;
-        let chain = node.client.chain().await?;
+        }
+        .client()?;
+        let chain = node.chain().await?;
         ensure!(
             chain.stake.is_some(),
             "its engine {} has no validators",
@@ -201,12 +202,7 @@ impl Network {
         }
         let network = Self {
             chain_id: known.map_or(chain.chain_id, HashHex::from_bytes),
-            has_heights: node
-                .client
-                .finality_status()
-                .await?
-                .prevoted_height
-                .is_some(),
+            has_heights: node.finality_status().await?.prevoted_height.is_some(),
             node,
         };
         network.synced_chain().await?;
@@ -214,12 +210,12 @@ impl Network {
     }
 
     fn client(&self) -> &NodeClient {
-        &self.node.client
+        &self.node
     }
 
     async fn synced_chain(&self) -> Result<ChainStatus, NodeProblem> {
         loop {
-            match self.node.chain(self.chain_id).await {
+            match current_chain(&self.node, self.chain_id).await {
                 Err(NodeProblem::Synchronising) => sleep(POLL_INTERVAL).await,
                 chain => return chain,
             }

@@ -124,7 +124,7 @@ impl NodeControl {
                 self.open_link(nodes, from, to).await?;
             }
         }
-        self.fail_over(nodes).await;
+        self.hand_over(nodes).await;
         Ok(now)
     }
 

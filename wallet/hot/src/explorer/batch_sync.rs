@@ -23,7 +23,7 @@ use super::{Explorer, ExplorerError, http::Post};
 impl Explorer {
     /// Returns whether the server is known to have only the Esplora API.
     pub fn is_plain(&self) -> bool {
-        self.has_batch_sync.get() == Some(&false)
+        self.http.0.current().has_batch_sync.get() == Some(&false)
     }
 
     /// Returns a token for the explorer's current state; `None` for a plain Esplora server. With `after` it waits up to
@@ -36,6 +36,18 @@ impl Explorer {
         after: Option<&str>,
         wait: Duration,
     ) -> Result<Option<String>, ExplorerError> {
+        Ok(self.condition(after, wait).await?.0)
+    }
+
+    /// As [`Self::state`], with the reason if the explorer reports that it is not ready.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn condition(
+        &self,
+        after: Option<&str>,
+        wait: Duration,
+    ) -> Result<(Option<String>, Option<String>), ExplorerError> {
         let path = match after {
             Some(after) => format!(
                 "/state?wait_ms={}&after={}",
@@ -44,8 +56,8 @@ impl Explorer {
             ),
             None => "/state".to_owned(),
         };
-        let state: Option<ExplorerState> = self.request(&path, None).await?;
-        Ok(state.map(|response| response.state))
+        let response = self.request::<ExplorerState>(&path, None).await?;
+        Ok(response.map_or((None, None), |(body, problem)| (Some(body.state), problem)))
     }
 
     /// Fetches the new transactions of some scripts, with the state token of the response; `None` for a plain Esplora server.
@@ -67,9 +79,11 @@ impl Explorer {
             known_txids: query.known_txids.iter().map(txid).collect(),
         };
         let body = ("application/json", serde_json::json!(request).to_string());
-        let response: Option<SyncAnswer> = self.request("/scripthashes/sync", Some(body)).await?;
+        let response = self
+            .request::<SyncAnswer>("/scripthashes/sync", Some(body))
+            .await?;
         response
-            .map(|response| Ok((read(&response)?, response.state)))
+            .map(|(response, _)| Ok((read(&response)?, response.state)))
             .transpose()
     }
 
@@ -79,23 +93,23 @@ impl Explorer {
         response.parse().ok()
     }
 
-    /// Returns `None` when the explorer lacks these routes.
+    /// Returns the body and the problem that the explorer reports; `None` when it lacks these routes.
     async fn request<T: DeserializeOwned>(
         &self,
         path: &str,
         post: Option<Post>,
-    ) -> Result<Option<T>, ExplorerError> {
+    ) -> Result<Option<(T, Option<String>)>, ExplorerError> {
         if self.is_plain() {
             return Ok(None);
         }
         let response = self.http.send(path, post).await?;
         if matches!(response.status, 404 | 405) {
-            let _ = self.has_batch_sync.set(false);
+            let _ = response.source.has_batch_sync.set(false);
             return Ok(None);
         }
         let body = response.json()?;
-        let _ = self.has_batch_sync.set(true);
-        Ok(Some(body))
+        let _ = response.source.has_batch_sync.set(true);
+        Ok(Some((body, response.degraded)))
     }
 }
 

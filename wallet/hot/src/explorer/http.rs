@@ -1,4 +1,4 @@
-//! HTTP transport to the explorer: proxies, redirects, retries, response limits, and locating the API root.
+//! HTTP transport to one explorer: proxies, redirects, response limits, and locating the API root.
 
 use std::{
     error::Error,
@@ -21,6 +21,7 @@ use tokio::sync::OnceCell;
 use super::{
     ExplorerError,
     identity::{BACKEND_INFO, ExpectedNetwork, NetworkIdentity},
+    pool::{Base, retrying},
 };
 
 /// The largest response body, in bytes. The explorer ends a sync response after 4 MiB of transactions and the rest of the
@@ -29,10 +30,6 @@ const MAX_BODY_BYTES: usize = 64 * 1024 * 1024;
 /// How long an unused connection is kept; the explorer closes it after 5 seconds.
 const POOL_IDLE: Duration = Duration::from_secs(4);
 const MAX_REDIRECTS: usize = 10;
-/// Retries of a read after status 429, 500 or 503.
-const MAX_RETRIES: usize = 4;
-/// The delay before the first retry; it doubles each time.
-const RETRY_DELAY: Duration = Duration::from_millis(256);
 pub(super) const TIP_HEIGHT: &str = "/blocks/tip/height";
 
 /// The content type and the body of a POST request.
@@ -46,6 +43,8 @@ pub(super) struct Http {
     pub(super) url: String,
     /// The API root once it is known: `url`, or `url/api`.
     root: Arc<OnceLock<String>>,
+    /// Whether it has the batch sync routes, once that is known.
+    pub(super) has_batch_sync: Arc<OnceLock<bool>>,
     /// The network that it must serve, and whether that was verified.
     pub(super) expected: Option<Arc<(ExpectedNetwork, OnceCell<()>)>>,
 }
@@ -56,8 +55,10 @@ pub(super) struct Response {
     /// Whether the request was sent twice; the explorer may have processed both.
     pub(super) is_resent: bool,
     pub(super) body: Vec<u8>,
-    /// The explorer's URL, for error messages.
-    url: String,
+    /// Why the explorer is not ready, on the routes that report it.
+    pub(super) degraded: Option<String>,
+    /// The explorer that sent it.
+    pub(super) source: Http,
 }
 
 impl Http {
@@ -80,17 +81,19 @@ impl Http {
             client: client.build().map_err(|error| unreachable(url, &error))?,
             url: url.to_owned(),
             root: Arc::new(root),
+            has_batch_sync: Arc::default(),
             expected: None,
         })
     }
 
     /// Returns the API root. Users leave out `/api`, so a URL without a path is probed until one of the two responds.
-    pub(super) async fn root(&self) -> &str {
+    async fn root(&self) -> &str {
         if let Some(root) = self.root.get() {
             return root;
         }
         for root in [self.url.clone(), format!("{}/api", self.url)] {
-            match self.get_url(&format!("{root}{TIP_HEIGHT}")).await {
+            let url = format!("{root}{TIP_HEIGHT}");
+            match retrying(|| self.send_url(&url, None).boxed()).await {
                 Ok(response) if response.parse::<u32>().is_ok() => {
                     return self.root.get_or_init(|| root);
                 }
@@ -102,37 +105,21 @@ impl Http {
         &self.url
     }
 
-    /// Sends a GET request, and repeats it while the explorer is overloaded.
-    pub(super) async fn get(&self, path: &str) -> Result<Response, ExplorerError> {
-        self.get_url(&format!("{}{path}", self.root().await)).await
-    }
-
     /// Sends a POST with a body, else a GET. It is repeated only if the connection is lost, once.
     pub(super) async fn send(
         &self,
+        base: Base,
         path: &str,
         post: Option<Post>,
     ) -> Result<Response, ExplorerError> {
-        let url = format!("{}{path}", self.root().await);
-        self.send_url(&url, post).await
+        let base = match base {
+            Base::Api => self.root().await,
+            Base::Origin => self.url.strip_suffix("/api").unwrap_or(&self.url),
+        };
+        self.send_url(&format!("{base}{path}"), post).await
     }
 
-    pub(super) async fn get_url(&self, url: &str) -> Result<Response, ExplorerError> {
-        for retry in 0..MAX_RETRIES {
-            let response = self.send_url(url, None).await?;
-            if !matches!(response.status, 429 | 500 | 503) {
-                return Ok(response);
-            }
-            tokio::time::sleep(RETRY_DELAY * (1 << retry)).await;
-        }
-        self.send_url(url, None).await
-    }
-
-    pub(super) async fn send_url(
-        &self,
-        url: &str,
-        post: Option<Post>,
-    ) -> Result<Response, ExplorerError> {
+    async fn send_url(&self, url: &str, post: Option<Post>) -> Result<Response, ExplorerError> {
         if let Some((network, verified)) = self.expected.as_deref() {
             verified
                 .get_or_try_init(|| self.verify(network).boxed())
@@ -201,11 +188,15 @@ impl Http {
             }
             body.extend_from_slice(&chunk);
         }
+        let degraded = response
+            .headers()
+            .get(synod_service::health::DEGRADED_HEADER);
         Ok(Response {
+            degraded: degraded.and_then(|it| it.to_str().ok()).map(displayable),
             status: response.status().as_u16(),
             is_resent,
             body,
-            url: self.url.clone(),
+            source: self.clone(),
         })
     }
 
@@ -224,7 +215,7 @@ impl Response {
             return Ok(&self.body);
         }
         let message = String::from_utf8_lossy(&self.body);
-        Err(status_error(&self.url, self.status, &message))
+        Err(status_error(&self.source.url, self.status, &message))
     }
 
     pub(super) fn json<T: DeserializeOwned>(&self) -> Result<T, ExplorerError> {

@@ -107,8 +107,14 @@ impl NetworkIdentity {
 impl Explorer {
     /// Makes all requests fail until the explorer has identified itself as that of a network.
     #[must_use]
-    pub fn expecting(mut self, network: Option<ExpectedNetwork>) -> Self {
-        self.http.expected = network.map(|it| (it, tokio::sync::OnceCell::new()).into());
+    pub fn expecting(self, network: Option<ExpectedNetwork>) -> Self {
+        if let Some(network) = network {
+            let mut all = self.http.0.all().to_vec();
+            for http in &mut all {
+                http.expected = Some((network.clone(), tokio::sync::OnceCell::new()).into());
+            }
+            self.http.0.replace(&all);
+        }
         self
     }
 
@@ -127,9 +133,9 @@ impl Explorer {
         Ok(response.status != 404 && response.parse::<BlockHash>()? == hash)
     }
 
-    /// Returns a hash of the URL, which is not stored because it may hold a password.
+    /// Returns a hash of the first URL, which is not stored because it may hold a password.
     pub fn url_hash(&self) -> String {
-        short_hash(&self.http.url)
+        short_hash(&self.http.0.all()[0].url)
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use reqwest::Url;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use synod_api::{
@@ -14,7 +13,7 @@ use synod_api::{
 use synod_wallet_core::bitcoin::Txid;
 use synod_wallet_offline::exit::{Exit, Failure};
 
-use super::{Explorer, ExplorerError, http::Response};
+use super::{Explorer, ExplorerError, batch_sync::escape, http::Response, pool::Base};
 use crate::{failure::explorer_failure, records::check_name};
 
 /// # Errors
@@ -67,19 +66,19 @@ impl Explorer {
 
     /// Requests a path below `/v1`, with the fields of `query` that are set as its parameters.
     async fn get_native(&self, path: &str, query: Value) -> Result<Response, Failure> {
-        let origin = self.origin();
-        let mut url = Url::parse(&format!("{origin}/v1/{path}"))
-            .map_err(|_| explorer_failure(&ExplorerError::Url(origin.to_owned())))?;
+        let mut separator = '?';
+        let mut path = format!("/v1/{path}");
         for (name, value) in query.as_object().into_iter().flatten() {
             let text = match value {
                 Value::Null => continue,
                 Value::String(text) => text.clone(),
                 other => other.to_string(),
             };
-            url.query_pairs_mut().append_pair(name, &text);
+            path = format!("{path}{separator}{name}={}", escape(&text));
+            separator = '&';
         }
         self.http
-            .send_url(url.as_str(), None)
+            .send_to(Base::Origin, &path, None)
             .await
             .map_err(|error| transport_failure(&error))
     }
@@ -91,12 +90,6 @@ impl Explorer {
             state = self.state(state.as_deref(), self.timeout / 2).await?;
         }
         Ok(())
-    }
-
-    /// Returns the explorer's URL without `/api`.
-    pub(crate) fn origin(&self) -> &str {
-        let url = &self.http.url;
-        url.strip_suffix("/api").unwrap_or(url)
     }
 }
 

@@ -169,7 +169,7 @@ impl<'a> Scan<'a> {
         }
         if self.explorer.hash_at(self.tip.height).await? != self.tip.hash {
             return Err(ExplorerError::Unreachable {
-                url: self.explorer.http.url.clone(),
+                url: self.explorer.http.url(),
                 reason: "its chain was reorganized during the scan; try again".to_owned(),
             });
         }

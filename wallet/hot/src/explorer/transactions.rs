@@ -136,7 +136,7 @@ impl Explorer {
 
     /// Returns the error of a request that timed out.
     pub fn timed_out(&self) -> ExplorerError {
-        ExplorerError::Timeout(self.http.url.clone())
+        ExplorerError::Timeout(self.http.url())
     }
 
     /// Broadcasts a transaction, and waits for the response until `deadline` ends. A transaction that the network has already

@@ -9,7 +9,7 @@ use synod_api::{
 };
 use synod_wallet_core::stake::StakeOwner;
 
-use super::{Explorer, ExplorerError};
+use super::{Explorer, ExplorerError, pool::Base};
 
 /// The most pages of 500 validators that are read.
 const MAX_PAGES: usize = 200;
@@ -83,12 +83,8 @@ struct Page {
 impl Explorer {
     /// Looks up a delegator's rewards; none if the explorer lacks the route.
     pub(crate) async fn rewards(&self, owner: &StakeOwner) -> Result<OwnerRewards, ExplorerError> {
-        let url = format!(
-            "{}/v1/rewards/{}",
-            self.origin(),
-            KeyHashHex::from_bytes(owner.hash())
-        );
-        let response = self.http.get_url(&url).await?;
+        let path = format!("/v1/rewards/{}", KeyHashHex::from_bytes(owner.hash()));
+        let response = self.http.get_from(Base::Origin, &path).await?;
         if response.status == 404 {
             return Ok(OwnerRewards::default());
         }
@@ -103,11 +99,8 @@ impl Explorer {
     ) -> Result<Option<UnspentRewards>, ExplorerError> {
         let owner = KeyHashHex::from_bytes(owner.hash());
         let cursor = cursor.map_or_else(String::new, |cursor| format!("&cursor={cursor}"));
-        let url = format!(
-            "{}/v1/rewards/{owner}/outputs?limit=500{cursor}",
-            self.origin()
-        );
-        let response = self.http.get_url(&url).await?;
+        let path = format!("/v1/rewards/{owner}/outputs?limit=500{cursor}");
+        let response = self.http.get_from(Base::Origin, &path).await?;
         (response.status != 404)
             .then(|| response.json())
             .transpose()
@@ -118,10 +111,10 @@ impl Explorer {
     /// # Errors
     /// See [`ExplorerError`].
     pub async fn validators(&self) -> Result<Vec<Validator>, ExplorerError> {
-        let first = format!("{}/v1/validators?limit=500", self.origin());
-        let (mut url, mut all) = (first.clone(), Vec::new());
+        let first = "/v1/validators?limit=500".to_owned();
+        let (mut path, mut all) = (first.clone(), Vec::new());
         for _ in 0..MAX_PAGES {
-            let response = self.http.get_url(&url).await?;
+            let response = self.http.get_from(Base::Origin, &path).await?;
             if response.status == 404 {
                 return Ok(all);
             }
@@ -130,7 +123,7 @@ impl Explorer {
             let Some(cursor) = page.next_cursor else {
                 return Ok(all);
             };
-            url = format!("{first}&cursor={cursor}");
+            path = format!("{first}&cursor={cursor}");
         }
         Err(ExplorerError::Invalid(format!(
             "more than {MAX_PAGES} pages of validators"

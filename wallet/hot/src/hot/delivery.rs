@@ -57,6 +57,11 @@ fn is_missing_inputs(reason: &str) -> bool {
     reason.contains("missingorspent") || reason.contains("missing-inputs")
 }
 
+/// Returns whether a node rejects a lock time that the wallet's chain has reached, so that it must be behind.
+fn shows_lag(reason: &str, transaction: &Transaction, height: u32) -> bool {
+    reason.contains("non-final") && transaction.lock_time.to_consensus_u32() <= height
+}
+
 /// The transactions that a wallet has to bring to the network.
 #[derive(Debug, Clone, Copy)]
 pub struct Deliveries<'w> {
@@ -300,6 +305,11 @@ impl Deliveries<'_> {
         // A batch of payouts has no caller to retry it, so the same transaction is sent again.
         if is_first
             && !is_missing_inputs(&reason)
+            && !shows_lag(
+                &reason,
+                transaction,
+                self.hot.read_recent(Wallet::height).await?,
+            )
             && !self
                 .hot
                 .payouts()

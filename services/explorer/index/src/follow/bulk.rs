@@ -13,12 +13,15 @@ pub(super) async fn read_mempool(
     node: &Node,
     mut txids: &[Txid],
 ) -> Result<Option<HashMap<Txid, Transaction>>, NodeError> {
-    let client = node.client();
     let name = |txid: &Txid| HashHex::from_internal(txid.to_bytes());
     let mut found = HashMap::new();
     while !txids.is_empty() {
         let page: Vec<HashHex> = txids.iter().take(MAX_PAGE as usize).map(name).collect();
-        let body = match client.mempool_raw(&page).await {
+        let page = &page;
+        let body = match node
+            .request(|node| async move { node.mempool_raw(page).await })
+            .await
+        {
             // A proxy that lists the permitted routes responds with 403.
             Err(error) if matches!(error.status(), Some(403..=405)) => return Ok(None),
             body => body?,

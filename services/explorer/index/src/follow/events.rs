@@ -49,11 +49,12 @@ pub(super) enum Change {
 
 /// Reads events until shutdown; starts over when the explorer is switched to another node.
 pub(super) async fn read_events(node: Node, updates: mpsc::Sender<NodeUpdate>, shutdown: Shutdown) {
-    let mut switches = node.switches();
+    node.pool.probed().await;
+    let mut switches = node.pool.switches();
     loop {
         tokio::select! {
             () = read_from(&node, &updates, &shutdown) => return,
-            Ok(()) = switches.changed() => tracing::info!(node = node.url(), "following another node"),
+            Ok(()) = switches.changed() => {}
         }
     }
 }

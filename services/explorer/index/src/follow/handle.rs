@@ -86,6 +86,8 @@ pub struct Progress {
     pub lag: Option<Lag>,
     /// The tip at which the index stays while the node lacks blocks that are final.
     pub held_at: Option<Tip>,
+    /// The node has lacked blocks of the index for several seconds.
+    pub is_node_behind: bool,
     /// The node reports its newest event.
     pub(super) reports_newest_event: bool,
     /// So many blocks are missing that reads do not wait for them.

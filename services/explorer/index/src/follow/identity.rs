@@ -1,10 +1,11 @@
 //! Checks that the index and the node belong to the same network.
 
 use synod_api::node::StakeTerms;
+use synod_service::upstreams::Defect;
 
 use super::handle::NodeFault;
 use crate::index::{IndexError, Indexer};
-use crate::node::{NodeChain, NodeError};
+use crate::node::{Node, NodeChain, NodeError};
 use crate::store::Tip;
 
 /// Why the index does not belong to the node.
@@ -38,6 +39,18 @@ pub enum IdentityError {
     },
 }
 
+impl IdentityError {
+    /// Returns whether no other node of the pool can take over, now or once it is up.
+    pub(super) fn applies_to_all(&self, node: &Node) -> bool {
+        let defects = node.pool.defects();
+        defects.len() == 1
+            || defects.iter().all(|defect| match self {
+                Self::OtherNetwork { .. } => matches!(defect, Some(Defect::OtherChain { .. })),
+                Self::Reset { .. } => defect.is_none(),
+            })
+    }
+}
+
 /// The public properties of the network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Network {
@@ -59,17 +72,19 @@ const CHAIN_ID: &str = "chain_id";
 pub(super) async fn check_network(
     indexer: &Indexer,
     chain: &NodeChain,
-    node: &str,
+    node: &Node,
 ) -> Result<(), FollowError> {
     let theirs = chain.status.chain_id.to_string();
     let ours = indexer.meta_or_set(CHAIN_ID, theirs.clone()).await?;
+    let url = node.url();
+    node.pool.expect_chain(ours.clone());
     if ours == theirs {
         return Ok(());
     }
     Err(FollowError::Identity(IdentityError::OtherNetwork {
         ours,
         theirs,
-        node: node.to_owned(),
+        node: url,
     }))
 }
 

@@ -25,7 +25,9 @@ pub(super) async fn run(
 ) {
     let mut heights = VecDeque::from([Some(0); WINDOW]);
     let mut announced = clock.setting();
+    let mut polls_behind = 0;
     loop {
+        let served = snapshots.pool().tip.map_or(0, |tip| tip.height);
         tokio::time::sleep(POLL).await;
         heights.pop_front();
         heights.push_back(node.chain_or_timeout().await.map(|chain| chain.tip.height));
@@ -34,10 +36,15 @@ pub(super) async fn run(
             continue;
         }
         let lag = lag(snapshots.pool().tip.map_or(0, |tip| tip.height), &heights);
-        let lag = lag.filter(|_| shared.progress.borrow().held_at.is_none());
-        shared
-            .progress
-            .send_if_modified(|progress| std::mem::replace(&mut progress.lag, lag) != lag);
+        let is_held = shared.progress.borrow().held_at.is_some();
+        let lag = lag.filter(|_| !is_held);
+        let is_behind = is_held || heights[WINDOW - 1].is_some_and(|height| height < served);
+        polls_behind = if is_behind { polls_behind + 1 } else { 0 };
+        shared.progress.send_if_modified(|progress| {
+            let before = *progress;
+            (progress.lag, progress.is_node_behind) = (lag, polls_behind >= WINDOW);
+            *progress != before
+        });
         if lag.is_some() {
             // The event stream may have stalled.
             shared.recheck.notify_one();

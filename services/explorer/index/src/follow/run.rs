@@ -183,7 +183,9 @@ impl Follower {
             submitted.extend(drain(&mut self.submitted));
             match self.pass(submitted, is_sample_due).await {
                 Ok(()) => self.publish_progress(),
-                Err(FollowError::Identity(error)) => return Err(error),
+                Err(FollowError::Identity(error)) if error.applies_to_all(&self.node) => {
+                    return Err(error);
+                }
                 // Another explorer was quicker: what it wrote is taken over with the next step.
                 Err(FollowError::Index(IndexError::Overtaken)) => self.is_behind = true,
                 Err(error) => self.pause(&error, shutdown).await,

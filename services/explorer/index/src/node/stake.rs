@@ -15,7 +15,10 @@ impl Node {
 
     /// Reads the parameters of the chain spec; nodes before 0.3.0 report none.
     pub async fn parameters(&self) -> Result<ChainParameters, ClientError> {
-        match self.client().chain_parameters().await {
+        match self
+            .request(|node| async move { node.chain_parameters().await })
+            .await
+        {
             Err(error) if error.status() == Some(404) => Ok(ChainParameters::default()),
             parameters => parameters,
         }

@@ -9,6 +9,9 @@ use synod_primitives::{Transaction, hex};
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
+const NODE_BEHIND: &str =
+    "the node is behind its network and cannot validate the transaction; try again";
+
 /// Broadcast a transaction
 ///
 /// The body is the transaction in hex; the content type is ignored. After a successful response, every other route
@@ -22,7 +25,7 @@ use crate::http::state::Explorer;
     responses(
         (status = 200, description = "The transaction's id.", body = String, content_type = "text/plain"),
         (status = 400, description = "It is malformed or the node rejects it; the response ends with the reject code.", body = String, content_type = "text/plain"),
-        (status = 503, description = "Too many broadcasts are in progress, or the node is overloaded or unreachable; try again.", body = String, content_type = "text/plain"),
+        (status = 503, description = "Too many broadcasts are in progress, or the node is overloaded, behind or unreachable; try again.", body = String, content_type = "text/plain"),
     ),
 )]
 pub(crate) async fn broadcast(State(explorer): State<Explorer>, body: Bytes) -> HandlerResult {
@@ -51,8 +54,36 @@ pub(crate) async fn submit(
             permit.show(vec![transaction]).await;
             Ok(txid)
         }
+        Err(error) if may_need_blocks(&error) && is_node_behind(explorer).await => {
+            Err(Refusal::unavailable(NODE_BEHIND))
+        }
         Err(error) => Err(refusal("sendrawtransaction", &error)),
     }
+}
+
+/// Returns whether later blocks can make a rejected transaction valid.
+fn may_need_blocks(error: &ClientError) -> bool {
+    const CODES: [&str; 5] = [
+        "non-final",
+        "non-BIP68-final",
+        "bad-txns-premature-spend-of-coinbase",
+        "bad-txns-inputs-missingorspent",
+        "missing-inputs",
+    ];
+    error.code().is_some_and(|code| CODES.contains(&code))
+}
+
+/// Returns whether the node lacks blocks that clients have seen in the index.
+async fn is_node_behind(explorer: &Explorer) -> bool {
+    explorer.follower.catch_up().await;
+    let served = explorer.snapshots.pool().tip.map_or(0, |tip| tip.height);
+    let is_held = explorer.follower.progress().borrow().held_at.is_some();
+    is_held
+        || explorer
+            .node
+            .chain()
+            .await
+            .is_ok_and(|chain| chain.tip.height < served)
 }
 
 /// Refuses a broadcast beyond the explorer's capacity, before the node sees it.
@@ -74,6 +105,9 @@ pub(crate) fn refusal(method: &str, error: &ClientError) -> Refusal {
     match error {
         ClientError::Problem(problem) if problem.status == 429 || problem.code == "overloaded" => {
             Refusal::unavailable("the node is overloaded; try again")
+        }
+        ClientError::Problem(problem) if problem.code == "node-behind" => {
+            Refusal::unavailable(NODE_BEHIND)
         }
         ClientError::Problem(problem) if (400..500).contains(&problem.status) => {
             let (number, message) = match problem.code.as_str() {

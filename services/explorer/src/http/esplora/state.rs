@@ -32,7 +32,11 @@ pub(crate) async fn state(
 ) -> Result<impl IntoResponse, ApiError> {
     let state = await_state(&explorer, &query).await?;
     let no_store = [(CACHE_CONTROL, "no-store")];
-    Ok((no_store, axum::Json(ExplorerState { state })))
+    Ok((
+        no_store,
+        crate::readiness::degraded(&explorer),
+        axum::Json(ExplorerState { state }),
+    ))
 }
 
 /// Waits for another state if the query asks for that, and otherwise for the node; returns the state then.

@@ -1,12 +1,13 @@
 //! `GET /api/v1/backend-info`.
 
 use axum::extract::State;
+use axum::response::IntoResponse;
 use serde::Serialize;
 use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
 use crate::NetworkInstance;
-use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
+use crate::http::reply::{CachePolicy, Refusal, Reply};
 use crate::http::state::Explorer;
 
 /// The backend and its chain.
@@ -49,10 +50,15 @@ pub(crate) struct BackendBody {
         (status = 200, description = "The backend and its chain.", body = BackendBody),
     ),
 )]
-pub(crate) async fn backend_info(State(explorer): State<Explorer>) -> HandlerResult {
+pub(crate) async fn backend_info(
+    State(explorer): State<Explorer>,
+) -> Result<impl IntoResponse, Refusal> {
     let mut snapshot = explorer.snapshot().await?;
     let body = describe(&explorer, &mut snapshot).await?;
-    Reply::json(&body, CachePolicy::Revalidate)
+    Ok((
+        crate::readiness::degraded(&explorer),
+        Reply::json(&body, CachePolicy::Revalidate)?,
+    ))
 }
 
 /// Describes the program and its chain.

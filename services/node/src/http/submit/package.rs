@@ -8,9 +8,9 @@ use synod_mempool::{MemberResult, Options};
 use synod_primitives::{Transaction, hex};
 use synod_service::{ApiError, Json};
 
-use super::transaction::decode;
+use super::transaction::{check_decided, decode};
 use crate::http::error;
-use crate::http::problems::BadPackage;
+use crate::http::problems::{BadPackage, UndecidedProblem};
 use crate::state::AppState;
 
 /// Submits parents together with the child that pays for them.
@@ -23,6 +23,7 @@ use crate::state::AppState;
     responses(
         (status = 200, description = "The result for the package and each transaction", body = PackageResult),
         BadPackage,
+        UndecidedProblem,
     )
 )]
 pub(crate) async fn submit_package(
@@ -43,6 +44,14 @@ pub(crate) async fn submit_package(
         .run(move |node, now| node.submit_package(&submitted, Options::default(), now))
         .await
         .map_err(error::unavailable)?;
+    // Later rejections may only follow from the first.
+    let first_rejection = result
+        .members
+        .iter()
+        .find(|it| matches!(it, MemberResult::Rejected(_)));
+    if let Some(MemberResult::Rejected(rejected)) = first_rejection {
+        check_decided(&state, rejected)?;
+    }
     let bodies = transactions
         .iter()
         .zip(&result.members)

@@ -84,7 +84,7 @@ pub(crate) async fn submit_transaction(
 }
 
 /// Fails with 503 if blocks that the node may lack could make a rejected transaction valid.
-fn check_decided(state: &AppState, rejected: &Rejected) -> Result<(), ApiError> {
+pub(super) fn check_decided(state: &AppState, rejected: &Rejected) -> Result<(), ApiError> {
     let needs_blocks = matches!(
         rejected.class(),
         RejectionClass::Premature | RejectionClass::MissingInputs

@@ -47,5 +47,5 @@ fn every_service_has_a_sufficient_stop_grace_period() {
         assert!(is_shared, "{first}");
         count += 1;
     }
-    assert_eq!(count, 59);
+    assert_eq!(count, 60);
 }

@@ -157,8 +157,7 @@ impl Follower {
             .as_ref()
             .is_none_or(|known| **known != Network::of(chain))
         {
-            let url = self.node.url();
-            identity::check_network(&self.indexer, chain, &url).await?;
+            identity::check_network(&self.indexer, chain, &self.node).await?;
             let retarget = self.node.retarget().await?;
             self.shared.retarget.store(retarget.map(Arc::new));
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;

@@ -46,6 +46,7 @@ impl Hosts {
     /// Connects to the first host, from the current one on, that accepts writes, and points the pool at it.
     pub(super) async fn connect(&self, pool: &PgPool) -> Result<PgConnection, StoreError> {
         let (first, mut failures) = (self.current.load(Ordering::Relaxed), Vec::new());
+        let mut refusals = 0;
         for index in (first..self.relays.len()).chain(0..first) {
             let relay = &self.relays[index];
             let failure = match timeout(self.connect_timeout, connect_primary(&relay.options)).await
@@ -55,7 +56,16 @@ impl Hosts {
                     return Ok(connection);
                 }
                 Ok(Ok(None)) => "the server is read-only".to_owned(),
-                Ok(Err(error)) => cause(&error),
+                Ok(Err(error)) => {
+                    // The SQLSTATE classes of an invalid authorization and an invalid catalog name.
+                    let code = error
+                        .as_database_error()
+                        .and_then(sqlx::error::DatabaseError::code);
+                    refusals += usize::from(
+                        code.is_some_and(|it| matches!(it.get(..2), Some("28" | "3D"))),
+                    );
+                    cause(&error)
+                }
                 Err(_) => {
                     relay.disconnect();
                     "timed out".to_owned()
@@ -63,7 +73,10 @@ impl Hosts {
             };
             failures.push(format!("{}: {failure}", relay.name));
         }
-        Err(StoreError::Connect(failures.join("; ")))
+        Err(StoreError::Connect {
+            causes: failures.join("; "),
+            is_refused: refusals == failures.len(),
+        })
     }
 
     fn switch_to(&self, index: usize, pool: &PgPool) {

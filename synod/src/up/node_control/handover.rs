@@ -1,14 +1,14 @@
-//! Which node the explorer and each miner use. Wallets and the faucet go through the explorer.
+//! Moves the explorer and the miners when the operator stops, starts or selects a node.
 //!
-//! A service uses its own node while that runs, and otherwise the first one that does. The choice is made here and not by
-//! the services, since only the control plane knows that a node is paused or on another side of a partition.
+//! A service uses its own node while that runs, and otherwise the first one that does. Its pool gets only that node:
+//! probes would lead it out of a partition that a test has made, and only after the command has returned.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use synod_api::control::{NetworkNode, NodeState};
 use synod_api::{ClientError, NodeClient};
-use tokio::sync::watch;
+use synod_service::upstreams::Nodes;
 use tokio::time::{sleep, timeout};
 
 use super::{NodeControl, POLL, node_name};
@@ -22,41 +22,33 @@ pub(super) struct NodeChoice {
     /// The node that it prefers, counted from 0; `None` for the explorer, whose node the operator chooses.
     home: Option<usize>,
     current: usize,
-    client: watch::Sender<NodeClient>,
+    pool: Nodes,
 }
 
 impl NodeControl {
-    /// Returns the node for a service that prefers the node `home`, counted from 0; it changes on failover.
+    /// Returns the node for a service that prefers the node `home`, counted from 0.
     ///
     /// # Errors
     /// The node's URL is not valid.
-    pub(in crate::up) async fn node_for(
-        &self,
-        home: usize,
-    ) -> Result<watch::Receiver<NodeClient>, ClientError> {
+    pub(in crate::up) async fn node_for(&self, home: usize) -> Result<Nodes, ClientError> {
         self.add_choice(Some(home)).await
     }
 
     /// As [`Self::node_for`], for the explorer.
-    pub(in crate::up) async fn node_for_explorer(
-        &self,
-    ) -> Result<watch::Receiver<NodeClient>, ClientError> {
+    pub(in crate::up) async fn node_for_explorer(&self) -> Result<Nodes, ClientError> {
         self.add_choice(None).await
     }
 
-    async fn add_choice(
-        &self,
-        home: Option<usize>,
-    ) -> Result<watch::Receiver<NodeClient>, ClientError> {
+    async fn add_choice(&self, home: Option<usize>) -> Result<Nodes, ClientError> {
         let current = home.unwrap_or(0);
-        let (client, receiver) = watch::channel(self.client_without_token(current)?);
+        let pool = Nodes::single(self.client_without_token(current)?);
         let choice = NodeChoice {
             home,
             current,
-            client,
+            pool: pool.clone(),
         };
         self.choices.lock().await.push(choice);
-        Ok(receiver)
+        Ok(pool)
     }
 
     /// Returns the name of the node that the explorer follows while that node runs.
@@ -89,14 +81,14 @@ impl NodeControl {
                 let _ = timeout(HANDOVER_TIMEOUT, self.catch_up(index, choice.current)).await;
             }
             choice.current = index;
-            choice.client.send_replace(client);
+            choice.pool.replace(&[client]);
         }
         self.followed.store(index, Ordering::Relaxed);
         Ok(())
     }
 
     /// Moves the services to the nodes that they should use once the nodes are in these states.
-    pub(super) async fn fail_over(&self, nodes: &[NetworkNode]) {
+    pub(super) async fn hand_over(&self, nodes: &[NetworkNode]) {
         let is_running = |index: &usize| nodes[*index].state == NodeState::Running;
         for choice in self.choices.lock().await.iter_mut() {
             let home = choice.home.unwrap_or(self.followed.load(Ordering::Relaxed));
@@ -114,7 +106,7 @@ impl NodeControl {
             }
             if let Ok(client) = self.client_without_token(wanted) {
                 choice.current = wanted;
-                choice.client.send_replace(client);
+                choice.pool.replace(&[client]);
             }
         }
     }
