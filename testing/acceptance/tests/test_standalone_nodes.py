@@ -246,10 +246,13 @@ def test_a_branch_of_its_own_is_reported_with_the_invalid_block(start):
     shake_hands_until(node, lambda: not node.chain()["warnings"])
 
 
-def test_a_founder_reports_the_loss_of_its_only_peer(start, founded):
-    founder, guest = start("founder", founded), start("guest", founded)
+@pytest.mark.parametrize("is_dialed_back", [True, False])
+def test_a_founder_reports_the_loss_of_its_only_peer(start, founded, is_dialed_back):
+    options = [] if is_dialed_back else ["--announce", f"http://127.0.0.1:{free_port()}"]
+    founder, guest = start("founder", founded, *options), start("guest", founded)
     guest.mine(1)
     founder.post("/v1/peers/connections", {"url": guest.url, "dial": "once"})
+    wait_for("the connection", lambda: "connected to a peer" in founder.log.read_text())
     wait_for("the guest's block", lambda: founder.chain()["height"] == 1)
     assert founder.chain()["warnings"] == []
     guest.process.kill()

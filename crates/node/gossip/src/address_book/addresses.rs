@@ -102,6 +102,17 @@ impl<S> Addresses<S> {
         }
     }
 
+    /// Records that the peer at `url` has responded to a handshake. A URL that only the operator has named enters the
+    /// book if the peer announces it too: any other may be a private route, which is not to be passed on.
+    pub(crate) fn record_handshake(&self, url: &PeerUrl, announced: Option<&str>) {
+        if let Some(address) = url.address()
+            && announced == Some(url.as_str())
+        {
+            self.handle_addresses(address, &[url.to_string()]);
+        }
+        self.book().record_success(url, self.clock.unix_s());
+    }
+
     /// Adds addresses that a peer sent because this node requested them.
     pub(crate) fn handle_response(&self, from: &PeerUrl, urls: &[String]) {
         let Some(address) = from.address() else {

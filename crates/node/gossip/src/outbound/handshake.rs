@@ -41,6 +41,10 @@ impl<N: NodeBackend> Session<N> {
         let round_trip = started.elapsed();
         let latency = u64::try_from(round_trip.as_millis()).unwrap_or(u64::MAX);
         let now = self.context.clock.unix_s();
+        let announced = theirs.listen_url.as_deref();
+        self.context
+            .addresses
+            .record_handshake(&self.url, announced);
         let tip = claimed_tip(&theirs);
         let (best, height) = (tip.hash, theirs.height);
         let (own, ranking) = (self.context.node.tip(), self.context.node.ranking());

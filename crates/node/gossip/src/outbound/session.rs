@@ -120,8 +120,6 @@ impl<N: NodeBackend> Session<N> {
     async fn run_connection(&mut self) -> Result<Infallible, SessionError> {
         self.connect().await?;
         let session = self.handshake().await?;
-        let now = self.context.clock.unix_s();
-        self.context.addresses.book().record_success(&self.url, now);
         if self.origin() == Some(Origin::Feeler) {
             return Err(SessionError::FeelerSucceeded);
         }
@@ -130,8 +128,6 @@ impl<N: NodeBackend> Session<N> {
         // The reader ends with this connection, when it is dropped.
         let (_reader, mut messages) = StreamReader::start(self.client.clone());
         self.exchange_addresses().await?;
-        // A peer that was dialed directly enters the book only by announcing itself.
-        self.context.addresses.book().record_success(&self.url, now);
         let mut is_first = true;
         loop {
             self.exchange(&mut messages, is_first).await?;
