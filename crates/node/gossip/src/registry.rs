@@ -24,9 +24,10 @@ use synod_primitives::PeerId;
 use synod_time::{Quota, TokenBucket};
 use tokio_util::sync::CancellationToken;
 
+use crate::address_book::Wanted;
 use crate::client::PeerClient;
 use crate::clock::Clock;
-use crate::net::{NetGroup, PeerUrl};
+use crate::net::PeerUrl;
 use crate::outbox::MempoolProgress;
 use peer::NewPeer;
 use peers::Peers;
@@ -39,6 +40,10 @@ pub use peers::{MAX_INBOUND, MAX_PEERS};
 /// How many peers of the address book a node connects to (Core:
 /// `MAX_OUTBOUND_FULL_RELAY_CONNECTIONS`).
 const MAX_AUTOMATIC: usize = 8;
+/// Up to how many of them a node settles for a network group in which it has a peer already, as on a LAN.
+///
+/// Security: the other slots stay free for other groups, also while none of those is reachable (P08).
+const MAX_AUTOMATIC_PER_GROUP: usize = 4;
 /// How many log lines peers may cause at once.
 const LOG_BURST: u32 = 50;
 /// The milliseconds after which they may cause one more: 720 an hour.
@@ -235,16 +240,15 @@ impl<S> PeerRegistry<S> {
         chosen.filter_map(|it| it.handshake.clone()).collect()
     }
 
-    /// Returns the network groups that this node has outbound peers in; `None` when it has enough
-    /// peers of the address book.
-    pub(crate) fn outbound_groups(&self) -> Option<BTreeSet<NetGroup>> {
+    /// Returns which address the next outbound peer should have; `None` when there are enough peers of the address book.
+    pub(crate) fn wanted_address(&self) -> Option<Wanted> {
         let peers = self.lock();
-        if peers.count(Origin::Automatic) >= MAX_AUTOMATIC {
-            return None;
-        }
-        let urls = peers.states().filter_map(|it| it.url.as_ref());
-        let addresses = urls.filter_map(PeerUrl::address);
-        Some(addresses.map(NetGroup::of).collect())
+        let count = peers.count(Origin::Automatic);
+        (count < MAX_AUTOMATIC).then(|| Wanted {
+            peers: peers.states().filter_map(|it| it.url.clone()).collect(),
+            may_share_group: count < MAX_AUTOMATIC_PER_GROUP,
+            only_new: false,
+        })
     }
 
     /// Returns a client for requests beside the session, for example for blocks in the background;

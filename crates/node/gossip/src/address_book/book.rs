@@ -3,16 +3,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::slots::{Slot, SlotHasher};
+use super::slots::{BUCKET_SIZE, SlotHasher};
 use super::source_limits::{MAX_ANNOUNCED_ADDRESSES, SourceLimits};
 use crate::net::{NetGroup, PeerUrl};
 
-/// Failed connections after which an address is no longer used, and its slot is free.
+/// Failed connections after which an address is no longer announced, and makes way in a full bucket.
 pub const MAX_FAILURES: u32 = 3;
 /// Peers of the last run that are connected to first (Core: `MAX_BLOCK_RELAY_ONLY_ANCHORS`).
 pub const MAX_ANCHORS: usize = 2;
-/// The shortest time between two connections to one address, in seconds.
+/// The usual time between two connections to one address, in seconds.
 pub const RETRY_AFTER_S: u64 = 60;
+/// The seconds after which a lost peer is dialed again; they double up to [`RETRY_AFTER_S`].
+const FIRST_RECONNECT_S: u64 = 4;
+/// The most seconds between two attempts at an address that has never worked.
+const LONGEST_RETRY_S: u64 = 600;
+
+/// Which address to select.
+#[derive(Clone, Debug, Default)]
+pub struct Wanted {
+    /// The outbound peers that the node has. Addresses of other network groups are preferred.
+    pub peers: BTreeSet<PeerUrl>,
+    /// Whether an address in the network group of one of them will do.
+    pub may_share_group: bool,
+    /// Whether only an address that was never connected to will do.
+    pub only_new: bool,
+}
 
 /// The number of an address; never reused (CVE-2024-52919: 32 bits overflowed).
 pub type AddressId = u64;
@@ -35,6 +50,27 @@ impl Entry {
     fn has_failed(&self) -> bool {
         self.failures >= MAX_FAILURES
     }
+
+    fn is_loopback(&self) -> bool {
+        self.url.address().is_some_and(|it| it.is_loopback())
+    }
+
+    /// Returns whether the address may be dialed. None is given up: the fault may be in this node's own link.
+    fn is_due(&self, now: u64) -> bool {
+        let (first_s, longest_s) = if self.last_success.is_none() {
+            (RETRY_AFTER_S, LONGEST_RETRY_S)
+        } else if self.failures == 0 || self.is_loopback() {
+            // The peer was dropped or has stopped; no link is about to come back.
+            (RETRY_AFTER_S, RETRY_AFTER_S)
+        } else {
+            (FIRST_RECONNECT_S, RETRY_AFTER_S)
+        };
+        let factor = 2_u64.saturating_pow(self.failures.saturating_sub(1));
+        let wait_s = first_s.saturating_mul(factor).min(longest_s);
+        // The clock may have been set back.
+        self.last_attempt
+            .is_none_or(|at| now.abs_diff(at) >= wait_s)
+    }
 }
 
 /// The addresses of possible peers.
@@ -43,8 +79,9 @@ pub struct AddressBook {
     pub(super) hasher: SlotHasher,
     pub(super) entries: BTreeMap<AddressId, Entry>,
     pub(super) by_url: BTreeMap<PeerUrl, AddressId>,
-    new: BTreeMap<Slot, AddressId>,
-    tried: BTreeMap<Slot, AddressId>,
+    /// The addresses of the new buckets, each after the number of its bucket.
+    new: BTreeSet<(u64, AddressId)>,
+    tried: BTreeSet<(u64, AddressId)>,
     next_id: AddressId,
     source_limits: SourceLimits,
     pub(super) anchors: Vec<PeerUrl>,
@@ -58,8 +95,8 @@ impl AddressBook {
             hasher: SlotHasher { key },
             entries: BTreeMap::new(),
             by_url: BTreeMap::new(),
-            new: BTreeMap::new(),
-            tried: BTreeMap::new(),
+            new: BTreeSet::new(),
+            tried: BTreeSet::new(),
             next_id: 0,
             source_limits: SourceLimits::default(),
             anchors: Vec::new(),
@@ -88,15 +125,15 @@ impl AddressBook {
         })
     }
 
-    fn slot_of(&self, entry: &Entry) -> Slot {
+    fn bucket_of(&self, entry: &Entry) -> u64 {
         if entry.is_tried {
-            self.hasher.tried_slot(&entry.url, entry.group)
+            self.hasher.tried_bucket(&entry.url, entry.group)
         } else {
-            self.hasher.new_slot(&entry.url, entry.group, entry.source)
+            self.hasher.new_bucket(entry.group, entry.source)
         }
     }
 
-    fn table(&mut self, is_tried: bool) -> &mut BTreeMap<Slot, AddressId> {
+    fn table(&mut self, is_tried: bool) -> &mut BTreeSet<(u64, AddressId)> {
         if is_tried {
             &mut self.tried
         } else {
@@ -104,19 +141,32 @@ impl AddressBook {
         }
     }
 
-    /// Inserts an entry, unless its slot has one that still works.
-    pub(super) fn insert(&mut self, entry: Entry) -> bool {
-        let slot = self.slot_of(&entry);
-        if let Some(occupant) = self.table(entry.is_tried).get(&slot).copied() {
-            let has_failed = self.entries.get(&occupant).is_none_or(Entry::has_failed);
-            if !has_failed {
-                return false;
-            }
-            self.remove_entry(occupant);
+    /// Returns whether the bucket of an entry has a free slot, if need be that of an address that has failed.
+    fn make_room(&mut self, entry: &Entry) -> bool {
+        let bucket = self.bucket_of(entry);
+        let slots = self
+            .table(entry.is_tried)
+            .range((bucket, 0)..(bucket + 1, 0));
+        let occupants: Vec<AddressId> = slots.map(|(_, id)| *id).collect();
+        if (occupants.len() as u64) < BUCKET_SIZE {
+            return true;
         }
-        let id = self.next_id;
+        let has_failed = |id: &AddressId| self.entries.get(id).is_some_and(Entry::has_failed);
+        let Some(failed) = occupants.into_iter().find(has_failed) else {
+            return false;
+        };
+        self.remove_entry(failed);
+        true
+    }
+
+    /// Inserts an entry, unless its bucket is full of addresses that still work.
+    pub(super) fn insert(&mut self, entry: Entry) -> bool {
+        if !self.make_room(&entry) {
+            return false;
+        }
+        let (bucket, id) = (self.bucket_of(&entry), self.next_id);
         self.next_id += 1;
-        self.table(entry.is_tried).insert(slot, id);
+        self.table(entry.is_tried).insert((bucket, id));
         self.by_url.insert(entry.url.clone(), id);
         self.entries.insert(id, entry);
         true
@@ -125,9 +175,9 @@ impl AddressBook {
     fn remove_entry(&mut self, id: AddressId) {
         if let Some(entry) = self.entries.remove(&id) {
             self.by_url.remove(&entry.url);
+            let bucket = self.bucket_of(&entry);
+            self.table(entry.is_tried).remove(&(bucket, id));
         }
-        self.new.retain(|_, it| *it != id);
-        self.tried.retain(|_, it| *it != id);
     }
 
     /// Lets a peer announce a full message of addresses, because this node requested them.
@@ -150,11 +200,7 @@ impl AddressBook {
         }
         let mut moved = entry.clone();
         moved.is_tried = true;
-        let occupant = self.tried.get(&self.slot_of(&moved));
-        let is_occupied = occupant
-            .and_then(|id| self.entries.get(id))
-            .is_some_and(|it| !it.has_failed());
-        if !is_occupied {
+        if self.make_room(&moved) {
             self.remove_entry(id);
             self.insert(moved);
         }
@@ -179,29 +225,34 @@ impl AddressBook {
         self.entries.get_mut(id)
     }
 
-    /// Selects an address to connect to: an anchor first, then a new or a tried one whose network group
-    /// is not in `groups`. `random` decides which.
-    pub fn select(
-        &mut self,
-        groups: &BTreeSet<NetGroup>,
-        only_new: bool,
-        now: u64,
-        random: u64,
-    ) -> Option<PeerUrl> {
-        if let (false, Some(anchor)) = (only_new, self.anchors.pop()) {
+    /// Selects an address to connect to: an anchor first, then a new or a tried one. `random` decides which.
+    pub fn select(&mut self, wanted: &Wanted, now: u64, random: u64) -> Option<PeerUrl> {
+        if !wanted.only_new
+            && let Some(anchor) = self.anchors.pop()
+        {
             return Some(anchor);
         }
-        let is_usable = |entry: &&Entry| {
-            let is_due = entry
-                .last_attempt
-                .is_none_or(|at| now.saturating_sub(at) >= RETRY_AFTER_S);
-            // Nodes on loopback share a network group, but are different nodes.
-            let is_local = entry.url.address().is_some_and(|it| it.is_loopback());
-            is_due && !entry.has_failed() && (is_local || !groups.contains(&entry.group))
+        let addresses = wanted.peers.iter().filter_map(PeerUrl::address);
+        let groups: BTreeSet<NetGroup> = addresses.map(NetGroup::of).collect();
+        // Nodes on loopback share a network group, but are different nodes.
+        let shares_group = |it: &Entry| groups.contains(&it.group) && !it.is_loopback();
+        let usable = self.entries.values().filter(|it| {
+            it.is_due(now)
+                && !wanted.peers.contains(&it.url)
+                && !(wanted.only_new && it.is_tried)
+                && (wanted.may_share_group || !shares_group(it))
+        });
+        // Addresses that have only ever failed come last, so that they cannot crowd out the others.
+        let rank = |it: &Entry| {
+            (
+                it.has_failed() && it.last_success.is_none(),
+                shares_group(it),
+            )
         };
-        let usable = self.entries.values().filter(is_usable);
-        let (tried, new): (Vec<&Entry>, Vec<&Entry>) = usable.partition(|it| it.is_tried);
-        let use_tried = !only_new && !tried.is_empty() && (new.is_empty() || random & 1 == 0);
+        let best = usable.clone().map(rank).min()?;
+        let preferred = usable.filter(|it| rank(it) == best);
+        let (tried, new): (Vec<&Entry>, Vec<&Entry>) = preferred.partition(|it| it.is_tried);
+        let use_tried = !tried.is_empty() && (new.is_empty() || random & 1 == 0);
         let candidates = if use_tried { tried } else { new };
         let count = u64::try_from(candidates.len()).ok().filter(|it| *it > 0)?;
         let index = usize::try_from((random >> 1) % count).ok()?;

@@ -1,4 +1,4 @@
-//! Which slot of the address book an address may have.
+//! Which bucket of the address book an address belongs to.
 
 use std::hash::Hasher;
 
@@ -19,10 +19,7 @@ pub const NEW_BUCKETS_PER_SOURCE: u64 = 64;
 /// `ADDRMAN_TRIED_BUCKETS_PER_GROUP`).
 pub const TRIED_BUCKETS_PER_GROUP: u64 = 8;
 
-/// A bucket, and a position in it.
-pub(super) type Slot = (u64, u64);
-
-/// Computes slots under a secret key.
+/// Computes buckets under a secret key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SlotHasher {
     pub(super) key: (u64, u64),
@@ -38,23 +35,17 @@ impl SlotHasher {
         hasher.finish()
     }
 
-    /// Returns the slot of an address that a peer of the group `source` announced.
-    pub(super) fn new_slot(self, url: &PeerUrl, group: NetGroup, source: NetGroup) -> Slot {
+    /// Returns the bucket of an address that a peer of the group `source` announced.
+    pub(super) fn new_bucket(self, group: NetGroup, source: NetGroup) -> u64 {
         let (group, source) = (group.to_bytes(), source.to_bytes());
         let inner = self.hash(&[b"new", &group, &source]) % NEW_BUCKETS_PER_SOURCE;
-        let bucket = self.hash(&[b"new", &source, &inner.to_le_bytes()]) % NEW_BUCKETS;
-        (bucket, self.position(b"new", bucket, url))
+        self.hash(&[b"new", &source, &inner.to_le_bytes()]) % NEW_BUCKETS
     }
 
-    /// Returns the slot of an address with a successful connection.
-    pub(super) fn tried_slot(self, url: &PeerUrl, group: NetGroup) -> Slot {
+    /// Returns the bucket of an address with a successful connection.
+    pub(super) fn tried_bucket(self, url: &PeerUrl, group: NetGroup) -> u64 {
         let inner = self.hash(&[b"tried", url.as_str().as_bytes()]) % TRIED_BUCKETS_PER_GROUP;
         let group = group.to_bytes();
-        let bucket = self.hash(&[b"tried", &group, &inner.to_le_bytes()]) % TRIED_BUCKETS;
-        (bucket, self.position(b"tried", bucket, url))
-    }
-
-    fn position(self, table: &[u8], bucket: u64, url: &PeerUrl) -> u64 {
-        self.hash(&[table, &bucket.to_le_bytes(), url.as_str().as_bytes()]) % BUCKET_SIZE
+        self.hash(&[b"tried", &group, &inner.to_le_bytes()]) % TRIED_BUCKETS
     }
 }

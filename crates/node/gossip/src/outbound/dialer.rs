@@ -1,6 +1,5 @@
 //! Connecting to peers: those that the operator adds, and addresses of the address book.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,9 +12,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::session::Session;
+use crate::address_book::Wanted;
 use crate::backend::NodeBackend;
 use crate::context::PeerContext;
-use crate::net::{NetGroup, PeerUrl};
+use crate::net::PeerUrl;
 use crate::registry::{AddPeerError, Origin, Outbound};
 
 /// How often the address book is checked when nothing happens.
@@ -67,7 +67,7 @@ impl<N: NodeBackend> Dialer<N> {
         }
     }
 
-    /// Keeps connections to a few addresses of different networks until `stop`.
+    /// Keeps connections to a few addresses, preferably of different networks, until `stop`.
     pub(crate) async fn maintain_connections(&self, stop: CancellationToken) {
         let mut generator = ChaCha8Rng::seed_from_u64(self.seed);
         let mut next_feeler = FEELER_INTERVAL_MS;
@@ -95,25 +95,28 @@ impl<N: NodeBackend> Dialer<N> {
         }
     }
 
-    /// Dials an address in a network without a peer; returns whether there was one.
+    /// Dials an address if the node needs another peer; returns whether there was one.
     fn dial_next(&self, random: u64) -> bool {
-        let Some(groups) = self.context.registry.outbound_groups() else {
+        let Some(wanted) = self.context.registry.wanted_address() else {
             return false;
         };
-        self.dial_address(&groups, Origin::Automatic, random)
+        self.dial_address(&wanted, Origin::Automatic, random)
     }
 
     /// Dials an address only to learn whether it works.
     fn dial_feeler(&self, random: u64) -> bool {
-        self.dial_address(&BTreeSet::new(), Origin::Feeler, random)
+        let wanted = Wanted {
+            only_new: true,
+            ..Wanted::default()
+        };
+        self.dial_address(&wanted, Origin::Feeler, random)
     }
 
     /// Dials an address of the book; returns whether there may be another one to dial.
-    fn dial_address(&self, groups: &BTreeSet<NetGroup>, origin: Origin, random: u64) -> bool {
+    fn dial_address(&self, wanted: &Wanted, origin: Origin, random: u64) -> bool {
         let addresses = &self.context.addresses;
         let now = self.context.clock.unix_s();
-        let only_new = origin == Origin::Feeler;
-        let Some(url) = addresses.book().select(groups, only_new, now, random) else {
+        let Some(url) = addresses.book().select(wanted, now, random) else {
             return false;
         };
         if addresses.is_own(&url) {

@@ -65,13 +65,14 @@ fn p08_honest_addresses_survive_the_flood_and_a_restart() {
     let announced = book.to_announce(MAX_ANNOUNCED_ADDRESSES);
     assert!(honest.iter().all(|it| announced.contains(it)));
     // After the start two anchors are asked first, then one of each network.
-    let mut groups = BTreeSet::new();
+    let mut wanted = Wanted {
+        may_share_group: true,
+        ..Wanted::default()
+    };
     let mut chosen = Vec::new();
     for random in 0..8 {
-        let url = book
-            .select(&groups, false, 4000, random * 2)
-            .expect("an address");
-        groups.insert(NetGroup::of(url.address().expect("an address")));
+        let url = book.select(&wanted, 4000, random * 2).expect("an address");
+        wanted.peers.insert(url.clone());
         chosen.push(url);
     }
     assert_eq!(chosen[..2], [honest[1].clone(), honest[0].clone()]);
@@ -117,38 +118,75 @@ fn p09_numbers_are_64_bits_wide_and_never_reused() {
 }
 
 #[test]
-fn an_address_that_fails_makes_way_and_is_not_asked() {
+fn an_address_that_fails_makes_way_only_in_a_full_bucket() {
     let mut book = AddressBook::new((1, 2));
     let first = url(1, 1, 1, 1);
     assert!(announce(&mut book, &first, ip(1, 1)));
     assert!(!announce(&mut book, &first, ip(1, 1)), "it is there");
-    let none = BTreeSet::new();
-    assert_eq!(book.select(&none, false, 10, 0), Some(first.clone()));
-    assert_eq!(
-        book.select(&none, false, 11, 0),
-        None,
-        "it was asked just now"
-    );
-    assert_eq!(
-        book.select(&none, false, 10 + RETRY_AFTER_S, 0),
-        Some(first.clone())
-    );
     for _ in 0..MAX_FAILURES {
         book.record_failure(&first);
     }
-    assert_eq!(book.select(&none, false, 1000, 0), None);
-    let slot = book
-        .hasher
-        .new_slot(&first, NetGroup::of(ip(1, 1)), NetGroup::of(ip(1, 1)));
-    let rival = (0..u16::MAX)
-        .map(|n| url(1, 1, n.to_be_bytes()[0], n.to_be_bytes()[1]))
-        .find(|it| {
-            let group = NetGroup::of(ip(1, 1));
-            *it != first && book.hasher.new_slot(it, group, group) == slot
-        })
-        .expect("one of 64 places");
-    assert!(announce(&mut book, &rival, ip(1, 1)));
-    assert_eq!(book.len(), 1);
+    for n in 2..=65 {
+        assert!(book.by_url.contains_key(&first));
+        assert!(announce(&mut book, &url(1, 1, 1, n), ip(1, 1)));
+    }
+    assert!(!book.by_url.contains_key(&first));
+    assert!(!announce(&mut book, &url(1, 1, 1, 66), ip(1, 1)));
+    assert_eq!(book.len(), 64);
+}
+
+#[test]
+fn an_address_that_fails_is_retried_with_a_capped_backoff() {
+    for (has_worked, waits, longest) in [
+        (true, [4, 8, 16, 32], 60),
+        (false, [60, 120, 240, 480], 600),
+    ] {
+        let mut book = AddressBook::new((1, 2));
+        let (peer, any, mut now) = (url(1, 1, 1, 1), Wanted::default(), 0);
+        announce(&mut book, &peer, ip(1, 1));
+        assert_eq!(book.select(&any, now, 0).as_ref(), Some(&peer));
+        if has_worked {
+            book.record_success(&peer, now);
+        }
+        assert_eq!(book.select(&any, RETRY_AFTER_S - 1, 0), None);
+        for wait in waits.into_iter().chain([longest; 100]) {
+            book.record_failure(&peer);
+            now += wait;
+            assert_eq!(book.select(&any, now - 1, 0), None);
+            assert_eq!(book.select(&any, now, 0).as_ref(), Some(&peer));
+        }
+        assert_eq!(book.select(&any, 0, 0), Some(peer), "the clock went back");
+    }
+}
+
+#[test]
+fn another_network_group_is_preferred_unless_its_address_has_only_failed() {
+    let all = [
+        url(10, 0, 0, 1),
+        url(10, 0, 0, 2),
+        url(10, 1, 0, 1),
+        url(10, 2, 0, 1),
+    ];
+    let [peer, neighbor, dead, distant] = &all;
+    for (may_share_group, expected) in [
+        (true, vec![distant, neighbor, dead]),
+        (false, vec![distant, dead]),
+    ] {
+        let mut book = AddressBook::new((1, 2));
+        for url in &all {
+            announce(&mut book, url, ip(10, 0));
+        }
+        for _ in 0..MAX_FAILURES {
+            book.record_failure(dead);
+        }
+        let wanted = Wanted {
+            peers: [peer.clone()].into(),
+            may_share_group,
+            only_new: false,
+        };
+        let order: Vec<_> = std::iter::from_fn(|| book.select(&wanted, 0, 0)).collect();
+        assert_eq!(order.iter().collect::<Vec<_>>(), expected);
+    }
 }
 
 #[test]
