@@ -8,6 +8,7 @@
 mod certificates;
 mod inbound;
 mod outbound;
+mod relay;
 
 pub(crate) use certificates::Certificates;
 pub(crate) use inbound::accept;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_primitives::PeerId;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -22,6 +23,8 @@ use crate::relay::Relay;
 
 /// How long a configured peer stays disconnected on request (Core: `ThreadOpenAddedConnections` sleeps up to a minute).
 const RECONNECT_DELAY: Duration = Duration::from_secs(60);
+/// How often inbound peers are checked for their timeout.
+const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// All peers of a node and what is exchanged with them, composed of parts with one job each.
 pub struct PeerNetwork<N: NodeBackend> {
@@ -49,11 +52,20 @@ impl<N: NodeBackend> PeerNetwork<N> {
         }
     }
 
-    /// Starts the tasks that import blocks and that connect to addresses of the address book.
+    /// Starts the tasks that import blocks, drop dead peers, and connect to addresses of the address book.
     pub fn start(&self) {
         let (context, stop) = (Arc::clone(&self.context), self.stop.clone());
         self.tasks
             .spawn(async move { context.downloads.import_blocks(stop).await });
+        let (context, stop) = (Arc::clone(&self.context), self.stop.clone());
+        self.tasks.spawn(async move {
+            while timeout(TIMEOUT_CHECK_INTERVAL, stop.cancelled())
+                .await
+                .is_err()
+            {
+                context.registry.drop_silent();
+            }
+        });
         if self.context.has_manual_peers {
             return;
         }

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use synod_service::{Shutdown, connection_budget};
-use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
+use super::relay::relay;
 use super::{Certificates, HANDSHAKE_TIMEOUT};
 
 /// The most connections at a time.
@@ -60,7 +60,7 @@ pub(crate) async fn accept(
 async fn forward(stream: TcpStream, peer: SocketAddr, acceptor: &TlsAcceptor, node: SocketAddr) {
     // Small messages must not wait for the next one's bytes; a failure only costs latency.
     let _ = stream.set_nodelay(true);
-    let mut outside = match timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
+    let outside = match timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
         Ok(Ok(outside)) => outside,
         Ok(Err(error)) => {
             tracing::warn!(address = %peer.ip(), why = %error, "refused a TLS connection of a peer");
@@ -68,10 +68,9 @@ async fn forward(stream: TcpStream, peer: SocketAddr, acceptor: &TlsAcceptor, no
         }
         Err(_) => return,
     };
-    let Ok(mut inside) = TcpStream::connect(node).await else {
+    let Ok(inside) = TcpStream::connect(node).await else {
         return;
     };
     let _ = inside.set_nodelay(true);
-    // How a connection ends is the business of those who speak through it.
-    let _ = copy_bidirectional(&mut outside, &mut inside).await;
+    relay(inside, outside).await;
 }

@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rustls::pki_types::ServerName;
 use synod_gossip::{PeerTunnel, PeerUrl};
-use tokio::io::copy_bidirectional;
 use tokio::net::{TcpStream, UnixListener, UnixStream};
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
+use super::relay::relay;
 use super::{Certificates, HANDSHAKE_TIMEOUT};
 
 /// The folder of the sockets in the data directory.
@@ -111,11 +111,7 @@ async fn serve(listener: UnixListener, peer: PeerUrl, connector: TlsConnector) {
     }
 }
 
-async fn forward(
-    mut inside: UnixStream,
-    peer: &PeerUrl,
-    connector: &TlsConnector,
-) -> io::Result<()> {
+async fn forward(inside: UnixStream, peer: &PeerUrl, connector: &TlsConnector) -> io::Result<()> {
     let host = peer.host().trim_start_matches('[').trim_end_matches(']');
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
     let connect = async {
@@ -123,8 +119,7 @@ async fn forward(
         stream.set_nodelay(true)?;
         connector.connect(name, stream).await
     };
-    let mut outside = timeout(HANDSHAKE_TIMEOUT, connect).await??;
-    // How a connection ends is the business of those who speak through it.
-    let _ = copy_bidirectional(&mut inside, &mut outside).await;
+    let outside = timeout(HANDSHAKE_TIMEOUT, connect).await??;
+    relay(inside, outside).await;
     Ok(())
 }

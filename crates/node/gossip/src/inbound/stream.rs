@@ -32,10 +32,8 @@ impl<N: NodeBackend> Inbound<N> {
         }
     }
 
-    /// Returns the message that keeps a stream alive.
+    /// Returns the message that keeps a stream alive. It proves nothing about the peer: writes to a dead host succeed.
     pub fn heartbeat(&self, peer: &PeerHandle) -> Bytes {
-        // A peer that reads its stream is alive, even if it sends no requests.
-        self.context.registry.record_contact(peer.id);
         encode(peer, &StreamMessage::Heartbeat)
     }
 

@@ -24,7 +24,7 @@ impl<S> PeerRegistry<S> {
         fresh: NodeIdHex,
     ) -> Option<AcceptedPeer> {
         let mut peers = self.lock();
-        let mut removed = peers.remove_silent(self.clock.now_ms());
+        let mut removed = Vec::new();
         let existing = known.and_then(|session| {
             let id = peers.find_session(session)?.state.id;
             Some(AcceptedPeer { id, session })
@@ -45,6 +45,14 @@ impl<S> PeerRegistry<S> {
         self.record_contact(accepted.id);
         self.record_clock(accepted.id);
         Some(accepted)
+    }
+
+    /// Drops the inbound peers that have sent no request for too long, which ends their streams.
+    pub(crate) fn drop_silent(&self) {
+        let silent = self.lock().remove_silent(self.clock.now_ms());
+        for id in silent {
+            self.release_requests(id);
+        }
     }
 
     /// Adds an inbound peer, if a slot is free; an evicted one goes to `removed`.
