@@ -57,7 +57,8 @@ async fn run_until_stopped(
     for notice in crate::stake::rules_notices(&opened.spec) {
         tracing::warn!("{notice}");
     }
-    let peers = PeerSessions::start(&config, &opened, listener.local_addr()?)?;
+    let for_peers = opened.peer_listener.as_ref().unwrap_or(&listener);
+    let peers = PeerSessions::start(&config, &opened, for_peers.local_addr()?)?;
     let listeners = (listener, opened.peer_listener.take());
     let node = share_state(&config, opened, &peers, &shutdown).await?;
     let state = node.state;

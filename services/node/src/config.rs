@@ -72,7 +72,7 @@ pub struct NodeConfig {
     /// The certificates of the authorities that have signed those of the peers, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_ca: Option<PathBuf>,
-    /// Where peers reach this node; by default the address of the listener.
+    /// Where peers reach this node; by default `peer_listen`, else `listen`, with its own address for a wildcard.
     #[serde(default)]
     pub announce: Option<String>,
     /// Base URLs of peers.
@@ -314,7 +314,7 @@ impl NodeConfig {
     pub(crate) fn hosts(&self) -> Vec<String> {
         let announced = self.announce.as_deref();
         let announced = announced.and_then(|it| self.peer_url(it).ok());
-        let announced = announced.map(|it| it.host().to_owned());
+        let announced = announced.map(|it| it.bare_host().to_owned());
         self.allowed_host.iter().cloned().chain(announced).collect()
     }
 

@@ -61,20 +61,16 @@ pub struct PeerClient {
 }
 
 impl PeerClient {
-    /// Makes the HTTP client for one peer; `resolved` is the host name with the address that it is
-    /// connected to from now on.
+    /// Makes the HTTP client for one peer; `host` leads only to `addresses`, which are tried until one
+    /// accepts the connection.
     ///
     /// Security: redirects are not followed, or a peer could direct requests to other hosts (P18).
     ///
     /// # Panics
     /// When the system's resolver cannot be set up.
     #[must_use]
-    pub fn http(resolved: Option<(String, SocketAddr)>) -> Client {
-        let mut builder = synod_api::client::http_builder();
-        if let Some((host, address)) = resolved {
-            builder = builder.resolve(&host, address);
-        }
-        Self::finish(builder)
+    pub fn http(host: &str, addresses: &[SocketAddr]) -> Client {
+        Self::finish(synod_api::client::http_builder().resolve_to_addrs(host, addresses))
     }
 
     /// Makes an HTTP client whose connections all go through a Unix socket.

@@ -44,8 +44,7 @@ impl<N: NodeBackend> PeerContext<N> {
         } else {
             UrlPolicy::Announced
         };
-        let own_url = identity.listen_url.clone();
-        let addresses = Addresses::new(clock, registry.clone(), book, policy, own_url);
+        let addresses = Addresses::new(clock, registry.clone(), book, policy);
         Self {
             identity,
             members: config.members,

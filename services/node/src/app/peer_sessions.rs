@@ -106,12 +106,16 @@ fn identity(
     listen: SocketAddr,
 ) -> NodeIdentity {
     let announced = config.announce.clone();
+    let url = config.peer_url(&announced.unwrap_or_else(|| format!("http://{listen}")));
+    if let Err(error) = &url {
+        tracing::warn!(%error, "this node announces no address; correct --announce");
+    }
     NodeIdentity {
         chain_id: HashHex::from_bytes(spec.network_id().0),
         network: spec.name.clone(),
         agent: config.agent.as_deref().unwrap_or(AGENT).to_owned(),
         node_id,
-        listen_url: Some(announced.unwrap_or_else(|| format!("http://{listen}"))),
+        listen_url: url.ok(),
     }
 }
 

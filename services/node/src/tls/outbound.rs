@@ -112,7 +112,7 @@ async fn serve(listener: UnixListener, peer: PeerUrl, connector: TlsConnector) {
 }
 
 async fn forward(inside: UnixStream, peer: &PeerUrl, connector: &TlsConnector) -> io::Result<()> {
-    let host = peer.host().trim_start_matches('[').trim_end_matches(']');
+    let host = peer.bare_host();
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
     let connect = async {
         let stream = TcpStream::connect((host, peer.port())).await?;

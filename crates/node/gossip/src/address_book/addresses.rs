@@ -39,7 +39,6 @@ pub struct Addresses<S> {
     book: Arc<SharedAddressBook>,
     /// Which addresses peers of the public network may announce.
     announced_policy: UrlPolicy,
-    own_url: Option<String>,
     /// Wakes the task that connects to addresses.
     dial: Notify,
 }
@@ -50,14 +49,12 @@ impl<S> Addresses<S> {
         registry: Arc<PeerRegistry<S>>,
         book: Arc<SharedAddressBook>,
         announced_policy: UrlPolicy,
-        own_url: Option<String>,
     ) -> Self {
         Self {
             clock,
             registry,
             book,
             announced_policy,
-            own_url,
             dial: Notify::new(),
         }
     }
@@ -74,16 +71,6 @@ impl<S> Addresses<S> {
     /// Waits until there may be something to connect to.
     pub(crate) async fn dial_requested(&self) {
         self.dial.notified().await;
-    }
-
-    /// Returns whether a URL is the one where this node listens.
-    pub(crate) fn is_own(&self, url: &PeerUrl) -> bool {
-        self.own_url.as_deref() == Some(url.as_str())
-    }
-
-    /// Returns the addresses to send to a peer: this node's own.
-    pub(crate) fn own_addresses(&self) -> Vec<String> {
-        self.own_url.clone().into_iter().collect()
     }
 
     /// Returns the addresses for a response to a peer.
@@ -114,10 +101,7 @@ impl<S> Addresses<S> {
     }
 
     /// Adds addresses that a peer sent because this node requested them.
-    pub(crate) fn handle_response(&self, from: &PeerUrl, urls: &[String]) {
-        let Some(address) = from.address() else {
-            return;
-        };
+    pub(crate) fn handle_response(&self, address: IpAddr, urls: &[String]) {
         let now_ms = self.clock.now_ms();
         self.book().allow_full_response(address, now_ms);
         self.handle_addresses(address, urls);

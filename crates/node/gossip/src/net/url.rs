@@ -1,7 +1,7 @@
 //! The URLs of peers, and which of them a node connects to.
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use synod_api::p2p::MAX_URL;
@@ -98,8 +98,16 @@ impl PeerUrl {
     /// Returns the IP address; `None` when the host is a name.
     #[must_use]
     pub fn address(&self) -> Option<IpAddr> {
-        let bare = self.host().trim_start_matches('[').trim_end_matches(']');
-        bare.parse::<IpAddr>().ok().map(|it| it.to_canonical())
+        self.bare_host()
+            .parse::<IpAddr>()
+            .ok()
+            .map(|it| it.to_canonical())
+    }
+
+    /// Returns the host; an IPv6 address is without brackets.
+    #[must_use]
+    pub fn bare_host(&self) -> &str {
+        self.host().trim_start_matches('[').trim_end_matches(']')
     }
 
     /// Returns the host; an IPv6 address is in brackets.
@@ -119,23 +127,37 @@ impl PeerUrl {
         port.unwrap_or_default()
     }
 
-    /// Looks up the host in DNS; returns `None` when it is an IP address already.
+    /// Returns the addresses of the host, from DNS if it is a name.
     ///
     /// # Errors
     /// The name cannot be resolved.
-    pub(crate) async fn resolve(&self) -> Result<Option<(String, SocketAddr)>, LookupError> {
-        if self.address().is_some() {
-            return Ok(None);
-        }
-        let lookup = tokio::net::lookup_host((self.host(), self.port()));
-        let mut found = tokio::time::timeout(LOOKUP_TIMEOUT, lookup)
+    pub(crate) async fn resolve(&self) -> Result<Vec<SocketAddr>, LookupError> {
+        let lookup = tokio::net::lookup_host((self.bare_host(), self.port()));
+        let found = tokio::time::timeout(LOOKUP_TIMEOUT, lookup)
             .await
             .map_err(|_| LookupError("the DNS lookup timed out".to_owned()))?
             .map_err(|error| LookupError(error.to_string()))?;
-        let address = found
-            .next()
-            .ok_or_else(|| LookupError("the host name has no address".to_owned()))?;
-        Ok(Some((self.host().to_owned(), address)))
+        Ok(found.collect())
+    }
+
+    /// Returns where `peer` reaches a local listener with this URL: `0.0.0.0` and `[::]` are replaced by this host's
+    /// address on the route there. `None` if there is no route, or a private address would go to a public peer.
+    pub(crate) fn as_seen_from(&self, peer: IpAddr) -> Option<Self> {
+        let Some(any) = self.address().filter(IpAddr::is_unspecified) else {
+            return Some(self.clone());
+        };
+        let peer = peer.to_canonical();
+        // A listener on `[::]` accepts IPv4 as well.
+        let any = if peer.is_ipv4() {
+            Ipv4Addr::UNSPECIFIED.into()
+        } else {
+            any
+        };
+        // Connecting a UDP socket selects the route and sends nothing.
+        let socket = UdpSocket::bind((any, 0)).ok()?;
+        socket.connect((peer, self.port())).ok()?;
+        let own = SocketAddr::new(socket.local_addr().ok()?.ip(), self.port());
+        (is_public(own.ip()) || !is_public(peer)).then(|| Self(format!("http://{own}")))
     }
 
     /// Returns the text, without a slash at its end.

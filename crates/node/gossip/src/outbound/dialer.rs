@@ -119,7 +119,7 @@ impl<N: NodeBackend> Dialer<N> {
         let Some(url) = addresses.book().select(wanted, now, random) else {
             return false;
         };
-        if addresses.is_own(&url) {
+        if self.context.identity.listens_at(&url) {
             addresses.book().remove(&url);
             return true;
         }

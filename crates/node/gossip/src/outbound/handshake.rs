@@ -20,7 +20,7 @@ impl<N: NodeBackend> Session<N> {
             network: identity.network.clone(),
             agent: identity.agent.clone(),
             node_id: identity.node_id,
-            listen_url: identity.listen_url.clone(),
+            listen_url: self.address.and_then(|it| identity.url_for(it)),
             session: None,
             marks: self.shown_marks.clone(),
             height: tip.height.0,

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ const HANDSHAKE_INTERVAL: Duration = Duration::from_secs(10);
 const MIN_HANDSHAKE_INTERVAL: Duration = Duration::from_millis(500);
 /// How long an exchange of addresses may take.
 const ADDRESSES_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest time between two exchanges of addresses.
+const LONGEST_ADDRESSES_INTERVAL: Duration = Duration::from_secs(600);
 /// The wait after the first failure; it doubles each time.
 const FIRST_RETRY: Duration = Duration::from_millis(250);
 /// The longest wait after a failure.
@@ -53,6 +56,8 @@ pub(super) struct Session<N: NodeBackend> {
     pub(super) context: Arc<PeerContext<N>>,
     pub(super) peer: PeerHandle,
     pub(super) url: PeerUrl,
+    /// The address that the URL led to at the last attempt to connect.
+    pub(super) address: Option<IpAddr>,
     pub(super) client: PeerClient,
     /// Limits how fast the announcements of the peer are processed.
     announcement_limit: TokenBucket,
@@ -63,12 +68,13 @@ pub(super) struct Session<N: NodeBackend> {
 
 impl<N: NodeBackend> Session<N> {
     pub(super) fn new(context: Arc<PeerContext<N>>, peer: PeerHandle, url: PeerUrl) -> Self {
-        let http = PeerClient::http(None);
+        let http = PeerClient::http(url.host(), &[]);
         let client = PeerClient::new(http, url.clone(), Arc::clone(&peer.traffic));
         Self {
             context,
             peer,
             url,
+            address: None,
             client,
             announcement_limit: TokenBucket::new(Quota::one_per(
                 ANNOUNCEMENT_PERIOD,
@@ -127,9 +133,15 @@ impl<N: NodeBackend> Session<N> {
         self.context.registry.set_client(self.peer.id, &self.client);
         // The reader ends with this connection, when it is dropped.
         let (_reader, mut messages) = StreamReader::start(self.client.clone());
-        self.exchange_addresses().await?;
+        // Repeated, since the peer may not have reached the nodes that joined at the same time.
+        let mut intervals = Backoff::new(HANDSHAKE_INTERVAL, LONGEST_ADDRESSES_INTERVAL);
+        let mut addresses_due = Instant::now();
         let mut is_first = true;
         loop {
+            if Instant::now() >= addresses_due {
+                addresses_due = Instant::now() + intervals.next_delay();
+                self.exchange_addresses().await?;
+            }
             self.exchange(&mut messages, is_first).await?;
             is_first = false;
             if self.handshake().await? != session {
@@ -217,9 +229,13 @@ impl<N: NodeBackend> Session<N> {
     ///
     /// Security: with another lookup the name could lead elsewhere after the check (DNS rebinding, P17).
     async fn connect(&mut self) -> Result<(), ClientError> {
+        let resolved = self.url.resolve().await?;
+        // Security: a peer counts as local only if all its addresses are. Either wildcard listener accepts IPv4.
+        let addresses = resolved.iter().map(|it| it.ip().to_canonical());
+        self.address = addresses.min_by_key(|it| (it.is_loopback(), it.is_ipv6()));
         let http = match &self.context.tunnel {
             Some(tunnel) => PeerClient::http_over(&tunnel.socket(&self.url)?),
-            None => PeerClient::http(self.url.resolve().await?),
+            None => PeerClient::http(self.url.host(), &resolved),
         };
         self.client = PeerClient::new(http, self.url.clone(), Arc::clone(&self.peer.traffic));
         if let Some(members) = &self.context.members {
@@ -235,9 +251,12 @@ impl<N: NodeBackend> Session<N> {
     /// Sends the address of this node, and learns others.
     async fn exchange_addresses(&self) -> Result<(), SessionError> {
         let addresses = &self.context.addresses;
-        let ours = addresses.own_addresses();
+        let Some(address) = self.address else {
+            return Ok(());
+        };
+        let ours = Vec::from_iter(self.context.identity.url_for(address));
         match timeout(ADDRESSES_TIMEOUT, self.client.exchange_addresses(&ours)).await {
-            Ok(Ok(theirs)) => addresses.handle_response(&self.url, &theirs),
+            Ok(Ok(theirs)) => addresses.handle_response(address, &theirs),
             // A peer that sends no addresses is useful all the same.
             Ok(Err(ClientError::Refused { .. })) | Err(_) => {}
             Ok(Err(error)) => return Err(error.into()),

@@ -1,5 +1,7 @@
 //! `POST /p2p/v1/handshake`.
 
+use std::net::IpAddr;
+
 use axum::extract::State;
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::{Handshake, HandshakeResponse, PROTOCOL_VERSION};
@@ -52,7 +54,7 @@ pub(crate) async fn handshake(
     if let Some(member) = member {
         state.peers.registry().set_member(accepted.id, member);
     }
-    let mut response = HandshakeResponse::from(own_handshake(&state, accepted.session));
+    let mut response = HandshakeResponse::from(own_handshake(&state, address, accepted.session));
     response.amendment_height = amendment_height(&state.spec);
     Ok(Json(response))
 }
@@ -76,7 +78,7 @@ fn refusal(error: HandshakeError, identity: &NodeIdentity) -> ApiError {
     }
 }
 
-fn own_handshake(state: &AppState, session: NodeIdHex) -> Handshake {
+fn own_handshake(state: &AppState, peer: IpAddr, session: NodeIdHex) -> Handshake {
     let identity = state.peers.identity();
     let view = state.chain.view();
     Handshake {
@@ -85,7 +87,7 @@ fn own_handshake(state: &AppState, session: NodeIdHex) -> Handshake {
         network: identity.network.clone(),
         agent: identity.agent.clone(),
         node_id: identity.node_id,
-        listen_url: identity.listen_url.clone(),
+        listen_url: identity.url_for(peer),
         session: Some(session),
         marks: Vec::new(),
         height: view.height.0,
