@@ -34,10 +34,12 @@ pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
         }
         monitor::sync::observe_first_sync(&state);
         monitor::divergence::compare(&state).await;
+        // Correctness: read first, so that no reminder is spent on warnings from before a jump of the clock.
+        let now = clock::now();
         let warnings = monitor::warnings(&state);
-        let repeats = clock::now().abs_diff(repeated) >= REPEAT_S;
+        let repeats = now.abs_diff(repeated) >= REPEAT_S;
         if repeats {
-            repeated = clock::now();
+            repeated = now;
         }
         log(&state, &before, &warnings, repeats);
         let texts: Vec<&str> = warnings.iter().map(|(_, text)| text.as_str()).collect();
