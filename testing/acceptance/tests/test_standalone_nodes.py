@@ -273,6 +273,9 @@ def test_a_node_names_the_block_for_which_it_drops_a_peer(start, founded, is_alo
         node.mine(3, RIVAL)
         witness = start("witness", founded, "--peer", node.url)
         wait_for("the witness", lambda: witness.chain()["height"] == 3)
+        # The guest finds the witness too, which would otherwise adopt its chain.
+        witness.copy_blocks(guest, [block])
+        witness.post("/dev/v1/chain/invalidate", {"hash": block})
         guest.mine(2)
     guest.post("/v1/peers", {"url": node.url})
     wait_for("the log line", lambda: f'address=127.0.0.1 why="invalid headers" refusal="block {block}' in node.log.read_text())
