@@ -30,7 +30,7 @@ pub use control::ControlClient;
 pub use error::ClientError;
 pub use events::EventStream;
 pub use explorer::ExplorerClient;
-pub use http::{ClientOptions, http_builder};
+pub use http::{ClientOptions, http_builder, reload_root_certificates};
 pub use lightning::LightningClient;
 pub use miner::MinerClient;
 pub use node::NodeClient;

@@ -35,7 +35,12 @@ impl Editors {
             .is_ok_and(|address| address.ip().is_loopback());
         match config.is_editable {
             Some(true) => Self::All,
-            None if is_local && config.access.allowed_hosts.is_empty() => Self::Local,
+            None if is_local
+                && config.token.is_none()
+                && config.access.allowed_hosts.is_empty() =>
+            {
+                Self::Local
+            }
             _ => Self::None,
         }
     }
@@ -47,6 +52,13 @@ impl Role {
             && console.operator.check(&request.headers).is_ok()
         {
             return Self::Operator;
+        }
+        if explorer
+            .token
+            .as_ref()
+            .is_some_and(|it| it.check(&request.headers).is_ok())
+        {
+            return Self::Editor;
         }
         match explorer.editors {
             Editors::All => Self::Editor,

@@ -34,7 +34,9 @@ use crate::error::ExplorerError;
 use crate::fees::{self, FeeCache};
 use crate::http::state::Explorer;
 use crate::http::{esplora, native, v1};
-use crate::{consensus_health, electrum, index_file, proxy, readiness, shared_database, webhooks};
+use crate::{
+    consensus_health, electrum, index_file, proxy, readiness, shared_database, visitors, webhooks,
+};
 
 /// Routes that any page may post to: they need no token and spend nothing without a signature.
 const PUBLIC_WRITES: [&str; 12] = [
@@ -116,6 +118,7 @@ async fn follow_and_serve(
         instance: config.instance.clone().map(Arc::new),
         names: config.names.clone(),
         editors: Editors::new(&config, &listeners.main),
+        token: config.token.clone(),
         role: Role::Viewer,
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),
@@ -310,7 +313,11 @@ impl ServerContext {
             .routes(routes)
             .streams(streams)
             .pages(undocumented)
-            .pages(crate::pages::routes().with_state(explorer.clone()))
+            .visitor_streams(visitors::streams().with_state(explorer.clone()))
+            .routes_of(
+                visitors::class(&self.config.limits),
+                visitors::pages().with_state(explorer.clone()),
+            )
     }
 
     /// The Esplora API, and the chain id, records and validators, because wallets that are given this port read them too.
@@ -341,15 +348,14 @@ fn main_routes() -> OpenApiRouter<Explorer> {
 fn main_streams() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
         .nest("/api", esplora::streams())
-        .nest("/api/v1", v1::streams())
-        .merge(native::streams())
+        .merge(native::records::streams())
 }
 
 /// Returns the OpenAPI document of the main listener.
 #[must_use]
 pub fn openapi() -> utoipa::openapi::OpenApi {
     let (_, routes) = main_routes().split_for_parts();
-    let (_, streams) = main_streams().split_for_parts();
+    let (_, streams) = main_streams().merge(visitors::streams()).split_for_parts();
     let mut document = Document::openapi();
     document.merge(routes);
     document.merge(streams);

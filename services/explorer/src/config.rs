@@ -8,7 +8,7 @@ use synod_api::NodeClient;
 use synod_api::node::Retarget;
 use synod_explorer_index::names::Names;
 use synod_service::upstreams::Nodes;
-use synod_service::{AccessPolicy, Limits};
+use synod_service::{AccessPolicy, Limits, Token};
 
 use crate::console::Console;
 use crate::electrum::ElectrumConfig;
@@ -40,6 +40,8 @@ pub struct ExplorerConfig {
     /// Whether visitors may give names, add webhooks and have blocks mined; `None` to allow it where only programs of
     /// this machine reach the explorer.
     pub is_editable: Option<bool>,
+    /// The token that makes a request an editor. With it, local visitors are not editors by default.
+    pub token: Option<Token>,
     /// True to empty the index and begin again.
     pub reindex: bool,
     /// Whether a new index file gets small pages, with which an empty block writes less.
@@ -66,8 +68,9 @@ pub struct ExplorerConfig {
     pub handle: ExplorerHandle,
 }
 
-/// Requests handled at once: as many as there are connections, so that they wait for the index and
-/// are not refused.
+/// Enough for 2,700 open pages: see [`Limits::max_visitors`].
+const MAX_CONNECTIONS: usize = 8192;
+/// API requests handled at once: many, so that a burst waits for the index and is not refused.
 const MAX_REQUESTS: usize = 1024;
 /// How long a read waits for the node, and then for the index.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -93,6 +96,7 @@ impl ExplorerConfig {
             console: None,
             lightning: Arc::default(),
             is_editable: None,
+            token: None,
             reindex: false,
             has_small_pages: false,
             faucet: None,
@@ -101,6 +105,7 @@ impl ExplorerConfig {
             names: Arc::default(),
             access: AccessPolicy::default(),
             limits: Limits {
+                max_connections: MAX_CONNECTIONS,
                 max_requests: MAX_REQUESTS,
                 ..Limits::default()
             },

@@ -31,6 +31,7 @@ mod readiness;
 mod settings;
 mod shared_database;
 mod stake;
+mod visitors;
 mod webhooks;
 
 pub use app::{Listeners, openapi, run};

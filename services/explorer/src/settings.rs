@@ -1,16 +1,16 @@
 //! The command line, and the settings merged from it, the environment and a file.
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context;
 use clap::{Parser, Subcommand};
 use serde::Deserialize;
 use synod_api::{AmountSat, ESPLORA_PORT, EXPLORER_PORT, NODE_PORT, NodeClient, WalletClient};
-use synod_service::config::Sources;
-use synod_service::logging::{self, LogFormat};
-use synod_service::{Shutdown, WebOrigin, bind};
+use synod_service::auth::client_token;
+use synod_service::config::{HttpArguments, HttpSettings, Sources};
+use synod_service::{Shutdown, Token, bind};
 use toml::{Table, Value};
 
 use crate::export::Export;
@@ -58,6 +58,9 @@ pub struct Arguments {
     /// reachable only from this machine].
     #[arg(long, value_name = "BOOL")]
     editable: Option<bool>,
+    /// Reserve webhooks, names and mining for requests with the bearer token in this file, which is created if missing.
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<String>,
     /// Listen address for pages and `/api` [default: 127.0.0.1:9332].
     #[arg(long, value_name = "ADDR")]
     listen: Option<String>,
@@ -67,12 +70,6 @@ pub struct Arguments {
     /// Listen address that serves the Electrum protocol over TCP [default: not served].
     #[arg(long, value_name = "ADDR")]
     electrum_listen: Option<String>,
-    /// Host header to accept in addition to loopback names; repeatable.
-    #[arg(long = "allowed-host", value_name = "HOST")]
-    allowed_hosts: Vec<String>,
-    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
-    #[arg(long, value_name = "ORIGIN")]
-    allowed_origin: Vec<String>,
     /// Base URL of the wallet service that funds the faucet.
     #[arg(long, value_name = "URL")]
     faucet_url: Option<String>,
@@ -85,12 +82,8 @@ pub struct Arguments {
     /// Rebuild the index from the node, and keep a copy of the old one.
     #[arg(long)]
     reindex: bool,
-    /// Log level, or a filter such as `info,synod_explorer=debug` [default: info].
-    #[arg(long, value_name = "FILTER")]
-    log: Option<String>,
-    /// Log format: text or json.
-    #[arg(long, value_name = "FORMAT")]
-    log_format: Option<String>,
+    #[command(flatten)]
+    http: HttpArguments,
 }
 
 /// What the program does instead of serving.
@@ -120,16 +113,14 @@ struct Settings {
     lightning: Option<String>,
     /// Whether visitors may set names, add webhooks and mine.
     editable: Option<bool>,
+    /// A file with the bearer token for webhooks, names and mining; created if missing.
+    token_file: Option<PathBuf>,
     /// The listen address for pages and `/api`.
     listen: SocketAddr,
     /// The listen address that serves the Esplora API without the `/api` prefix.
     esplora_listen: SocketAddr,
     /// The listen address that serves the Electrum protocol over TCP.
     electrum_listen: Option<SocketAddr>,
-    /// Host headers to accept in addition to loopback names.
-    allowed_hosts: Vec<String>,
-    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
-    allowed_origins: Vec<WebOrigin>,
     /// The base URL of the wallet service that funds the faucet.
     faucet_url: Option<String>,
     /// A file with the token of that service.
@@ -146,10 +137,9 @@ struct Settings {
     labels: Option<PathBuf>,
     /// Whether to clear the index and rebuild it from the node.
     reindex: bool,
-    /// The log's level or filter.
-    log: String,
-    /// The log format.
-    log_format: LogFormat,
+    /// The settings that all services have.
+    #[serde(skip)]
+    http: HttpSettings,
 }
 
 impl Default for Settings {
@@ -163,12 +153,12 @@ impl Default for Settings {
             other_nodes: Vec::new(),
             lightning: None,
             editable: None,
+            token_file: None,
             node: format!("http://127.0.0.1:{NODE_PORT}"),
             listen: local(EXPLORER_PORT),
             esplora_listen: local(ESPLORA_PORT),
             electrum_listen: None,
-            allowed_hosts: Vec::new(),
-            allowed_origins: Vec::new(),
+            http: HttpSettings::default(),
             faucet_url: None,
             faucet_token_file: None,
             faucet_wallet: "faucet".to_owned(),
@@ -177,8 +167,6 @@ impl Default for Settings {
             block_spacing_s: None,
             labels: None,
             reindex: false,
-            log: "info".to_owned(),
-            log_format: LogFormat::Text,
         }
     }
 }
@@ -186,7 +174,7 @@ impl Default for Settings {
 impl Arguments {
     /// Takes what was said on the command line.
     fn flags(&self) -> Table {
-        let mut flags = Table::new();
+        let mut flags = self.http.flags();
         let texts = [
             ("data", &self.data),
             ("database", &self.database),
@@ -201,23 +189,16 @@ impl Arguments {
             ("electrum_listen", &self.electrum_listen),
             ("faucet_url", &self.faucet_url),
             ("faucet_token_file", &self.faucet_token_file),
+            ("token_file", &self.token_file),
             ("labels", &self.labels),
-            ("log", &self.log),
-            ("log_format", &self.log_format),
         ];
         for (name, text) in texts {
             if let Some(text) = text {
                 flags.insert(name.to_owned(), Value::String(text.clone()));
             }
         }
-        let lists = [
-            ("allowed_hosts", &self.allowed_hosts),
-            ("allowed_origins", &self.allowed_origin),
-            ("other_nodes", &self.other_nodes),
-        ];
-        for (name, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
-            let texts = list.iter().cloned().map(Value::String).collect();
-            flags.insert(name.to_owned(), Value::Array(texts));
+        if !self.other_nodes.is_empty() {
+            flags.insert("other_nodes".to_owned(), self.other_nodes.clone().into());
         }
         let switches = [
             ("reindex", self.reindex.then_some(true)),
@@ -245,8 +226,10 @@ impl Arguments {
             environment: None,
             flags: self.flags(),
         };
-        let settings: Settings = sources.with_environment(ENVIRONMENT).load()?;
-        logging::init(settings.log_format, &settings.log)?;
+        let (own, http, _) = sources.with_environment(ENVIRONMENT).load_service(&[])?;
+        let settings = Settings { http, ..own };
+        settings.http.init_logging()?;
+        synod_service::reload_on_sighup()?;
         let listeners = Listeners {
             main: bind(settings.listen).await?,
             esplora_root: Some(bind(settings.esplora_listen).await?),
@@ -262,11 +245,6 @@ impl Arguments {
     }
 }
 
-fn read_token(file: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(file)
-        .with_context(|| format!("cannot read the token file {}", file.display()))
-}
-
 impl Settings {
     fn into_config(self) -> anyhow::Result<ExplorerConfig> {
         let mut config = ExplorerConfig::new(self.node, self.data);
@@ -275,7 +253,7 @@ impl Settings {
         config.other_nodes = self.other_nodes;
         if let Some(file) = &self.node_token_file {
             let node = NodeClient::new(synod_service::upstreams::split_urls(&config.node_url)[0])?;
-            config.peers_source = Some(node.with_token(&read_token(file)?)?);
+            config.peers_source = Some(node.with_token_source(client_token(file)?)?);
         }
         if let Some(root) = self.lightning {
             config.lightning = Arc::new(root.into());
@@ -284,8 +262,13 @@ impl Settings {
         if let Some(file) = &self.labels {
             config.names = Arc::new(Names::read(file)?);
         }
-        config.access.allowed_hosts = self.allowed_hosts;
-        config.access.allowed_origins = self.allowed_origins;
+        config.token = self
+            .token_file
+            .as_deref()
+            .map(Token::load_or_create)
+            .transpose()?;
+        config.access = self.http.access(config.access);
+        config.limits = self.http.limits(config.limits);
         if let (Some(interval), Some(spacing_s)) = (self.retarget_interval, self.block_spacing_s) {
             config.retarget = Some(Retarget {
                 interval,
@@ -296,7 +279,7 @@ impl Settings {
             let file = self
                 .faucet_token_file
                 .context("--faucet-url needs --faucet-token-file")?;
-            let client = WalletClient::new(url)?.with_token(&read_token(&file)?)?;
+            let client = WalletClient::new(url)?.with_token_source(client_token(&file)?)?;
             let most = AmountSat::new(self.faucet_max_sat)?;
             config.faucet = Some(Arc::new(WalletFaucet::new(
                 client,

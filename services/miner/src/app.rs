@@ -70,15 +70,13 @@ async fn mine_and_serve(
         requests,
         shutdown: shutdown.clone(),
     };
-    let access = AccessPolicy {
-        allowed_hosts: config.allowed_hosts.clone(),
-        allowed_origins: config.allowed_origins.clone(),
-        ..AccessPolicy::default()
-    };
+    let access = config.http.access(AccessPolicy::default());
     let (token, served) = (config.token.clone(), state.clone());
     let keys = config.idempotency_keys.clone();
+    let limits = config.http.limits(Limits::default());
+    let route_limits = limits.clone();
     let router = App::deferred(move || {
-        App::new(http::document(), &Limits::default())
+        App::new(http::document(), &route_limits)
             .routes(http::routes(&token).with_state(served.clone()))
             .streams(http::streams(&token).with_state(served.clone()))
             .access(access.clone())
@@ -87,7 +85,7 @@ async fn mine_and_serve(
             .metrics(&metrics)
     });
     let server = tokio::spawn(ending(
-        serve(listener, router, shutdown.clone(), Limits::default()),
+        serve(listener, router, shutdown.clone(), limits),
         shutdown.clone(),
     ));
     let follower = tokio::spawn(ending(follower.run(), shutdown.clone()));

@@ -9,11 +9,11 @@ use clap::Parser;
 use serde::Deserialize;
 use synod_api::miner::{MAX_THREADS, MinerStatus, MiningPolicy};
 use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, Payout};
-use synod_service::config::{ConfigError, Sources};
+use synod_service::config::{ConfigError, HttpArguments, HttpSettings, Sources};
 use synod_service::logging::LogFormat;
+use synod_service::{DataDir, Token, auth::TokenError};
 use synod_service::upstreams::Nodes;
-use synod_service::{DataDir, Token, WebOrigin, auth::TokenError};
-use toml::{Table, Value};
+use toml::Value;
 
 use crate::handle::MinerHandle;
 use crate::mining_settings::MiningSettings;
@@ -58,12 +58,10 @@ pub struct MinerConfig {
     pub wait_limit: Duration,
     /// The token that write routes require.
     pub token: Token,
-    /// Accepted host names besides loopback ones.
-    pub allowed_hosts: Vec<String>,
-    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
-    pub allowed_origins: Vec<WebOrigin>,
     /// Whether a line on standard error shows the rate.
     pub has_status_line: bool,
+    /// The settings that all services have.
+    pub http: HttpSettings,
 }
 
 impl MinerConfig {
@@ -89,8 +87,7 @@ impl MinerConfig {
             wait_for: Vec::new(),
             wait_limit: WAIT_LIMIT,
             token,
-            allowed_hosts: Vec::new(),
-            allowed_origins: Vec::new(),
+            http: HttpSettings::default(),
             has_status_line: false,
         }
     }
@@ -130,14 +127,9 @@ pub struct Settings {
     pub wait_for: Vec<String>,
     /// The data directory.
     pub data: PathBuf,
-    /// Accepted host names besides loopback ones.
-    pub allowed_hosts: Vec<String>,
-    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
-    pub allowed_origins: Vec<WebOrigin>,
-    /// The log level or filter.
-    pub log: String,
-    /// The log format.
-    pub log_format: LogFormat,
+    /// The settings that all services have.
+    #[serde(skip)]
+    pub http: HttpSettings,
 }
 
 impl Default for Settings {
@@ -154,10 +146,7 @@ impl Default for Settings {
             only_extra_nonce: None,
             wait_for: Vec::new(),
             data: PathBuf::from(".synod-miner"),
-            allowed_hosts: Vec::new(),
-            allowed_origins: Vec::new(),
-            log: "info".to_owned(),
-            log_format: LogFormat::Text,
+            http: HttpSettings::default(),
         }
     }
 }
@@ -179,7 +168,8 @@ impl Settings {
             threads: Some(self.threads).filter(|it| *it > 0),
             payout: Some(payout).filter(|it| !it.is_empty()),
         };
-        let is_for_people = self.log_format == LogFormat::Text && std::io::stderr().is_terminal();
+        let is_for_people =
+            self.http.log_format == LogFormat::Text && std::io::stderr().is_terminal();
         Ok(MinerConfig {
             given,
             defaults: MiningSettings::default(),
@@ -188,8 +178,7 @@ impl Settings {
             keeps_block_time: false,
             only_extra_nonce: self.only_extra_nonce,
             wait_for: self.wait_for.clone(),
-            allowed_hosts: self.allowed_hosts.clone(),
-            allowed_origins: self.allowed_origins.clone(),
+            http: self.http.clone(),
             has_status_line: is_for_people,
             ..MinerConfig::new(&self.node, "", token)
         })
@@ -236,18 +225,8 @@ pub struct Arguments {
     /// be repeated
     #[arg(long, value_name = "URL")]
     wait_for: Vec<String>,
-    /// An additional host name to accept; may be repeated
-    #[arg(long, value_name = "HOST")]
-    allowed_host: Vec<String>,
-    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
-    #[arg(long, value_name = "ORIGIN")]
-    allowed_origin: Vec<String>,
-    /// The log level or filter [default: info]
-    #[arg(long, value_name = "FILTER")]
-    log: Option<String>,
-    /// The log format: text or json [default: text]
-    #[arg(long, value_name = "FORM")]
-    log_format: Option<String>,
+    #[command(flatten)]
+    http: HttpArguments,
 }
 
 impl Arguments {
@@ -256,7 +235,7 @@ impl Arguments {
     /// # Errors
     /// A setting is unknown or has a wrong value.
     pub fn settings(self) -> Result<Settings, ConfigError> {
-        let mut flags = Table::new();
+        let mut flags = self.http.flags();
         let mut set = |name: &str, value: Option<String>| {
             if let Some(value) = value {
                 flags.insert(name.to_owned(), Value::String(value));
@@ -271,8 +250,6 @@ impl Arguments {
         set("payout", self.payout);
         set("payout_from", self.payout_from.map(|it| it.to_string()));
         set("policy", self.policy);
-        set("log", self.log);
-        set("log_format", self.log_format);
         if let Some(block_time_ms) = self.block_time_ms {
             let number = i64::try_from(block_time_ms).unwrap_or(i64::MAX);
             flags.insert("block_time_ms".to_owned(), Value::Integer(number));
@@ -283,22 +260,16 @@ impl Arguments {
         if let Some(cpu_share) = self.cpu_share {
             flags.insert("cpu_share".to_owned(), Value::Integer(cpu_share.into()));
         }
-        for (name, list) in [
-            ("allowed_hosts", self.allowed_host),
-            ("allowed_origins", self.allowed_origin),
-            ("wait_for", self.wait_for),
-        ] {
-            if !list.is_empty() {
-                let list = list.into_iter().map(Value::String).collect();
-                flags.insert(name.to_owned(), Value::Array(list));
-            }
+        if !self.wait_for.is_empty() {
+            flags.insert("wait_for".to_owned(), self.wait_for.into());
         }
         let sources = Sources {
             file: self.config.as_deref(),
             flags,
             ..Sources::default()
         };
-        sources.with_environment("SYNOD_MINER_").load()
+        let (own, http, _) = sources.with_environment("SYNOD_MINER_").load_service(&[])?;
+        Ok(Settings { http, ..own })
     }
 }
 
@@ -331,8 +302,8 @@ mod tests {
             settings.wait_for,
             ["http://127.0.0.1:1", "http://127.0.0.1:2"]
         );
-        assert_eq!(settings.allowed_hosts, ["miner"]);
-        assert_eq!(settings.log_format, LogFormat::Json);
+        assert_eq!(settings.http.allowed_hosts, ["miner"]);
+        assert_eq!(settings.http.log_format, LogFormat::Json);
         assert_eq!(settings.listen.port(), MINER_PORT);
     }
 

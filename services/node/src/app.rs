@@ -92,18 +92,11 @@ async fn share_state(
     peers: &PeerSessions,
     shutdown: &Shutdown,
 ) -> Result<SharedNode> {
-    let certificates = config
-        .tls()?
-        .map(|it| Certificates::load(&it))
-        .transpose()?;
+    let certificates = config.tls()?.map(Certificates::load).transpose()?;
     let known = peers.network().addresses().save().addresses;
     let had_peer = known.iter().any(|it| it.last_success.is_some());
     let state = AppState::new(Parts {
-        monitor: Monitor::new(
-            &opened.spec,
-            certificates.and_then(|it| it.expiry),
-            had_peer,
-        ),
+        monitor: Monitor::new(&opened.spec, certificates, had_peer),
         coin_stats: CoinStatsIndex::new(opened.reader.clone(), &config.data),
         snapshot: validate_snapshot::load(&opened.reader).await?,
         reader: opened.reader,

@@ -9,7 +9,8 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, anyhow, bail};
 use clap::{CommandFactory as _, Parser as _};
 use synod_node_core::StorageError;
-use synod_service::{Shutdown, logging};
+use synod_service::config::{HttpSettings, Origins};
+use synod_service::{Limits, Shutdown, logging};
 use toml::{Table, Value};
 
 use crate::tasks::validate_snapshot::StaleSnapshot;
@@ -35,9 +36,22 @@ pub fn command() -> clap::Command {
 #[tokio::main]
 pub async fn run() -> Result<ExitCode> {
     let cli = Cli::parse();
-    logging::init(cli.log_format, &cli.log)?;
+    let init_logging = |settings: &HttpSettings| {
+        let filter = cli.log.as_deref().or(settings.log.as_deref());
+        logging::init(
+            cli.log_format.unwrap_or(settings.log_format),
+            filter.unwrap_or("info"),
+        )
+    };
+    if !matches!(cli.command, Command::Run { .. }) {
+        init_logging(&HttpSettings::default())?;
+    }
     match cli.command {
-        Command::Run { node, run } => run_node(node, run).await?,
+        Command::Run { node, run } => {
+            let (config, origins) = node.load_with_origins(run_flags(&run))?;
+            init_logging(&config.http)?;
+            run_node(config, &origins, &run).await?;
+        }
         Command::Import { node, file, json } => import(node, &file, json).await?,
         Command::Export { node, file } => {
             let blocks = tools::export::run(node.load().await?, &file).await?;
@@ -113,10 +127,12 @@ pub async fn run() -> Result<ExitCode> {
 /// Loads the configuration of a command that needs no data directory.
 fn without_data(node: NodeArgs) -> Result<NodeConfig> {
     let here = ("data".to_owned(), Value::String(".".to_owned()));
-    Ok(node.load_checked(Table::from_iter([here]))?.0)
+    let (config, origins) = node.load_with_origins(Table::from_iter([here]))?;
+    settings::prepare(&config, &origins)?;
+    Ok(config)
 }
 
-async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
+fn run_flags(run: &RunArgs) -> Table {
     let mut flags = Table::new();
     for (name, value) in [
         ("prune", run.prune),
@@ -130,7 +146,12 @@ async fn run_node(node: NodeArgs, run: RunArgs) -> Result<()> {
     if run.accept_older {
         flags.insert("accept_older".to_owned(), Value::Boolean(true));
     }
-    let (config, origins) = node.load_checked(flags)?;
+    flags
+}
+
+async fn run_node(config: NodeConfig, origins: &Origins, run: &RunArgs) -> Result<()> {
+    synod_service::reload_on_sighup()?;
+    settings::prepare(&config, origins)?;
     let checked = config.check_peers();
     checked.map_err(|(name, error)| origins.refuse(name, &format!("{error:#}")))?;
     if run.reindex {
@@ -259,7 +280,15 @@ async fn snapshot(command: SnapshotCommand) -> Result<()> {
 
 fn print_config(node: NodeArgs) -> Result<()> {
     let (config, origins) = node.load_with_origins(Table::new())?;
-    for (name, value) in Table::try_from(&config)? {
+    let mut shared = config.http.limits.or(Limits::default());
+    // It is shown as `reads`.
+    shared.requests = None;
+    let mut limits = Table::try_from(config.limits)?;
+    limits.extend(Table::try_from(shared)?);
+    let mut settings = Table::try_from(&config)?;
+    settings.extend(Table::try_from(&config.http)?);
+    settings.insert("limits".to_owned(), limits.into());
+    for (name, value) in settings {
         println!("{name} = {value} # {}", origins.of(&name));
     }
     Ok(())

@@ -13,7 +13,7 @@ use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, PeerUrl, UrlPolicy};
 use synod_mempool::Policy;
 use synod_primitives::{BlockHash, Height};
-use synod_service::WebOrigin;
+use synod_service::config::HttpSettings;
 
 pub use route_limits::RouteLimits;
 pub(crate) use tls_files::TlsFiles;
@@ -101,12 +101,6 @@ pub struct NodeConfig {
     /// The most bytes of blocks per second that one peer address gets in the long run.
     #[serde(default = "default_upload")]
     pub peer_upload_bytes_per_s: u64,
-    /// Host names, besides loopback ones, that requests may name.
-    #[serde(default)]
-    pub allowed_host: Vec<String>,
-    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
-    #[serde(default)]
-    pub allowed_origin: Vec<WebOrigin>,
     /// Whether the routes for tests exist.
     #[serde(default)]
     pub dev: bool,
@@ -164,9 +158,12 @@ pub struct NodeConfig {
     /// Bitcoin Core's, with the chain spec's `max_data_bytes`.
     #[serde(skip)]
     pub policy: Option<Policy>,
-    /// Limits for concurrent requests, and for the rate of one address.
+    /// Limits for each class of requests, besides those of every service.
     #[serde(default)]
     pub limits: RouteLimits,
+    /// The settings that all services have.
+    #[serde(skip)]
+    pub http: HttpSettings,
 }
 
 fn has_no_payout(payout: &Payout) -> bool {
@@ -220,8 +217,7 @@ impl NodeConfig {
             member_round_trip_ms: 0,
             allow_private: false,
             peer_upload_bytes_per_s: default_upload(),
-            allowed_host: Vec::new(),
-            allowed_origin: Vec::new(),
+            http: HttpSettings::default(),
             dev: false,
             extra_nonce: None,
             block_version: None,
@@ -315,7 +311,12 @@ impl NodeConfig {
         let announced = self.announce.as_deref();
         let announced = announced.and_then(|it| self.peer_url(it).ok());
         let announced = announced.map(|it| it.bare_host().to_owned());
-        self.allowed_host.iter().cloned().chain(announced).collect()
+        self.http
+            .allowed_hosts
+            .iter()
+            .cloned()
+            .chain(announced)
+            .collect()
     }
 
     /// Returns whether the operator trusts the stored chain.

@@ -20,6 +20,7 @@ use synod_engine::Millis;
 use synod_gossip::PeerState;
 use synod_primitives::{Height, PeerId};
 use synod_seal::Epoch;
+use synod_service::Reloadable;
 
 use self::stability::Stability;
 use self::thresholds::Thresholds;
@@ -29,6 +30,7 @@ use crate::http::chain::is_syncing;
 use crate::locks::lock;
 use crate::stake::amendment_mismatch;
 use crate::state::AppState;
+use crate::tls::Certificates;
 
 /// How many seconds a node may be without any peer.
 const MAX_ISOLATED_S: u64 = 30;
@@ -94,7 +96,7 @@ pub(crate) struct Monitor {
     comparisons: Mutex<divergence::Comparisons>,
     /// When the node last had a peer.
     connected: AtomicU64,
-    certificate_expiry: Option<u64>,
+    certificates: Option<Reloadable<Certificates>>,
     /// The network ids that recoveries have ended, each with the height of that recovery.
     former_ids: Vec<(ChainId, Height)>,
     /// When a peer with such an id last connected, and the warning about it.
@@ -107,7 +109,11 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(crate) fn new(spec: &ChainSpec, certificate_expiry: Option<u64>, had_peer: bool) -> Self {
+    pub(crate) fn new(
+        spec: &ChainSpec,
+        certificates: Option<Reloadable<Certificates>>,
+        had_peer: bool,
+    ) -> Self {
         let recoveries = spec.recoveries.iter().enumerate();
         Self {
             started: clock::now(),
@@ -116,7 +122,7 @@ impl Monitor {
             had_peer: had_peer.into(),
             comparisons: Mutex::default(),
             connected: clock::now().into(),
-            certificate_expiry,
+            certificates,
             former_ids: recoveries
                 .map(|(count, it)| (spec.network_id_after(count), it.height))
                 .collect(),
@@ -167,7 +173,7 @@ impl Monitor {
     }
 
     fn certificate(&self, now: u64) -> Option<(Kind, String)> {
-        let expiry = self.certificate_expiry?;
+        let expiry = self.certificates.as_ref()?.get().expiry?;
         let remedy = "renew it and restart the node";
         let Some(left_s) = expiry.checked_sub(now) else {
             let text =

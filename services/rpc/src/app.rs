@@ -57,15 +57,12 @@ async fn serve_and_publish(
     let (_cookie_file, cookie) = cookie.transpose()?.unzip();
     let credentials = config.credentials.into_iter().chain(cookie).collect();
     let (health, metrics) = (Health::default(), Metrics::default());
-    let limits = Limits {
+    let limits = config.http.limits(Limits {
         header_timeout: config.idle_timeout,
         request_timeout: REQUEST_TIMEOUT,
         ..Limits::default()
-    };
-    let access = AccessPolicy {
-        allowed_hosts: config.allowed_hosts,
-        ..AccessPolicy::default()
-    };
+    });
+    let access = config.http.access(AccessPolicy::default());
     let about = Info::new("Synod JSON-RPC", env!("CARGO_PKG_VERSION"));
     let rest = config
         .serves_rest

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
+use synod_service::config::HttpSettings;
 
 use crate::{Credential, FixedFeeRates, IpNet, Notifier, WalletSettings, ZmqEndpoint, ZmqState};
 
@@ -47,12 +48,12 @@ pub struct Config {
     pub zmq_state: ZmqState,
     /// The signal that the method `stop` fires; without it, `stop` ends this service alone.
     pub on_stop: Option<Shutdown>,
-    /// Accepted host names besides loopback ones; `*` accepts any.
-    pub allowed_hosts: Vec<String>,
     /// The networks besides loopback whose clients may call methods; `None` for all.
     pub allowed_clients: Option<Vec<IpNet>>,
     /// How long an idle connection stays open.
     pub idle_timeout: Duration,
+    /// The settings that all services have.
+    pub http: HttpSettings,
 }
 
 impl Config {
@@ -73,7 +74,7 @@ impl Config {
             zmq: Vec::new(),
             zmq_state: ZmqState::default(),
             on_stop: None,
-            allowed_hosts: Vec::new(),
+            http: HttpSettings::default(),
             allowed_clients: None,
             idle_timeout: IDLE_TIMEOUT,
         }

@@ -3,12 +3,13 @@
 use anyhow::Result;
 use clap::Parser;
 use synod_rpc::Arguments;
-use synod_service::{DataDir, Shutdown, bind, logging};
+use synod_service::{DataDir, Shutdown, bind};
 
 #[tokio::main]
 async fn main() -> Result<()> {
     let settings = Arguments::parse().settings()?;
-    logging::init(settings.log_format, &settings.log)?;
+    settings.http.init_logging()?;
+    synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
     let config = settings.config(&data).await?;
     let listener = bind(settings.listen).await?;

@@ -2,22 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Parser;
 use serde::{Deserialize, Serialize};
 use synod_api::{NODE_PORT, NodeClient, WalletClient};
-use synod_service::config::Sources;
-use synod_service::logging::LogFormat;
-use synod_service::{DataDir, bind, read_secret};
+use synod_service::auth::client_token;
+use synod_service::config::{HttpArguments, HttpSettings, Sources};
+use synod_service::{DataDir, bind};
 
 use crate::{Config, Credential, RPC_PORT, ZmqEndpoint, ZmqTopic};
 
 /// The cookie's name in the data directory.
 const COOKIE_FILE: &str = ".cookie";
-/// The longest token in a file.
-const MAX_SECRET_BYTES: usize = 1024;
 
 /// The configuration file and the variables `SYNOD_RPC_...`.
 #[derive(Clone, Deserialize)]
@@ -51,12 +49,9 @@ pub struct Settings {
     pub zmq_rawtx: Option<SocketAddr>,
     /// The data directory.
     pub data: PathBuf,
-    /// Accepted host names besides loopback ones.
-    pub allowed_hosts: Vec<String>,
-    /// The log level or filter.
-    pub log: String,
-    /// The log format.
-    pub log_format: LogFormat,
+    /// The settings that all services have.
+    #[serde(skip)]
+    pub http: HttpSettings,
 }
 
 impl Default for Settings {
@@ -76,9 +71,7 @@ impl Default for Settings {
             zmq_rawblock: None,
             zmq_rawtx: None,
             data: PathBuf::from(".synod-rpc"),
-            allowed_hosts: Vec::new(),
-            log: "info".to_owned(),
-            log_format: LogFormat::Text,
+            http: HttpSettings::default(),
         }
     }
 }
@@ -91,20 +84,20 @@ impl Settings {
     pub async fn config(&self, data: &DataDir) -> Result<Config> {
         let mut node = NodeClient::new(&self.node)?;
         if let Some(file) = &self.node_token_file {
-            node = node.with_token(&secret(file)?)?;
+            node = node.with_token_source(client_token(file)?)?;
         }
         let mut config = Config::new(node);
         if let Some(url) = &self.wallet {
             let file = self.wallet_token_file.as_ref();
             let file =
                 file.context("the wallet service needs its token; set --wallet-token-file")?;
-            config.wallet = Some(WalletClient::new(url)?.with_token(&secret(file)?)?);
+            config.wallet = Some(WalletClient::new(url)?.with_token_source(client_token(file)?)?);
         }
         config.credentials = self.credentials()?;
         config.cookie_file = Some(data.join(COOKIE_FILE));
         config.serves_rest = self.rest;
         config.zmq = self.bind_zmq().await?;
-        config.allowed_hosts.clone_from(&self.allowed_hosts);
+        config.http.clone_from(&self.http);
         Ok(config)
     }
 
@@ -142,11 +135,6 @@ impl Settings {
         }
         Ok(endpoints)
     }
-}
-
-fn secret(file: &Path) -> Result<String> {
-    let missing = || format!("the file {} does not exist", file.display());
-    read_secret(file, MAX_SECRET_BYTES)?.with_context(missing)
 }
 
 /// Serves Bitcoin Core's JSON-RPC and ZMQ interfaces for a Synod node.
@@ -195,16 +183,9 @@ pub struct Arguments {
     /// Publish the ZMQ topic rawtx on this address
     #[arg(long, value_name = "ADDR")]
     zmq_rawtx: Option<SocketAddr>,
-    /// An additional host name to accept; may be repeated
-    #[arg(long = "allowed-host", value_name = "HOST")]
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    allowed_hosts: Vec<String>,
-    /// The log level or filter [default: info]
-    #[arg(long, value_name = "FILTER")]
-    log: Option<String>,
-    /// The log format: text or json [default: text]
-    #[arg(long, value_name = "FORM")]
-    log_format: Option<String>,
+    #[serde(skip)]
+    #[command(flatten)]
+    http: HttpArguments,
 }
 
 impl Arguments {
@@ -213,11 +194,14 @@ impl Arguments {
     /// # Errors
     /// A setting is unknown or has a wrong value.
     pub fn settings(&self) -> Result<Settings> {
+        let mut flags = toml::Table::try_from(self)?;
+        flags.extend(self.http.flags());
         let sources = Sources {
             file: self.config.as_deref(),
-            flags: toml::Table::try_from(self)?,
+            flags,
             ..Sources::default()
         };
-        Ok(sources.with_environment("SYNOD_RPC_").load()?)
+        let (own, http, _) = sources.with_environment("SYNOD_RPC_").load_service(&[])?;
+        Ok(Settings { http, ..own })
     }
 }

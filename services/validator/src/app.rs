@@ -8,9 +8,9 @@ use std::time::Duration;
 use synod_api::validator::{ValidatorNode, ValidatorStatus};
 use synod_api::{ClientError, HashHex, Payout};
 use synod_service::upstreams::{Nodes, PROBE_INTERVAL};
+use synod_service::config::HttpSettings;
 use synod_service::{
-    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, WebOrigin,
-    serve,
+    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
 use tokio::net::TcpListener;
 
@@ -49,12 +49,10 @@ pub struct ValidatorConfig {
     pub clock: Clock,
     /// The bearer token that mutating routes require.
     pub token: Token,
-    /// Host names that are accepted in addition to loopback ones.
-    pub allowed_hosts: Vec<String>,
-    /// Origins of web applications that may use all routes, such as `http://localhost:5173`.
-    pub allowed_origins: Vec<WebOrigin>,
     /// Whether a line on standard error shows what is done.
     pub has_status_line: bool,
+    /// The settings that all services have.
+    pub http: HttpSettings,
 }
 
 impl ValidatorConfig {
@@ -73,8 +71,7 @@ impl ValidatorConfig {
             resumes: None,
             clock: Clock::system(),
             token,
-            allowed_hosts: Vec::new(),
-            allowed_origins: Vec::new(),
+            http: HttpSettings::default(),
             has_status_line: false,
         }
     }
@@ -170,21 +167,19 @@ async fn sign_and_serve(
         unsent: UnsentBlocks::open(config.data),
         memory: RoundState::new(config.accepts_protection_loss),
     };
-    let access = AccessPolicy {
-        allowed_hosts: config.allowed_hosts,
-        allowed_origins: config.allowed_origins,
-        ..AccessPolicy::default()
-    };
+    let access = config.http.access(AccessPolicy::default());
     let (token, served) = (config.token, state.clone());
+    let limits = config.http.limits(Limits::default());
+    let route_limits = limits.clone();
     let router = App::deferred(move || {
-        App::new(http::document(), &Limits::default())
+        App::new(http::document(), &route_limits)
             .routes(http::routes(&token).with_state(served.clone()))
             .access(access.clone())
             .health(&health)
             .metrics(&metrics)
     });
     let server = tokio::spawn(ending(
-        serve(listener, router, shutdown.clone(), Limits::default()),
+        serve(listener, router, shutdown.clone(), limits),
         shutdown.clone(),
     ));
     let worker = tokio::spawn(ending(work(worker, keys_check), shutdown.clone()));
@@ -212,8 +207,8 @@ pub struct SignerConfig {
     pub signer: LocalSigner,
     /// The bearer token that every route requires.
     pub token: Token,
-    /// Host names that are accepted in addition to loopback ones.
-    pub allowed_hosts: Vec<String>,
+    /// The settings that all services have.
+    pub http: HttpSettings,
 }
 
 /// Serves signatures to validators on other machines until shutdown.
@@ -225,11 +220,10 @@ pub async fn run_signer(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<(), ValidatorError> {
-    let limits = Limits::default();
-    let access = AccessPolicy {
-        allowed_hosts: config.allowed_hosts,
-        ..AccessPolicy::default()
-    };
+    let limits = config.http.limits(Limits::default());
+    let mut access = config.http.access(AccessPolicy::default());
+    // Security: no web application has a reason to request signatures.
+    access.allowed_origins.clear();
     let router = App::new(http::document(), &limits)
         .routes(http::signer_routes(&config.token).with_state(config.signer))
         .access(access)

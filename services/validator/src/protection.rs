@@ -79,13 +79,21 @@ struct State {
 
 impl ProtectionPaths {
     /// Names the files of a data directory: the database in it, the high-water file beside it.
+    /// Where that cannot be created, as beside the volume of a container, both are in it.
     #[must_use]
     pub fn of_data(data: &Path) -> Self {
         let mut name = data.file_name().unwrap_or_default().to_owned();
         name.push(".high-water");
+        let beside = data.with_file_name(name);
+        let is_inside =
+            !beside.exists() && synod_service::atomic_file::private::is_creation_denied(&beside);
         Self {
             database: data.join("protection.sqlite"),
-            high_water: data.with_file_name(name),
+            high_water: if is_inside {
+                data.join("high-water")
+            } else {
+                beside
+            },
         }
     }
 

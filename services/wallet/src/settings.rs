@@ -7,11 +7,7 @@ use std::{
 };
 
 use serde::Deserialize;
-use synod_service::{
-    WebOrigin,
-    config::{ConfigError, Sources},
-    logging::LogFormat,
-};
+use synod_service::config::{ConfigError, HttpArguments, HttpSettings, Sources};
 
 /// Unknown variables with this prefix are refused, so it differs from that of the other wallet commands.
 const PREFIX: &str = "SYNOD_WALLET_SERVE_";
@@ -32,26 +28,23 @@ pub struct Settings {
     pub unlock: BTreeMap<String, PathBuf>,
     /// The number of wallets to keep open.
     pub keep_open: Option<usize>,
-    /// Additional host names to accept in requests.
-    pub allowed_hosts: Vec<String>,
-    /// The origins of web applications that may use all routes.
-    pub allowed_origins: Vec<WebOrigin>,
-    /// The log level or filter; `info` by default.
-    pub log: Option<String>,
-    /// `text` or `json`.
-    pub log_format: LogFormat,
+    /// The settings that all services have.
+    #[serde(skip)]
+    pub http: HttpSettings,
 }
 
 impl Settings {
-    /// Reads the variables, and below them a TOML file.
+    /// Reads the options, and below them the variables and a TOML file.
     ///
     /// # Errors
     /// When the file cannot be read, a name is unknown, or a value has the wrong type.
-    pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
+    pub fn load(file: Option<&Path>, options: &HttpArguments) -> Result<Self, ConfigError> {
         let sources = Sources {
             file,
+            flags: options.flags(),
             ..Sources::default()
         };
-        sources.with_environment(PREFIX).load()
+        let (own, http, _) = sources.with_environment(PREFIX).load_service(&[])?;
+        Ok(Self { http, ..own })
     }
 }

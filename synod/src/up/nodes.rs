@@ -145,7 +145,10 @@ fn config(data: &DataDir, network: &Network, index: u16, payout: &Payout) -> Res
     config.network = network.spec_file.display().to_string();
     config.dev = true;
     config.idempotency_keys = network.memory.idempotency_keys(&config.data);
-    config.allowed_origin.clone_from(&network.allowed_origins);
+    config
+        .http
+        .allowed_origins
+        .clone_from(&network.allowed_origins);
     token::of_service(data.path(), &config.data.join(TOKEN_FILE))?;
     config.dev_control = if network.is_manual {
         DevControl::OnRequest

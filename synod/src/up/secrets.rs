@@ -31,7 +31,7 @@ pub(super) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_B
     let given = text.map(|text| tagged_hash("synod/up/seed", &[text.as_bytes()]));
     if path.exists() {
         ensure!(
-            !private::is_exposed(&fs::metadata(&path)?),
+            !private::is_exposed(&path, &fs::metadata(&path)?),
             "{} is readable by others; run chmod 600 on it",
             path.display()
         );

@@ -113,7 +113,9 @@ def keys(name, file, folder, prefix=""):
 
 
 def configuration():
-    parts = []
+    shared = ROOT / "crates/support/service/src/config/http.rs"
+    scope = "All but `synod-lightning` have these [HTTP settings](../access.md#http-settings) besides their own."
+    parts = ["## Every service", scope, table(["key", "value", "meaning"], keys("HttpSettings", shared, shared))]
     for program, prefix, name, file in SETTINGS:
         rows = keys(name, ROOT / file, (ROOT / file).parent)
         parts += [f"## {program}", f"Variables begin with `{prefix}`.", table(["key", "value", "meaning"], rows)]

@@ -1,10 +1,11 @@
 //! One service over HTTP: URLs, the token, limits on responses.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
 use reqwest::{Method, RequestBuilder, Response, Url};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -55,6 +56,16 @@ pub fn http_builder() -> reqwest::ClientBuilder {
     builder
 }
 
+/// Reads the root certificates of [`http_builder`] again, if they are in use.
+///
+/// # Errors
+/// They cannot be read; the previous ones stay in use.
+pub fn reload_root_certificates() -> std::io::Result<()> {
+    #[cfg(feature = "tls")]
+    super::tls::reload().map_err(std::io::Error::other)?;
+    Ok(())
+}
+
 /// A pending response. Speed: boxed, so that it is compiled once and not in every caller.
 type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
 
@@ -63,7 +74,7 @@ type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
 pub(super) struct Http {
     client: reqwest::Client,
     root: Url,
-    token: Option<HeaderValue>,
+    token: Option<Arc<dyn Fn() -> String + Send + Sync>>,
     options: ClientOptions,
 }
 
@@ -99,11 +110,12 @@ impl Http {
         })
     }
 
-    pub(super) fn with_token(mut self, token: &str) -> Result<Self, ClientError> {
-        let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim()))
-            .map_err(|_| ClientError::Token)?;
-        value.set_sensitive(true);
-        self.token = Some(value);
+    pub(super) fn with_token(
+        mut self,
+        source: impl Fn() -> String + Send + Sync + 'static,
+    ) -> Result<Self, ClientError> {
+        HeaderValue::from_str(source().trim()).map_err(|_| ClientError::Token)?;
+        self.token = Some(Arc::new(source));
         Ok(self)
     }
 
@@ -130,7 +142,7 @@ impl Http {
             .request(method, url)
             .timeout(self.options.timeout);
         if let Some(token) = &self.token {
-            request = request.header(AUTHORIZATION, token.clone());
+            request = request.bearer_auth(token().trim());
         }
         if let Some(context) = RequestContext::current() {
             for (name, value) in context.into_headers() {
@@ -249,7 +261,19 @@ macro_rules! constructors {
             /// # Errors
             /// The token has characters that a header cannot carry.
             pub fn with_token(self, token: &str) -> Result<Self, crate::ClientError> {
-                Ok(Self { http: self.http.with_token(token)? })
+                let token = token.to_owned();
+                self.with_token_source(move || token.clone())
+            }
+
+            /// Sends a token that can change: `source` is called for each request.
+            ///
+            /// # Errors
+            /// The current token is not a valid header value.
+            pub fn with_token_source(
+                self,
+                source: impl Fn() -> String + Send + Sync + 'static,
+            ) -> Result<Self, crate::ClientError> {
+                Ok(Self { http: self.http.with_token(source)? })
             }
 
             /// Returns the service's root without a trailing slash.

@@ -1,7 +1,7 @@
 //! TLS for every HTTP client: the system's root certificates, and those in `SYNOD_CA_FILE`.
 
 use std::path::Path;
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
@@ -19,21 +19,24 @@ const CA_FILE_VARIABLE: &str = "SYNOD_CA_FILE";
 const EXTENDED_KEY_USAGE: &[u8] = &[6, 3, 85, 29, 37];
 const SERVER_AUTH: &[u8] = &[6, 8, 43, 6, 1, 5, 5, 7, 3, 1];
 
-static CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
+static VERIFIER: LazyLock<Arc<LazyVerifier>> = LazyLock::new(|| {
     #[expect(
         deprecated,
         reason = "the provider with post-quantum keys takes a C++ compiler and minutes to build"
     )]
     let provider = Arc::new(ring::default_provider());
-    let verifier = LazyVerifier {
-        provider: Arc::clone(&provider),
-        loaded: OnceLock::new(),
-    };
-    ClientConfig::builder_with_provider(provider)
+    Arc::new(LazyVerifier {
+        provider,
+        loaded: Mutex::default(),
+    })
+});
+
+static CONFIG: LazyLock<ClientConfig> = LazyLock::new(|| {
+    ClientConfig::builder_with_provider(Arc::clone(&VERIFIER.provider))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default TLS versions")
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_custom_certificate_verifier(Arc::<LazyVerifier>::clone(&VERIFIER))
         .with_no_client_auth()
 });
 
@@ -41,12 +44,19 @@ pub(super) fn config() -> ClientConfig {
     CONFIG.clone()
 }
 
+pub(super) fn reload() -> Result<(), Error> {
+    if VERIFIER.lock().is_some() {
+        VERIFIER.read()?;
+    }
+    Ok(())
+}
+
 /// The platform's verifier, created at the first handshake. Reading the roots is slow and fails on a machine that has
 /// none, which must not affect programs that use only plain HTTP.
 #[derive(Debug)]
 struct LazyVerifier {
     provider: Arc<CryptoProvider>,
-    loaded: OnceLock<Trust>,
+    loaded: Mutex<Option<Arc<Trust>>>,
 }
 
 #[derive(Debug)]
@@ -58,10 +68,16 @@ struct Trust {
 
 impl LazyVerifier {
     /// A failure is not cached, so a running service recovers once the file is repaired.
-    fn load(&self) -> Result<&Trust, Error> {
-        if let Some(trust) = self.loaded.get() {
-            return Ok(trust);
-        }
+    fn load(&self) -> Result<Arc<Trust>, Error> {
+        let loaded = self.lock().clone();
+        loaded.map_or_else(|| self.read(), Ok)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Arc<Trust>>> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn read(&self) -> Result<Arc<Trust>, Error> {
         let extra_roots = match std::env::var_os(CA_FILE_VARIABLE) {
             Some(path) if !path.is_empty() => read_roots(Path::new(&path)).map_err(|error| {
                 Error::General(format!(
@@ -77,10 +93,12 @@ impl LazyVerifier {
                     "cannot load root certificates ({error}); install the system's, or set {CA_FILE_VARIABLE} to a PEM file"
                 ))
             })?;
-        Ok(self.loaded.get_or_init(|| Trust {
+        let trust = Arc::new(Trust {
             verifier,
             extra_roots,
-        }))
+        });
+        *self.lock() = Some(Arc::clone(&trust));
+        Ok(trust)
     }
 }
 
@@ -185,7 +203,7 @@ impl ServerCertVerifier for LazyVerifier {
         let Trust {
             verifier,
             extra_roots,
-        } = self.load()?;
+        } = &*self.load()?;
         match verifier.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
             Err(error) if is_authority_as_server(&error) => {
                 if !extra_roots.contains(certificate) {

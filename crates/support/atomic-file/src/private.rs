@@ -5,6 +5,10 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
+use rustix::fs::{Access, StatVfsMountFlags, access, statvfs};
+use rustix::io::Errno;
+use rustix::process::geteuid;
+
 /// The file whose lock indicates that its directory is in use.
 pub const LOCK_FILE: &str = "lock";
 
@@ -44,10 +48,44 @@ pub fn open_or_create(path: &Path) -> io::Result<File> {
         .open(path)
 }
 
-/// Returns whether users other than the owner have any access to a file.
+/// Returns whether other users have access to a secret file, except in the ways that platforms deliver secrets.
+///
+/// | platform | file |
+/// |---|---|
+/// | Docker secret | mode 0444, or the host's file on a read-only mount |
+/// | systemd credential | owned by root, with an ACL that shows as mode 0440 |
+/// | Kubernetes Secret | mode 0644 on a read-only mount |
+/// | Kubernetes volume with `fsGroup` | each mount lets that group read and write all files and directories |
 #[must_use]
-pub fn is_exposed(metadata: &Metadata) -> bool {
-    metadata.mode() & 0o077 != 0
+pub fn is_exposed(path: &Path, metadata: &Metadata) -> bool {
+    let mode = metadata.mode();
+    let is_read_only = || {
+        mode & 0o222 == 0
+            || statvfs(path).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::RDONLY))
+    };
+    let is_in_group_volume = || {
+        let directory = path.with_file_name(".").metadata();
+        mode & 0o060 == 0o060
+            && directory.is_ok_and(|it| it.gid() == metadata.gid() && it.mode() & 0o070 == 0o070)
+    };
+    // The group is how a service reads a file of another owner.
+    let needs_group = || metadata.uid() != geteuid().as_raw() || is_in_group_volume();
+    mode & 0o077 != 0 && !is_read_only() && (is_public(metadata) || !needs_group())
+}
+
+/// Returns whether a file's mode gives access to every user.
+#[must_use]
+pub fn is_public(metadata: &Metadata) -> bool {
+    metadata.mode() & 0o007 != 0
+}
+
+/// Returns whether permissions or a read-only mount keep this process from creating a file.
+#[must_use]
+pub fn is_creation_denied(path: &Path) -> bool {
+    matches!(
+        access(path.with_file_name("."), Access::WRITE_OK),
+        Err(Errno::ACCESS | Errno::ROFS)
+    )
 }
 
 /// An exclusive lock on a directory. It is released on drop, and when the process exits for any reason.
@@ -77,7 +115,37 @@ impl Drop for DirectoryLock {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::{Permissions, set_permissions};
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
+
+    #[test]
+    fn only_the_modes_of_platforms_may_give_access_to_others() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("secret");
+        let file = append(&path).expect("created");
+        for (directory, mode, expected) in [
+            (0o755, 0o600, false),
+            (0o755, 0o440, false),
+            (0o755, 0o444, false),
+            (0o775, 0o660, false),
+            (0o755, 0o660, true),
+            (0o775, 0o640, true),
+            (0o775, 0o664, true),
+            (0o755, 0o644, true),
+            (0o755, 0o442, true),
+        ] {
+            set_permissions(folder.path(), Permissions::from_mode(directory)).expect("set");
+            set_permissions(&path, Permissions::from_mode(mode)).expect("set");
+            let metadata = file.metadata().expect("a file");
+            assert_eq!(
+                is_exposed(&path, &metadata),
+                expected,
+                "{mode:o} in {directory:o}"
+            );
+        }
+    }
 
     #[test]
     fn a_copy_of_the_descriptor_in_a_child_does_not_keep_the_lock() {

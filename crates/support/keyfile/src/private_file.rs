@@ -58,7 +58,7 @@ pub fn read_private_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, Private
     if !metadata.is_file() {
         return Err(PrivateFileError::NotRegular(path.to_owned()));
     }
-    if private::is_exposed(&metadata) {
+    if private::is_exposed(path, &metadata) {
         return Err(PrivateFileError::Permissions(path.to_owned()));
     }
     let mut bytes = Vec::new();

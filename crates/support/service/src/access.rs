@@ -78,9 +78,12 @@ impl AccessPolicy {
             .any(|it| it == "*" || it.eq_ignore_ascii_case(&name) || it.eq_ignore_ascii_case(host));
         let is_local = name == "localhost"
             || name.ends_with(".localhost")
-            || name
-                .parse::<IpAddr>()
-                .is_ok_and(|it| it.is_loopback() || local.is_some_and(|local| local.0.ip() == it));
+            || name.parse::<IpAddr>().is_ok_and(|it| {
+                it.is_loopback()
+                    || local.is_some_and(|local| {
+                        local.0.ip() == it || local.0.ip().to_canonical() == it
+                    })
+            });
         if is_listed || is_local {
             return Ok(());
         }
@@ -260,6 +263,14 @@ mod tests {
         ] {
             assert!(!host_is_answered(&policy, host), "{host}");
         }
+    }
+
+    #[test]
+    fn an_ipv4_client_of_a_dual_stack_listener_may_name_its_address() {
+        let local = LocalAddress("[::ffff:192.0.2.1]:9330".parse().expect("an address"));
+        let check = |host| AccessPolicy::default().check_host(host, Some(&local));
+        assert!(check("192.0.2.1:9330").is_ok());
+        assert!(check("192.0.2.2:9330").is_err());
     }
 
     #[test]

@@ -27,6 +27,7 @@ pub struct App {
     /// The routes of each class; the first class is the default.
     classes: Vec<(RouteClass, Router)>,
     streams: Router,
+    visitor_streams: Router,
     transfers: Router,
     access: AccessPolicy,
     limits: Limits,
@@ -50,6 +51,7 @@ impl App {
                 Router::new(),
             )],
             streams: Router::new(),
+            visitor_streams: Router::new(),
             transfers: Router::new(),
             access: AccessPolicy::default(),
             limits: limits.clone(),
@@ -97,6 +99,16 @@ impl App {
         let (router, document) = routes.split_for_parts();
         self.document.merge(document);
         self.streams = self.streams.merge(router);
+        self
+    }
+
+    /// As [`App::streams`], for those that open pages hold. They are counted apart, in all and per address, so that
+    /// visitors cannot take the streams of other services.
+    #[must_use]
+    pub fn visitor_streams(mut self, routes: OpenApiRouter) -> Self {
+        let (router, document) = routes.split_for_parts();
+        self.document.merge(document);
+        self.visitor_streams = self.visitor_streams.merge(router);
         self
     }
 
@@ -172,7 +184,16 @@ impl App {
             .split_for_parts();
         let rate = self.limits.rate;
         let rate = rate.map(|rate| Arc::new(RequestRates::new(rate, self.limits.counts_loopback)));
-        let mut router = Gate::for_streams(&self.limits, rate.as_ref()).wrap(self.streams);
+        let streams = |name, max_requests| {
+            Gate::for_streams(
+                RouteClass { name, max_requests },
+                &self.limits,
+                rate.as_ref(),
+            )
+        };
+        let mut router = streams("streams", self.limits.max_streams)
+            .wrap(self.streams)
+            .merge(streams("visitors", self.limits.max_visitors()).wrap(self.visitor_streams));
         let class = RouteClass {
             name: "transfers",
             ..self.classes[0].0

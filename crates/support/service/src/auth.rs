@@ -15,10 +15,10 @@ use synod_api::problem::code;
 use synod_atomic_file::Mode;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::ApiError;
 use crate::log_once::LogOnce;
 use crate::per_address::subscriber;
-use crate::secret_file::{SecretFileError, create_secret, read_secret};
+use crate::secret_file::{SecretFileError, create_secret, read_secret, warn_if_public};
+use crate::{ApiError, Reloadable};
 
 /// The random bytes of a token.
 const TOKEN_BYTES: usize = 32;
@@ -53,8 +53,8 @@ pub enum TokenError {
 #[derive(Clone)]
 pub struct Token {
     secret: Arc<str>,
-    /// A second secret that is accepted: see [`Token::share`].
-    shared: Option<Arc<str>>,
+    /// For a token from a file: that file's current secret, then the one of [`Token::share`], if any.
+    stored: Option<Reloadable<Vec<Arc<str>>>>,
     /// The name of the file that holds it, without the directory.
     file: Option<Arc<str>>,
 }
@@ -76,7 +76,7 @@ impl Token {
         getrandom::fill(&mut bytes).map_err(|error| TokenError::Random(error.to_string()))?;
         Ok(Self {
             secret: const_hex::encode(bytes).into(),
-            shared: None,
+            stored: None,
             file: None,
         })
     }
@@ -89,7 +89,7 @@ impl Token {
             && text.bytes().all(|it| it.is_ascii_graphic());
         is_good.then(|| Self {
             secret: text.into(),
-            shared: None,
+            stored: None,
             file: None,
         })
     }
@@ -100,10 +100,16 @@ impl Token {
     /// # Errors
     /// The file is readable by others, holds no token, or cannot be read or made.
     pub fn load_or_create(path: &Path) -> Result<Self, TokenError> {
+        let (token, file) = (Self::load_or_generate(path)?, path.to_owned());
+        let stored = Reloadable::new(move || {
+            let own = Self::load(&file)?.ok_or_else(|| TokenError::Malformed(file.clone()))?;
+            let all = std::iter::once(own).chain(Self::load(&shared_file(&file))?);
+            Ok::<_, TokenError>(all.map(|it| it.secret).collect())
+        })?;
         Ok(Self {
-            shared: Self::load(&shared_file(path))?.map(|it| it.secret),
+            stored: Some(stored),
             file: path.file_name().map(|it| it.to_string_lossy().into()),
-            ..Self::load_or_generate(path)?
+            ..token
         })
     }
 
@@ -120,7 +126,7 @@ impl Token {
             create_secret(path, self.reveal())?;
         }
         let own = Self::load_or_create(path)?;
-        if own.shared.as_ref().unwrap_or(&own.secret) == &self.secret {
+        if own.accepted().last() == Some(&self.secret) {
             return Ok(own);
         }
         let (shared, line) = (shared_file(path), format!("{}\n", self.secret));
@@ -164,7 +170,13 @@ impl Token {
         Self::from_text(&text).map(Some).ok_or_else(malformed)
     }
 
-    /// Returns the secret itself, for `endpoints.json` and clients.
+    fn accepted(&self) -> Vec<Arc<str>> {
+        self.stored
+            .as_ref()
+            .map_or_else(|| vec![Arc::clone(&self.secret)], Reloadable::get)
+    }
+
+    /// Returns the secret from before any reload, for `endpoints.json` and clients.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.secret
@@ -179,8 +191,11 @@ impl Token {
     /// 401 without the token.
     pub fn check(&self, headers: &HeaderMap) -> Result<(), ApiError> {
         let secret = bearer(headers);
-        let mut accepted = std::iter::once(&self.secret).chain(&self.shared);
-        if accepted.any(|it| secret.ct_eq(it.as_bytes()).into()) {
+        if self
+            .accepted()
+            .iter()
+            .any(|it| secret.ct_eq(it.as_bytes()).into())
+        {
             return Ok(());
         }
         let fault = if secret.is_empty() {
@@ -211,6 +226,26 @@ impl Token {
     ) -> OpenApiRouter<S> {
         routes.route_layer(middleware::from_fn_with_state(self.clone(), guard))
     }
+}
+
+/// Reads the token of another service, for a client's `with_token_source`. SIGHUP reads it again.
+///
+/// # Errors
+/// The file cannot be read, or is empty.
+pub fn client_token(
+    path: &Path,
+) -> Result<impl Fn() -> String + Clone + Send + Sync + use<>, TokenError> {
+    warn_if_public(path);
+    let path = path.to_owned();
+    let token = Reloadable::new(move || match std::fs::read_to_string(&path) {
+        Ok(text) if text.trim().is_empty() => Err(TokenError::Malformed(path.clone())),
+        Ok(text) => Ok(text.trim().to_owned()),
+        Err(error) => Err(TokenError::Io {
+            path: path.clone(),
+            error,
+        }),
+    })?;
+    Ok(move || token.get())
 }
 
 /// Returns the bearer token of a request; empty unless it has exactly one.

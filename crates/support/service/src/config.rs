@@ -8,6 +8,7 @@
 //! list. TOML syntax works too. figment's own `Env` provider is not used, because it guesses the
 //! type from the text and has no comma-separated lists.
 
+mod http;
 mod location;
 mod variable;
 
@@ -21,6 +22,7 @@ use serde::de::value::Error as SerdeError;
 use serde::de::{DeserializeOwned, Error as _};
 use toml::Table;
 
+pub use http::{HttpArguments, HttpLimits, HttpSettings, ListenerArguments};
 use location::{Location, Locations};
 
 /// The maximum size of a configuration file, in bytes.
@@ -82,7 +84,7 @@ impl Origins {
     /// Returns where a setting comes from.
     #[must_use]
     pub fn of(&self, name: &str) -> Origin {
-        match self.0.find(&[name.to_owned()]) {
+        match self.0.find(&[http::key_of(name).to_owned()]) {
             None => Origin::Default,
             Some((_, Location::File { path, .. })) => Origin::File(path.clone()),
             Some((_, Location::Variable(name))) => Origin::Variable(name.clone()),
@@ -140,6 +142,30 @@ impl<'a> Sources<'a> {
     /// # Errors
     /// As [`Sources::load`].
     pub fn load_with_origins<T: DeserializeOwned>(self) -> Result<(T, Origins), ConfigError> {
+        let (settings, flags, origins) = self.read()?;
+        extract(settings, &flags, origins)
+    }
+
+    /// Reads a service's own settings, and those that all services have. `own_limits` are the keys that the service
+    /// adds to the table `limits`.
+    ///
+    /// # Errors
+    /// As [`Sources::load`].
+    pub fn load_service<T: DeserializeOwned>(
+        self,
+        own_limits: &[&str],
+    ) -> Result<(T, HttpSettings, Origins), ConfigError> {
+        let (mut settings, mut flags, origins) = self.read()?;
+        // With `serde(flatten)`, errors would lose their key, and variables their type.
+        let [shared, shared_flags] =
+            [&mut settings, &mut flags].map(|layer| http::split_off(layer, own_limits));
+        let (http, origins) = extract(shared, &shared_flags, origins)?;
+        let (own, origins) = extract(settings, &flags, origins)?;
+        Ok((own, http, origins))
+    }
+
+    /// Returns the file with the variables over it, and the flags.
+    fn read(self) -> Result<(Table, Table, Origins), ConfigError> {
         let mut locations = Locations::default();
         let mut settings = match self.file {
             Some(path) => read_file(path, &mut locations)?,
@@ -165,7 +191,7 @@ impl<'a> Sources<'a> {
                 &Location::flag(name, value),
             );
         }
-        extract(settings, &self.flags, Origins(locations))
+        Ok((settings, self.flags, Origins(locations)))
     }
 }
 
@@ -214,7 +240,18 @@ fn read_file(path: &Path, locations: &mut Locations) -> Result<Table, ConfigErro
         error: Box::new(error),
     };
     locations.add_file(path, &text).map_err(syntax)?;
-    text.parse().map_err(syntax)
+    let mut settings: Table = text.parse().map_err(syntax)?;
+    for (alias, key) in http::LISTS {
+        if let Some(list) = settings.remove(alias)
+            && settings.insert(key.to_owned(), list).is_some()
+        {
+            let path = path.display();
+            return Err(ConfigError::Value(format!(
+                "{path}: set either {key} or {alias}"
+            )));
+        }
+    }
+    Ok(settings)
 }
 
 #[cfg(test)]

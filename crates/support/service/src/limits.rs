@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Rate;
+use crate::{Rate, TrustedProxy, connection_budget};
 
 /// Limits of one listener and the routes behind it.
 #[derive(Debug, Clone)]
@@ -13,6 +13,8 @@ pub struct Limits {
     pub max_connections_per_address: usize,
     /// Whether per-address limits apply to loopback, which proxies and local services connect from.
     pub counts_loopback: bool,
+    /// Proxies that may open any number of connections, and whose requests count for the clients that they name.
+    pub trusted_proxies: Vec<TrustedProxy>,
     /// The timeout for a request's header, and for an idle connection.
     pub header_timeout: Duration,
     /// The maximum size of a request's header, in bytes.
@@ -49,12 +51,22 @@ pub struct RouteClass {
     pub max_requests: usize,
 }
 
+impl Limits {
+    /// Returns how many pages may be open. Each takes a connection for events and one for requests, which leaves a
+    /// third of the connections to other clients.
+    #[must_use]
+    pub fn max_visitors(&self) -> usize {
+        self.max_connections.min(connection_budget()).div_ceil(3)
+    }
+}
+
 impl Default for Limits {
     fn default() -> Self {
         Self {
             max_connections: 1024,
             max_connections_per_address: 256,
             counts_loopback: false,
+            trusted_proxies: Vec::new(),
             header_timeout: Duration::from_secs(5),
             max_header_bytes: 32 * 1024,
             body_timeout: Duration::from_secs(30),

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use synod_atomic_file::{AtomicFile, Mode, private};
 
+use crate::LogOnce;
+
 /// Why a secret could not be read or created.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretFileError {
@@ -37,9 +39,10 @@ pub fn read_secret(path: &Path, max_bytes: usize) -> Result<Option<String>, Secr
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(io(error)),
     };
-    if private::is_exposed(&file.metadata().map_err(io)?) {
+    if private::is_exposed(path, &file.metadata().map_err(io)?) {
         return Err(SecretFileError::Exposed(path.to_owned()));
     }
+    warn_if_public(path);
     let mut text = String::new();
     // A line's end may follow the secret.
     let limit = (max_bytes as u64).saturating_add(2);
@@ -49,6 +52,14 @@ pub fn read_secret(path: &Path, max_bytes: usize) -> Result<Option<String>, Secr
         return Err(io(io::ErrorKind::FileTooLarge.into()));
     }
     Ok(Some(secret.to_owned()))
+}
+
+/// Logs a warning, once for each path, if every user has access to a secret file.
+pub fn warn_if_public(path: &Path) {
+    static LOGGED: LogOnce<PathBuf> = LogOnce::new();
+    if path.metadata().is_ok_and(|it| private::is_public(&it)) && LOGGED.is_first(path.to_owned()) {
+        tracing::warn!(file = %path.display(), "every user has access to a secret file; restrict its mode");
+    }
 }
 
 /// Writes a secret into a new file; returns false if the file already exists.

@@ -27,7 +27,7 @@ use crate::disconnect::run_to_completion;
 use crate::per_address::AddressSlots;
 use crate::slots::Slots;
 use crate::stream::GuardedStream;
-use crate::{Limits, Shutdown};
+use crate::{Limits, Shutdown, proxy};
 
 /// The wait after the operating system refused a connection (no file descriptor is left).
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
@@ -93,11 +93,12 @@ pub fn serve(
             let Some((stream, peer, slot)) = accept(&listener, &slots, &shutdown).await else {
                 break;
             };
+            let address_slot = address_slots.take(peer.ip());
             // Security: sending a response would cost what the limit is meant to save.
-            let Some(address_slot) = address_slots.take(peer.ip()) else {
+            if address_slot.is_none() && !proxy::is_trusted(&limits.trusted_proxies, peer.ip()) {
                 tracing::debug!(%peer, "an address has too many connections");
                 continue;
-            };
+            }
             // Taken after the accept, so that idle listeners hold none.
             let descriptor = tokio::select! {
                 biased;
@@ -171,11 +172,18 @@ impl Connection {
         let (router, hard) = (self.router, self.hard.clone());
         let (accepted_at, first_request) = (Instant::now(), CancellationToken::new());
         let has_request = first_request.clone().cancelled_owned();
+        let limits = Arc::clone(&self.limits);
         let service = service_fn(move |request: Request<Incoming>| {
             first_request.cancel();
             let mut request = request.map(Body::new);
+            let mut client = peer;
+            client.set_ip(proxy::client_address(
+                &limits.trusted_proxies,
+                peer.ip(),
+                request.headers(),
+            ));
             let extensions = request.extensions_mut();
-            extensions.insert(ConnectInfo(peer));
+            extensions.insert(ConnectInfo(client));
             extensions.insert(LocalAddress(local));
             extensions.insert(slots.clone());
             call(router.clone(), request, slots.clone(), hard.clone())

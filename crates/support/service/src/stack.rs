@@ -59,7 +59,7 @@ impl Stack {
     /// Wraps all routes and fallbacks.
     pub(crate) fn wrap(self, router: Router) -> Router {
         router
-            .fallback(no_such_route)
+            .fallback(async || no_such_route())
             .method_not_allowed_fallback(no_such_method)
             .layer(middleware::from_fn_with_state(
                 Arc::new(self),
@@ -79,8 +79,11 @@ impl Stack {
     }
 }
 
-async fn no_such_route() -> ApiError {
+/// Returns the error for an unknown path.
+#[must_use]
+pub fn no_such_route() -> ApiError {
     ApiError::not_found("There is no such route.")
+        .with_hint("See /docs for the routes of this service.")
 }
 
 async fn no_such_method() -> ApiError {
@@ -233,11 +236,15 @@ impl Gate {
         }
     }
 
-    pub(crate) fn for_streams(limits: &Limits, rate: Option<&Arc<RequestRates>>) -> Self {
+    pub(crate) fn for_streams(
+        class: RouteClass,
+        limits: &Limits,
+        rate: Option<&Arc<RequestRates>>,
+    ) -> Self {
         Self {
-            class: "streams",
+            class: class.name,
             rate: rate.map(Arc::clone),
-            slots: Arc::new(Semaphore::new(limits.max_streams)),
+            slots: Arc::new(Semaphore::new(class.max_requests)),
             address_slots: Some(AddressSlots::new(
                 limits.max_streams_per_address,
                 limits.counts_loopback,

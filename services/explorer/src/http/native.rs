@@ -45,11 +45,9 @@ pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(reward_outputs::list))
 }
 
-/// Routes that stream.
+/// The event stream.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
-    OpenApiRouter::new()
-        .routes(routes!(events::stream))
-        .merge(records::streams())
+    OpenApiRouter::new().routes(routes!(events::stream))
 }
 
 impl From<Refusal> for ApiError {

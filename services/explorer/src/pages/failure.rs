@@ -7,7 +7,6 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::de::DeserializeOwned;
 use synod_explorer_index::explore::ExploreError;
-use synod_service::ApiError;
 
 use super::page::{Page, Visit, respond};
 use crate::http::reply::Refusal;
@@ -107,7 +106,7 @@ pub(crate) async fn no_such_page(
         .and_then(|it| it.to_str().ok())
         .unwrap_or_default();
     if !accepts.contains("text/html") {
-        return ApiError::not_found("There is no such route.").into_response();
+        return synod_service::no_such_route().into_response();
     }
     let t = visit.language.texts();
     not_found_page(&explorer, &visit, t.not_found, t.not_found_text)

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::Result;
 use futures_util::TryFutureExt as _;
-use synod_service::{AccessPolicy, Health, Shutdown, serve};
+use synod_service::{AccessPolicy, Health, Limits, Shutdown, serve};
 use tokio::net::TcpListener;
 
 use super::metrics;
@@ -32,7 +32,7 @@ pub(super) async fn serve_all(
         listener,
         http::router(state, wiring(config, state, health)),
         shutdown.clone(),
-        config.limits.of_listener(),
+        config.http.limits(Limits::default()),
     );
     let peers = serve_peers(config, state, health, peer_listener, shutdown);
     let watch = stop_with_chain_thread(&state.chain, shutdown);
@@ -58,7 +58,7 @@ async fn serve_peers(
     let mut wiring = wiring(config, state, health);
     let Some(files) = config.tls()? else {
         let router = http::peer_router(state, wiring);
-        let limits = config.limits.of_listener();
+        let limits = config.http.limits(Limits::default());
         return Ok(serve(listener, router, shutdown.clone(), limits).await?);
     };
     // A peer with a certificate has already verified this node's name.
@@ -66,14 +66,12 @@ async fn serve_peers(
     let router = http::peer_router(state, wiring);
     let inside = synod_service::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).await?;
     let own = inside.local_addr()?;
-    let certificates = Certificates::load(&files)?;
+    let certificates = Certificates::load(files)?;
+    // Security: every peer reaches the inner listener from loopback, with headers of its own choice.
+    let mut limits = config.http.limits(Limits::default());
+    limits.trusted_proxies.clear();
     let (served, accepted) = tokio::join!(
-        serve(
-            inside,
-            router,
-            shutdown.clone(),
-            config.limits.of_listener()
-        ),
+        serve(inside, router, shutdown.clone(), limits),
         tls::accept(listener, &certificates, own, shutdown),
     );
     served?;
@@ -82,11 +80,11 @@ async fn serve_peers(
 
 fn wiring(config: &NodeConfig, state: &AppState, health: &Health) -> Wiring {
     Wiring {
-        limits: config.limits.of_listener(),
+        limits: config.http.limits(Limits::default()),
         classes: config.limits,
         access: AccessPolicy {
             allowed_hosts: config.hosts(),
-            allowed_origins: config.allowed_origin.clone(),
+            allowed_origins: config.http.allowed_origins.clone(),
             public_writes: PUBLIC_WRITES.map(str::to_owned).to_vec(),
             ..AccessPolicy::default()
         },

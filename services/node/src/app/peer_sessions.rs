@@ -93,7 +93,7 @@ fn tunnel(config: &NodeConfig) -> Result<Option<Arc<dyn PeerTunnel>>> {
     let Some(files) = config.tls()? else {
         return Ok(None);
     };
-    let certificates = Certificates::load(&files)?;
+    let certificates = Certificates::load(files)?;
     let tunnels = Tunnels::new(&config.data, &certificates).context("the sockets for TLS")?;
     Ok(Some(Arc::new(tunnels)))
 }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
+use synod_service::config::ListenerArguments;
 use synod_service::logging;
 
 use crate::tools::create_network::NewNetwork;
@@ -12,12 +13,12 @@ use crate::tools::create_network::NewNetwork;
 #[derive(Parser)]
 #[command(name = "synod-node", version, about)]
 pub(super) struct Cli {
-    /// How much to log: error, warn, info, debug, trace, or a filter by module.
-    #[arg(long, global = true, env = "SYNOD_LOG", default_value = "info")]
-    pub(super) log: String,
-    /// The format of the log: text or json.
-    #[arg(long, global = true, env = "SYNOD_LOG_FORMAT", default_value = "text")]
-    pub(super) log_format: logging::LogFormat,
+    /// How much to log: error, warn, info, debug, trace, or a filter by module [default: info].
+    #[arg(long, global = true, env = "SYNOD_LOG")]
+    pub(super) log: Option<String>,
+    /// The format of the log: text or json [default: text].
+    #[arg(long, global = true, env = "SYNOD_LOG_FORMAT")]
+    pub(super) log_format: Option<logging::LogFormat>,
     #[command(subcommand)]
     pub(super) command: Command,
 }
@@ -236,12 +237,6 @@ pub(super) struct NodeArgs {
     /// Accept addresses of private networks from peers.
     #[arg(long)]
     pub(super) allow_private: bool,
-    /// A host name, besides loopback ones, that requests may name.
-    #[arg(long)]
-    pub(super) allowed_host: Vec<String>,
-    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated.
-    #[arg(long, value_name = "ORIGIN")]
-    pub(super) allowed_origin: Vec<String>,
     /// Serve the routes for tests, on loopback only.
     #[arg(long)]
     pub(super) dev: bool,
@@ -255,18 +250,9 @@ pub(super) struct NodeArgs {
     /// Verify every signature with libsecp256k1 instead of the batch verifier, at about half the speed.
     #[arg(long)]
     pub(super) no_batch_verify: bool,
-    /// A limit for requests, as NAME=NUMBER: reads, heavy_reads, submits, peers, operator,
-    /// streams, connections, requests_per_s, request_burst.
-    #[arg(long, value_name = "NAME=NUMBER", value_parser = limit)]
-    pub(super) limit: Vec<(String, u32)>,
     /// A TOML file with these settings.
     #[arg(long)]
     pub(super) config: Option<PathBuf>,
-}
-
-/// Parses `NAME=NUMBER`; unknown names are found when the configuration is loaded.
-fn limit(text: &str) -> Result<(String, u32), String> {
-    let (name, number) = text.split_once('=').ok_or("NAME=NUMBER is expected")?;
-    let number = number.parse().map_err(|error| format!("{error}"))?;
-    Ok((name.to_owned(), number))
+    #[command(flatten)]
+    pub(super) listener: ListenerArguments,
 }

@@ -7,7 +7,7 @@ use synod_service::config::{Origin, Origins, Sources};
 use toml::{Table, Value};
 
 use super::arguments::NodeArgs;
-use crate::{NodeConfig, tools};
+use crate::{NodeConfig, RouteLimits, tools};
 
 impl NodeArgs {
     /// Loads the configuration for a tool. Where no network is named, it is that of the data
@@ -16,24 +16,12 @@ impl NodeArgs {
     /// Security: a node that runs does not do this, since only its operator's spec may decide which
     /// peers it connects to and what it trusts.
     pub(super) async fn load(self) -> Result<NodeConfig> {
-        let (mut config, origins) = self.load_checked(Table::new())?;
+        let (mut config, origins) = self.load_with_origins(Table::new())?;
+        prepare(&config, &origins)?;
         if origins.of("network") == Origin::Default {
             config.stored_network = tools::network::of_directory(&config.data).await?;
         }
         Ok(config)
-    }
-
-    /// Loads the configuration and checks its chain spec; `flags` are further settings.
-    pub(super) fn load_checked(self, flags: Table) -> Result<(NodeConfig, Origins)> {
-        let (config, origins) = self.load_with_origins(flags)?;
-        let checked = config.check_spec();
-        checked.map_err(|(name, error)| origins.refuse(name, &format!("{error:#}")))?;
-        if config.no_batch_verify {
-            // The switch is process-wide, so the program sets it and not the service.
-            synod_sigcheck::disable_batch_verifier();
-            tracing::info!("batch verification is disabled; libsecp256k1 verifies every signature");
-        }
-        Ok((config, origins))
     }
 
     /// Loads the configuration and where each setting comes from.
@@ -45,9 +33,12 @@ impl NodeArgs {
             flags,
             ..Sources::default()
         };
-        Ok(sources
+        let (mut config, http, origins) = sources
             .with_environment("SYNOD_NODE_")
-            .load_with_origins()?)
+            .load_service::<NodeConfig>(&RouteLimits::KEYS)?;
+        config.limits.reads = http.limits.requests.unwrap_or(config.limits.reads);
+        config.http = http;
+        Ok((config, origins))
     }
 
     /// Writes the arguments that were given into a table of settings.
@@ -55,10 +46,7 @@ impl NodeArgs {
         let text = |it: &dyn ToString| Value::String(it.to_string());
         let switch = |is_set: bool| is_set.then_some(Value::Boolean(true));
         let data = self.data.map(|it| it.to_string_lossy().into_owned());
-        let limits = self.limit.into_iter();
-        let limits: Table = limits
-            .map(|(name, number)| (name, Value::Integer(number.into())))
-            .collect();
+        flags.extend(self.listener.flags());
         let settings = [
             ("data", data.map(Value::String)),
             ("network", self.network.map(Value::String)),
@@ -72,17 +60,11 @@ impl NodeArgs {
             ("peer", list(self.peer)),
             ("member", list(self.member)),
             ("payout", self.payout.map(payout)),
-            ("allowed_host", list(self.allowed_host)),
-            ("allowed_origin", list(self.allowed_origin)),
             ("allow_private", switch(self.allow_private)),
             ("trust_checkpoint", list(self.trust_checkpoint)),
             ("dev", switch(self.dev)),
             ("no_batch_verify", switch(self.no_batch_verify)),
             ("threads", self.threads.map(|it| Value::Integer(it.into()))),
-            (
-                "limits",
-                (!limits.is_empty()).then_some(Value::Table(limits)),
-            ),
         ];
         for (name, value) in settings {
             if let Some(value) = value {
@@ -90,6 +72,18 @@ impl NodeArgs {
             }
         }
     }
+}
+
+/// Checks the chain spec, and applies the settings of the process.
+pub(super) fn prepare(config: &NodeConfig, origins: &Origins) -> Result<()> {
+    let checked = config.check_spec();
+    checked.map_err(|(name, error)| origins.refuse(name, &format!("{error:#}")))?;
+    if config.no_batch_verify {
+        // The switch is process-wide, so the program sets it and not the service.
+        synod_sigcheck::disable_batch_verifier();
+        tracing::info!("batch verification is disabled; libsecp256k1 verifies every signature");
+    }
+    Ok(())
 }
 
 fn path(path: &Path) -> Value {

@@ -11,6 +11,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
+use synod_service::{Reloadable, warn_if_public};
 
 use crate::config::TlsFiles;
 
@@ -24,11 +25,16 @@ pub(crate) struct Certificates {
 }
 
 impl Certificates {
-    /// Reads the files.
+    /// Reads the files, now and at each SIGHUP.
     ///
     /// # Errors
     /// A file is missing, is no PEM, or key and certificate do not belong together.
-    pub(crate) fn load(files: &TlsFiles) -> Result<Self> {
+    pub(crate) fn load(files: TlsFiles) -> Result<Reloadable<Self>> {
+        warn_if_public(&files.key);
+        Reloadable::new(move || Self::read(&files))
+    }
+
+    fn read(files: &TlsFiles) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         for certificate in certificates(&files.ca)? {
             let added = roots.add(certificate);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use synod_service::{Shutdown, connection_budget};
+use synod_service::{Reloadable, Shutdown, connection_budget};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
@@ -25,11 +25,10 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The listener has failed.
 pub(crate) async fn accept(
     listener: TcpListener,
-    certificates: &Certificates,
+    certificates: &Reloadable<Certificates>,
     node: SocketAddr,
     shutdown: &Shutdown,
 ) -> Result<()> {
-    let acceptor = TlsAcceptor::from(Arc::clone(&certificates.server));
     // Each takes two descriptors here, besides the one that the budget counts.
     let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS.min(connection_budget() / 4)));
     loop {
@@ -46,7 +45,10 @@ pub(crate) async fn accept(
                 }
             },
         };
-        let (acceptor, shutdown) = (acceptor.clone(), shutdown.clone());
+        let (acceptor, shutdown) = (
+            TlsAcceptor::from(certificates.get().server),
+            shutdown.clone(),
+        );
         tokio::spawn(async move {
             let _slot = slot;
             tokio::select! {

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fs::remove_file;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 
 use rustls::pki_types::ServerName;
 use synod_gossip::{PeerTunnel, PeerUrl};
+use synod_service::Reloadable;
 use tokio::net::{TcpStream, UnixListener, UnixStream};
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
@@ -26,7 +27,7 @@ const MAX_FOLDER_BYTES: usize = 107 - "/511.sock".len();
 /// The ways to peers.
 pub(crate) struct Tunnels {
     folder: PathBuf,
-    connector: TlsConnector,
+    certificates: Reloadable<Certificates>,
     open: Mutex<BTreeMap<PeerUrl, Tunnel>>,
 }
 
@@ -49,7 +50,7 @@ impl Tunnels {
     ///
     /// # Errors
     /// It cannot be made, or its path is too long for sockets.
-    pub(crate) fn new(data: &Path, certificates: &Certificates) -> io::Result<Self> {
+    pub(crate) fn new(data: &Path, certificates: &Reloadable<Certificates>) -> io::Result<Self> {
         let folder = data.join(FOLDER);
         if folder.as_os_str().len() > MAX_FOLDER_BYTES {
             let most = MAX_FOLDER_BYTES - FOLDER.len() - 1;
@@ -59,7 +60,7 @@ impl Tunnels {
         synod_service::atomic_file::private::create_directory(&folder)?;
         Ok(Self {
             folder,
-            connector: TlsConnector::from(Arc::clone(&certificates.client)),
+            certificates: certificates.clone(),
             open: Mutex::default(),
         })
     }
@@ -89,7 +90,7 @@ impl PeerTunnel for Tunnels {
             _ => {}
         }
         let listener = UnixListener::bind(&socket)?;
-        let task = tokio::spawn(serve(listener, peer.clone(), self.connector.clone()));
+        let task = tokio::spawn(serve(listener, peer.clone(), self.certificates.clone()));
         let tunnel = Tunnel {
             number,
             socket: socket.clone(),
@@ -100,9 +101,9 @@ impl PeerTunnel for Tunnels {
     }
 }
 
-async fn serve(listener: UnixListener, peer: PeerUrl, connector: TlsConnector) {
+async fn serve(listener: UnixListener, peer: PeerUrl, certificates: Reloadable<Certificates>) {
     while let Ok((inside, _)) = listener.accept().await {
-        let (peer, connector) = (peer.clone(), connector.clone());
+        let (peer, connector) = (peer.clone(), TlsConnector::from(certificates.get().client));
         tokio::spawn(async move {
             if let Err(error) = forward(inside, &peer, &connector).await {
                 tracing::warn!(%peer, why = %error, "no TLS connection to a peer");

@@ -60,7 +60,7 @@ async fn a_validator_that_runs_twice_on_one_signer_seals_each_slot_once() {
     let config = SignerConfig {
         signer: local_signer(&network.spec, &network.path("signer"), 1).await,
         token: token.clone(),
-        allowed_hosts: Vec::new(),
+        http: synod_service::config::HttpSettings::default(),
     };
     let signer = Service::start(|listener, shutdown| run_signer(config, listener, shutdown)).await;
     let remote = || Signer::Remote(RemoteSigner::new(&signer.url, token.reveal()).expect("a root"));

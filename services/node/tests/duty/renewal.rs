@@ -30,7 +30,7 @@ async fn a_key_behind_a_remote_signer_renews_itself() {
         let config = SignerConfig {
             signer: local_signer(&network.spec, &network.path("signer"), SHORT_KEY).await,
             token: token.clone(),
-            allowed_hosts: Vec::new(),
+            http: synod_service::config::HttpSettings::default(),
         };
         let signer =
             Service::start(|listener, shutdown| run_signer(config, listener, shutdown)).await;

@@ -3,9 +3,10 @@
 use std::io::IsTerminal as _;
 use std::path::Path;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 use synod_api::Payout;
-use synod_service::{DataDir, Shutdown, Token, bind, logging, logging::LogFormat};
+use synod_service::auth::client_token;
+use synod_service::{DataDir, Shutdown, Token, bind, logging::LogFormat};
 
 use super::settings::Settings;
 use super::{open_existing, open_signer, paths};
@@ -14,14 +15,16 @@ use crate::signer::{RemoteSigner, Signer};
 use crate::{NodeEndpoint, ValidatorConfig};
 
 pub(super) async fn run(settings: Settings) -> Result<()> {
-    logging::init(settings.log_format, &settings.log)?;
+    settings.http.init_logging()?;
+    synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
     let signer = match &settings.remote_signer {
         Some(root) => remote(root, settings.remote_signer_token_file.as_deref())?,
         None => Signer::Local(local(&settings, &data).await?),
     };
     let token = Token::load_or_create(&data.join("token"))?;
-    let is_for_people = settings.log_format == LogFormat::Text && std::io::stderr().is_terminal();
+    let is_for_people =
+        settings.http.log_format == LogFormat::Text && std::io::stderr().is_terminal();
     let payout = Payout {
         address: settings.payout.clone().unwrap_or_default(),
         later: settings.payout_from.clone(),
@@ -31,8 +34,7 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
         data: Some(settings.data.clone()),
         watch_slots: settings.watch_slots,
         accepts_protection_loss: settings.dangerously_accept_protection_loss,
-        allowed_hosts: settings.allowed_hosts.clone(),
-        allowed_origins: settings.allowed_origins.clone(),
+        http: settings.http.clone(),
         has_status_line: is_for_people,
         ..ValidatorConfig::new(endpoints(&settings)?, signer, token)
     };
@@ -51,6 +53,12 @@ pub(super) async fn local(
         accept_loss: settings.dangerously_accept_protection_loss,
     };
     let paths = paths(&settings.data, settings.high_water.as_deref());
+    if paths.high_water.parent() == Some(&settings.data) {
+        tracing::warn!(
+            file = %paths.high_water.display(),
+            "the high-water file is in the data directory; exclude it from backups, or move it to another volume and set --high-water"
+        );
+    }
     let protection = open_existing(&paths, options).await?;
     open_signer(data, protection, settings.passphrase_file.as_deref()).await
 }
@@ -59,7 +67,10 @@ fn remote(root: &str, token_file: Option<&Path>) -> Result<Signer> {
     let Some(path) = token_file else {
         bail!("a remote signer needs its token: --remote-signer-token-file FILE");
     };
-    Ok(Signer::Remote(RemoteSigner::new(root, &read_token(path)?)?))
+    Ok(Signer::Remote(RemoteSigner::with_token_source(
+        root,
+        client_token(path)?,
+    )?))
 }
 
 fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {
@@ -70,7 +81,7 @@ fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {
     if files.len() > 1 && files.len() != settings.nodes.len() {
         bail!("name one --node-token-file for each --node, or one for all");
     }
-    let tokens = files.iter().map(|path| read_token(path));
+    let tokens = files.iter().map(|path| Ok(client_token(path)?()));
     let tokens = tokens.collect::<Result<Vec<_>>>()?;
     let of = |index: usize| tokens.get(index).or(tokens.first()).cloned();
     let nodes = settings.nodes.iter().enumerate();
@@ -79,10 +90,4 @@ fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {
         token: of(index),
     });
     Ok(nodes.collect())
-}
-
-fn read_token(path: &Path) -> Result<String> {
-    let text = std::fs::read_to_string(path);
-    let text = text.with_context(|| format!("the token file {}", path.display()))?;
-    Ok(text.trim().to_owned())
 }

@@ -6,9 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Deserialize;
 use synod_api::{LaterPayout, NODE_PORT, VALIDATOR_PORT};
-use synod_service::WebOrigin;
-use synod_service::config::{ConfigError, Sources};
-use synod_service::logging::LogFormat;
+use synod_service::config::{ConfigError, HttpArguments, HttpSettings, Sources};
 use toml::{Table, Value};
 
 use super::DEFAULT_DATA;
@@ -41,14 +39,9 @@ pub(super) struct Settings {
     pub(super) high_water: Option<PathBuf>,
     /// Goes on without a whole protection database.
     pub(super) dangerously_accept_protection_loss: bool,
-    /// Host names that are accepted in addition to loopback ones.
-    pub(super) allowed_hosts: Vec<String>,
-    /// Origins of web applications that may use all routes of `run`, such as `http://localhost:5173`.
-    pub(super) allowed_origins: Vec<WebOrigin>,
-    /// The log's level or filter.
-    pub(super) log: String,
-    /// The log's form.
-    pub(super) log_format: LogFormat,
+    /// The settings that all services have.
+    #[serde(skip)]
+    pub(super) http: HttpSettings,
 }
 
 impl Default for Settings {
@@ -66,10 +59,7 @@ impl Default for Settings {
             data: PathBuf::from(DEFAULT_DATA),
             high_water: None,
             dangerously_accept_protection_loss: false,
-            allowed_hosts: Vec::new(),
-            allowed_origins: Vec::new(),
-            log: "info".to_owned(),
-            log_format: LogFormat::Text,
+            http: HttpSettings::default(),
         }
     }
 }
@@ -96,18 +86,8 @@ struct CommonArguments {
     /// be signed again, and that is slashed. `key restore` is the safe alternative
     #[arg(long)]
     dangerously_accept_protection_loss: bool,
-    /// Another host name to accept in requests; may be given more than once
-    #[arg(long, value_name = "HOST")]
-    allowed_host: Vec<String>,
-    /// Origin of a web application that may use all routes of `run`, such as `http://localhost:5173`; may be repeated
-    #[arg(long, value_name = "ORIGIN")]
-    allowed_origin: Vec<String>,
-    /// The log's level or filter [default: info]
-    #[arg(long, value_name = "FILTER")]
-    log: Option<String>,
-    /// The log's format: text or json [default: text]
-    #[arg(long, value_name = "FORM")]
-    log_format: Option<String>,
+    #[command(flatten)]
+    http: HttpArguments,
 }
 
 /// Flags of `run`.
@@ -165,29 +145,21 @@ impl CommonArguments {
             self.listen.map(|it| Value::String(it.to_string())),
         );
         set("passphrase_file", self.passphrase_file.map(text));
-        set("log", self.log.map(Value::String));
-        set("log_format", self.log_format.map(Value::String));
         let accepts = self.dangerously_accept_protection_loss;
         set(
             "dangerously_accept_protection_loss",
             accepts.then_some(Value::Boolean(true)),
         );
-        let hosts: Vec<_> = self.allowed_host.into_iter().map(Value::String).collect();
-        set(
-            "allowed_hosts",
-            (!hosts.is_empty()).then_some(Value::Array(hosts)),
-        );
-        let origins: Vec<_> = self.allowed_origin.into_iter().map(Value::String).collect();
-        set(
-            "allowed_origins",
-            (!origins.is_empty()).then_some(Value::Array(origins)),
-        );
+        flags.extend(self.http.flags());
         let sources = Sources {
             file: self.config.as_deref(),
             flags,
             ..Sources::default()
         };
-        sources.with_environment("SYNOD_VALIDATOR_").load()
+        let (own, http, _) = sources
+            .with_environment("SYNOD_VALIDATOR_")
+            .load_service(&[])?;
+        Ok(Settings { http, ..own })
     }
 }
 

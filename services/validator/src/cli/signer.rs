@@ -1,18 +1,19 @@
 //! `synod-validator signer`.
 
 use anyhow::Result;
-use synod_service::{DataDir, Shutdown, Token, bind, logging};
+use synod_service::{DataDir, Shutdown, Token, bind};
 
 use super::settings::Settings;
 use crate::SignerConfig;
 
 pub(super) async fn run(settings: Settings) -> Result<()> {
-    logging::init(settings.log_format, &settings.log)?;
+    settings.http.init_logging()?;
+    synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
     let config = SignerConfig {
         signer: super::run::local(&settings, &data).await?,
         token: Token::load_or_create(&data.join("token"))?,
-        allowed_hosts: settings.allowed_hosts,
+        http: settings.http,
     };
     let listener = bind(settings.listen).await?;
     tracing::info!(listen = %listener.local_addr()?, "signing for validators");

@@ -38,7 +38,11 @@ pub enum PassphraseError {
 pub fn read(file: Option<&Path>) -> Result<Passphrase, PassphraseError> {
     match file {
         Some(path) => {
+            // Kubernetes delivers each file of a Secret as a link.
+            let target = path.canonicalize().ok().filter(|_| path.is_symlink());
+            let path = target.as_deref().unwrap_or(path);
             let file = Zeroizing::new(read_private_file(path, MAX_FILE_BYTES)?);
+            synod_service::warn_if_public(path);
             Ok(first_line(&file)?)
         }
         None => ask("Passphrase: "),

@@ -25,11 +25,19 @@ impl RemoteSigner {
     /// # Errors
     /// The URL or the token cannot be used.
     pub fn new(root: &str, token: &str) -> Result<Self, ClientError> {
+        let token = token.to_owned();
+        Self::with_token_source(root, move || token.clone())
+    }
+
+    pub(crate) fn with_token_source(
+        root: &str,
+        token: impl Fn() -> String + Send + Sync + 'static,
+    ) -> Result<Self, ClientError> {
         let options = ClientOptions {
             timeout: TIMEOUT,
             ..ClientOptions::default()
         };
-        let client = ValidatorClient::with_options(root, options)?.with_token(token)?;
+        let client = ValidatorClient::with_options(root, options)?.with_token_source(token)?;
         Ok(Self { client })
     }
 

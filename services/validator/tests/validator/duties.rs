@@ -406,7 +406,7 @@ async fn start_signer(signer: LocalSigner) -> (String, Token) {
     let config = SignerConfig {
         signer,
         token: token.clone(),
-        allowed_hosts: Vec::new(),
+        http: synod_service::config::HttpSettings::default(),
     };
     let run = |listener, shutdown| synod_validator::run_signer(config, listener, shutdown);
     (Service::start(run).await.url, token)

@@ -63,6 +63,7 @@ impl Services {
         config.serves_rest = options.flag("rest") == Some(true);
         config.on_stop = Some(shutdown.clone());
         config
+            .http
             .allowed_hosts
             .extend((!address.ip().is_loopback()).then(|| "*".to_owned()));
         if let Some(seconds) = options

@@ -32,7 +32,7 @@ pub(super) fn node(options: &Options, data: PathBuf) -> Result<NodeConfig> {
         .peer_listen
         .map(|address| format!("http://{address}"));
     if config.peer_listen.is_some_and(|it| !it.ip().is_loopback()) {
-        config.allowed_host = vec!["*".to_owned()];
+        config.http.allowed_hosts = vec!["*".to_owned()];
     }
     for peer in [options.list("connect"), options.list("addnode")].concat() {
         if peer != "0" {

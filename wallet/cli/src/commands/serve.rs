@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use synod_service::{Shutdown, WebOrigin, bind, logging};
+use synod_service::{Shutdown, bind, config::HttpArguments};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -34,15 +34,8 @@ pub(crate) struct ServeArgs {
     /// Number of wallets to keep open; beyond it, idle ones are closed and stay unlocked [default: 128]
     #[arg(long, value_name = "N")]
     keep_open: Option<usize>,
-    /// Additional host name to accept in requests (for example in a container)
-    #[arg(long, value_name = "HOST")]
-    allowed_host: Vec<String>,
-    /// Origin of a web application that may use all routes, such as `http://localhost:5173`; may be repeated
-    #[arg(long, value_name = "ORIGIN")]
-    allowed_origin: Vec<WebOrigin>,
-    /// Log level or filter [default: info]
-    #[arg(long, value_name = "FILTER")]
-    log: Option<String>,
+    #[command(flatten)]
+    http: HttpArguments,
 }
 
 impl ServeArgs {
@@ -52,21 +45,14 @@ impl ServeArgs {
         dir: &mut Option<PathBuf>,
         explorer: &mut Option<String>,
     ) -> Result<(), Failure> {
-        let mut settings = Settings::load(self.config.as_deref())
+        let mut settings = Settings::load(self.config.as_deref(), &self.http)
             .map_err(|e| Failure::new(Exit::Usage, "config", e))?;
         *dir = dir.take().or(settings.dir.take());
         *explorer = explorer.take().or(settings.explorer.take());
         settings.listen = self.listen.or(settings.listen);
         settings.data = self.data.take().or(settings.data);
         settings.keep_open = self.keep_open.or(settings.keep_open);
-        settings.log = self.log.take().or(settings.log);
         settings.unlock.extend(self.unlock.drain(..));
-        if !self.allowed_host.is_empty() {
-            settings.allowed_hosts.clone_from(&self.allowed_host);
-        }
-        if !self.allowed_origin.is_empty() {
-            settings.allowed_origins.clone_from(&self.allowed_origin);
-        }
         *self.settings = settings;
         Ok(())
     }
@@ -85,11 +71,10 @@ pub(crate) async fn run(
     let broken = |e: &dyn std::fmt::Display| Failure::new(Exit::Internal, "wallet-service", e);
     let settings = Settings::clone(&args.settings);
     let listen = settings.listen.unwrap_or_else(service::default_address);
-    logging::init(
-        settings.log_format,
-        settings.log.as_deref().unwrap_or("info"),
-    )
-    .map_err(|e| Failure::new(Exit::Usage, "log-filter", e))?;
+    settings
+        .http
+        .init_logging()
+        .map_err(|e| Failure::new(Exit::Usage, "log-filter", e))?;
     hot.session.home.make()?;
     let wallet_dir = hot.session.home.dir().to_owned();
     let data_dir = settings.data.unwrap_or_else(|| wallet_dir.clone());
@@ -102,8 +87,12 @@ pub(crate) async fn run(
         unlock: settings.unlock.into_iter().collect(),
         ..Config::new(wallet_dir, data_dir)
     };
-    config.access.allowed_hosts = settings.allowed_hosts;
-    config.access.allowed_origins = settings.allowed_origins;
+    config.access = settings.http.access(config.access);
+    config.limits = settings.http.limits(config.limits);
+    for (_, file) in &config.unlock {
+        synod_service::warn_if_public(file);
+    }
+    synod_service::reload_on_sighup().map_err(|e| broken(&e))?;
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals().map_err(|e| broken(&e))?;
     let listener = bind(listen)

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use toml::Value;
 use toml::de::{DeTable, DeValue};
 
+use super::http::{LISTS, key_of};
+
 /// Where a setting was set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Location {
@@ -29,7 +31,8 @@ impl Location {
     pub(super) fn flag(name: &str, value: &Value) -> Self {
         let is_repeated = matches!(value, Value::Array(_) | Value::Table(_));
         let singular = name.strip_suffix('s').filter(|_| is_repeated);
-        Self::Flag(singular.unwrap_or(name).replace('_', "-"))
+        let listed = LISTS.iter().find(|it| it.1 == name).map(|it| it.0);
+        Self::Flag(listed.or(singular).unwrap_or(name).replace('_', "-"))
     }
 }
 
@@ -54,7 +57,7 @@ impl Locations {
         let mut tables = vec![(Vec::new(), root.get_ref())];
         while let Some((parent, table)) = tables.pop() {
             for (key, value) in table {
-                let names = [&parent[..], &[key.get_ref().to_string()]].concat();
+                let names = [&parent[..], &[key_of(key.get_ref()).to_owned()]].concat();
                 if let DeValue::Table(inner) = value.get_ref() {
                     tables.push((names.clone(), inner));
                 }

@@ -10,7 +10,13 @@ const EXPECTED_LIST: &str = "a sequence";
 /// Returns the path of the setting that a variable sets; `None` if it lacks the prefix.
 pub(super) fn path(name: &str, prefix: &str) -> Option<Vec<String>> {
     let key = name.strip_prefix(prefix).filter(|it| !it.is_empty())?;
-    Some(key.split(NESTING).map(str::to_ascii_lowercase).collect())
+    let key = key.to_ascii_lowercase();
+    Some(
+        super::http::key_of(&key)
+            .split(NESTING)
+            .map(str::to_owned)
+            .collect(),
+    )
 }
 
 /// Removes the variables that Kubernetes injects for each Service, such as `SYNOD_NODE_PORT=tcp://10.0.0.1:9330` for

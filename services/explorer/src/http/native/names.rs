@@ -100,7 +100,7 @@ pub(crate) async fn keep(explorer: &Explorer, names: Vec<NamedRef>) -> Result<()
         let detail = "This explorer is read-only for visitors.";
         return Err(NameProblem::ReadOnly
             .error(detail)
-            .with_hint("Start it with --editable true to allow it."));
+            .with_hint("Send the token of its --token-file, or start it with --editable true."));
     }
     if names.len() > MAX_NAMES {
         let detail = "A request may contain at most 10,000 names.";

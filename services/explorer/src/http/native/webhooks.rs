@@ -150,7 +150,9 @@ pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
 pub(super) fn check_editable(explorer: &Explorer) -> Result<(), ApiError> {
     let detail = "This explorer is read-only for visitors.";
     let refusal = || WebhookProblem::ReadOnly.error(detail);
-    let refusal = || refusal().with_hint("Start it with --editable true to allow it.");
+    let refusal = || {
+        refusal().with_hint("Send the token of its --token-file, or start it with --editable true.")
+    };
     explorer.may_edit().then_some(()).ok_or_else(refusal)
 }
 

@@ -1,23 +1,18 @@
 //! The parameter `passfile`. sqlx reads such a file only from `PGPASSFILE` or the home directory.
 
-use std::os::unix::fs::PermissionsExt as _;
+use synod_service::atomic_file::private::is_exposed;
 
 use super::Host;
 
 /// Gives each host the password of the first line `host:port:database:user:password` that matches it.
 pub(super) fn apply(path: &str, hosts: &mut [Host]) -> Result<(), String> {
     let unreadable = |error: std::io::Error| format!("cannot read the passfile {path}: {error}");
-    if std::fs::metadata(path)
-        .map_err(unreadable)?
-        .permissions()
-        .mode()
-        & 0o077
-        != 0
-    {
+    if is_exposed(path.as_ref(), &std::fs::metadata(path).map_err(unreadable)?) {
         return Err(format!(
             "other users can access the passfile {path}; run chmod 600 on it"
         ));
     }
+    synod_service::warn_if_public(path.as_ref());
     let text = std::fs::read_to_string(path).map_err(unreadable)?;
     for host in hosts {
         let password = text.lines().find_map(|line| password_for(host, line));
