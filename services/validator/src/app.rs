@@ -122,9 +122,11 @@ async fn sign_and_serve(
     let shutdown = shutdown.child();
     let nodes = config.nodes.iter().map(NodeEndpoint::client);
     let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-    let app = || App::new(http::document(), &Limits::default()).access(ACCESS);
+    let app = || App::new(http::document(), &Limits::default()).access(config.http.access(AccessPolicy::default()));
     let read_chain_id = || async { Ok(config.signer.chain_id().await?) };
-    let is_down = |error: &_| matches!(error, ValidatorError::Signer(SignError::Remote(it)) if it.is_transient());
+    let is_down = |error: &_| match error {
+ValidatorError::Signer(SignError::Remote(error)) => error.is_transient(),
+_ => false };
     let waited = synod_service::wait_for_dependency(
         "signer",
         (&listener, app),

@@ -1,5 +1,6 @@
 //! Requests to one node of a validator.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use synod_api::client::ClientOptions;
@@ -15,12 +16,12 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const GRACE: Duration = Duration::from_secs(2);
 
 /// A node by its root and the token of its operator's routes.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 pub struct NodeEndpoint {
     /// The root of its routes.
     pub url: String,
-    /// The bearer token for its operator routes.
-    pub token: Option<String>,
+    /// Returns the current bearer token for its operator routes.
+    pub token: Option<Arc<dyn Fn() -> String + Send + Sync>>,
 }
 
 impl std::fmt::Debug for NodeEndpoint {
@@ -96,6 +97,12 @@ pub(crate) struct DutyResponse {
 }
 
 impl NodeEndpoint {
+    /// Names a node whose token does not change.
+    #[must_use]
+    pub fn with_token(url: String, token: String) -> Self {
+        Self { url, token: Some(Arc::new(move || token.clone())) }
+    }
+
     pub(crate) fn client(&self) -> Result<NodeClient, ClientError> {
         let options = ClientOptions {
             connect_timeout: TIMEOUT,
@@ -103,8 +110,8 @@ impl NodeEndpoint {
             ..ClientOptions::default()
         };
         let client = NodeClient::with_options(&self.url, options)?;
-        match &self.token {
-            Some(token) => client.with_token(token),
+        match self.token.clone() {
+            Some(token) => client.with_token_source(move || token()),
             None => Ok(client),
         }
     }

@@ -102,10 +102,7 @@ pub(super) async fn start(
 fn nodes(nodes: &[TokenEndpoint], number: usize) -> Vec<NodeEndpoint> {
     let mut endpoints: Vec<_> = nodes
         .iter()
-        .map(|TokenEndpoint { url, token }| NodeEndpoint {
-            url: url.clone(),
-            token: Some(token.clone()),
-        })
+        .map(|TokenEndpoint { url, token }| NodeEndpoint::with_token(url.clone(), token.clone()))
         .collect();
     let first = (number - 1) % endpoints.len().max(1);
     endpoints.rotate_left(first);

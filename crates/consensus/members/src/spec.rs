@@ -94,6 +94,10 @@ impl EngineSettings for MembersSpec {
         self.kind
     }
 
+    fn block_interval_s(&self) -> Option<u32> {
+        Some(self.block_time_s)
+    }
+
     fn check(&self, consensus: &Consensus) -> Result<(), SpecError> {
         let count = u32::try_from(self.members.len()).unwrap_or(u32::MAX);
         refuse(

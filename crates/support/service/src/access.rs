@@ -75,7 +75,7 @@ impl AccessPolicy {
         let is_listed = self
             .allowed_hosts
             .iter()
-            .any(|it| it == "*" || it.eq_ignore_ascii_case(&name) || it.eq_ignore_ascii_case(host));
+            .any(|it| it == "*" || it.trim_matches(['[', ']']).eq_ignore_ascii_case(&name) || it.eq_ignore_ascii_case(host));
         let is_local = name == "localhost"
             || name.ends_with(".localhost")
             || name.parse::<IpAddr>().is_ok_and(|it| {

@@ -35,11 +35,8 @@ impl Thresholds {
             .max(MIN_OFFSET_S);
         let staked =
             slots.map(|it| MAX_EMPTY_EPOCHS * u64::from(it.per_epoch) * u64::from(it.slot_s));
-        // Where the difficulty is capped, the miners' settings decide the block time.
-        let retarget = engine
-            .retarget()
-            .filter(|_| engine.hardest_bits().is_none());
-        let mined = retarget.map(|(_, spacing_s)| MAX_EMPTY_BLOCK_TIMES * u64::from(spacing_s));
+        let spacing_s = engine.block_interval_s().filter(|_| !engine.kind().is_sealed());
+        let mined = spacing_s.map(|it| MAX_EMPTY_BLOCK_TIMES * u64::from(it));
         Self {
             max_future_s,
             clock_s,

@@ -2,6 +2,7 @@
 
 use std::io::IsTerminal as _;
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use synod_api::Payout;
@@ -81,8 +82,8 @@ fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {
     if files.len() > 1 && files.len() != settings.nodes.len() {
         bail!("name one --node-token-file for each --node, or one for all");
     }
-    let tokens = files.iter().map(|path| Ok(client_token(path)?()));
-    let tokens = tokens.collect::<Result<Vec<_>>>()?;
+    let tokens = files.iter().map(|path| Ok(Arc::new(client_token(path)?) as _));
+    let tokens = tokens.collect::<Result<Vec<Arc<dyn Fn() -> String + Send + Sync>>>>()?;
     let of = |index: usize| tokens.get(index).or(tokens.first()).cloned();
     let nodes = settings.nodes.iter().enumerate();
     let nodes = nodes.map(|(index, url)| NodeEndpoint {

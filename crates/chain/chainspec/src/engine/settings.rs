@@ -55,6 +55,13 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
         None
     }
 
+    /// Returns the expected seconds between the blocks of an idle network; `None` where the miners decide that.
+    fn block_interval_s(&self) -> Option<u32> {
+        let retarget = self.retarget().filter(|_| self.hardest_bits().is_none());
+        let slot_s = self.slots().map(|it| it.slot_s);
+        slot_s.or(retarget.map(|(_, spacing_s)| spacing_s))
+    }
+
     /// Returns the settings of bonds; `None` without stake.
     fn stake(&self) -> Option<&StakeSettings> {
         None
