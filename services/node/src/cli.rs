@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, anyhow, bail};
-use clap::{CommandFactory as _, Parser as _};
+use clap::{CommandFactory as _, FromArgMatches as _};
 use synod_node_core::StorageError;
 use synod_service::config::{HttpSettings, Origins};
 use synod_service::{Limits, Shutdown, logging};
@@ -26,7 +26,23 @@ const INCLUSION_ONLY: u8 = 3;
 /// Describes the command line, for man pages and completions.
 #[must_use]
 pub fn command() -> clap::Command {
-    Cli::command()
+    Cli::command().mut_subcommand("create-network", |command| {
+        command.mut_args(hide_if_for_serving)
+    })
+}
+
+/// Sets an option apart that only a running node uses. It is still accepted, so that all commands can share their options.
+fn hide_if_for_serving(arg: clap::Arg) -> clap::Arg {
+    let prefixes = [
+        "listen", "peer", "tls-", "announce", "allow", "dev", "trust-", "limit",
+    ];
+    let name = arg.get_long().unwrap_or_default();
+    if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
+        arg.hide_short_help(true)
+            .help_heading("Accepted, but used only by a running node")
+    } else {
+        arg
+    }
 }
 
 /// Runs the command of the process.
@@ -35,7 +51,7 @@ pub fn command() -> clap::Command {
 /// The command failed.
 #[tokio::main]
 pub async fn run() -> Result<ExitCode> {
-    let cli = Cli::parse();
+    let cli = Cli::from_arg_matches(&command().get_matches())?;
     let init_logging = |settings: &HttpSettings| {
         let filter = cli.log.as_deref().or(settings.log.as_deref());
         logging::init(
