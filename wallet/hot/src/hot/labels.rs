@@ -279,16 +279,38 @@ impl HotWallet {
         let derived = locked.state.wallet.revealed().external;
         drop(locked);
         if others.iter().any(|label| label.kind == LabelKind::Addr) {
-            let far = self.addresses_past_gap(derived).await?;
+            let mut known = self.addresses_past_gap(derived).await?;
+            known.extend(self.payee_addresses().await?);
             others.retain(|label| {
-                let is_far = label.kind == LabelKind::Addr && far.contains(&label.reference);
-                if is_far {
+                let is_known = label.kind == LabelKind::Addr && known.contains(&label.reference);
+                if is_known {
                     ours.push((*label).clone());
                 }
-                !is_far
+                !is_known
             });
         }
         Ok((ours, others.len()))
+    }
+
+    /// Returns the addresses that this wallet has paid.
+    async fn payee_addresses(&self) -> Result<Vec<String>, HotError> {
+        let history = self.history().await?;
+        let sent = Vec::from_iter(
+            history
+                .iter()
+                .filter(|it| it.sent_sat > 0)
+                .map(|it| it.txid),
+        );
+        let mut payees = Vec::new();
+        for txids in sent.chunks(LOOKUP) {
+            for (_, outputs) in self.store.find_outputs(txids).await? {
+                let addresses = outputs
+                    .iter()
+                    .filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
+                payees.extend(addresses.map(|it| it.to_string()));
+            }
+        }
+        Ok(payees)
     }
 
     /// Derives the receiving addresses that follow the known ones.
