@@ -38,13 +38,21 @@ class Control {
         answer.on('error', reject);
       });
       asked.on('error', reject);
-      asked.end(body === undefined ? undefined : JSON.stringify(body));
+      asked.end(body === undefined ? undefined : toJson(body));
     });
     if (status >= 300) {
       throw failure(status, text);
     }
     return text ? JSON.parse(text) : undefined;
   }
+}
+
+/**
+ * Serializes a body, in which a number can be a BigInt. Every amount of satoshis is a safe integer.
+ * @param {unknown} body
+ */
+function toJson(body) {
+  return JSON.stringify(body, (_, value) => (typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value));
 }
 
 function failure(status, text) {
@@ -56,4 +64,4 @@ function failure(status, text) {
   }
 }
 
-module.exports = { ControlError, Control, failure };
+module.exports = { ControlError, Control, failure, toJson };

@@ -132,12 +132,15 @@ export class Network {
   down(options?: { delete?: boolean }): Promise<void>;
   /** An existing wallet, such as one from `--wallet NAME=AMOUNT`. */
   wallet(name: string): Wallet;
-  /** Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block. */
-  createWallet(name: string, amountSat?: number): Promise<Wallet>;
+  /**
+   * Creates an unlocked wallet. An amount is paid to it from the faucet, in at least `coins` equal coins, and confirmed by mining a
+   * block unless `confirm` is false.
+   */
+  createWallet(name: string, amountSat?: number | bigint, options?: { coins?: number; confirm?: boolean }): Promise<Wallet>;
   /** Opens the event stream of a node, counted from 0. */
   events(node?: number): Promise<EventStream<Event>>;
   /** Pays an address; returns the transaction's id. */
-  faucet(address: string, amountSat: number): Promise<string>;
+  faucet(address: string, amountSat: number | bigint): Promise<string>;
   /** Mines blocks, and returns their hashes when all nodes and the explorer have them. */
   mine(blocks?: number, options?: { to?: string; node?: string }): Promise<string[]>;
   /** Waits for a height, a transaction or finality; with none of them until all have the same tip. */

@@ -4,7 +4,7 @@
 
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
-const { open, mkdtemp, readFile, rm } = require('node:fs/promises');
+const { open, mkdir, mkdtemp, readFile, rm } = require('node:fs/promises');
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 const { createInterface } = require('node:readline');
@@ -20,6 +20,8 @@ const { WALLET_PASSPHRASE, Wallet } = require('./wallet.js');
 const STOP_MS = 60_000;
 /** Regtest's rules, and no blocks but those that are asked for. */
 const QUIET = ['--preset', 'regtest', '--block-time', '86400s'];
+/** The most that the faucet pays at once. */
+const FAUCET_LIMIT_SAT = 1_000_000_000;
 
 /** Brings up a network for one test of node's runner or Vitest, which stops it and removes its files. */
 async function networkFor(test, ...options) {
@@ -79,6 +81,7 @@ class Network {
     const program = process.env.SYNOD_BIN ? join(process.env.SYNOD_BIN, 'synod') : 'synod';
     const words = ['up', '--ci', '--until-input-ends', '--ports', 'auto', '--data', join(folder, 'data')];
     const logPath = join(folder, 'up.log');
+    await mkdir(folder, { recursive: true });
     const log = await open(logPath, 'a');
     const child = spawn(program, [...words, ...(options.length ? options : QUIET)], {
       // The end of its input is noticed, also when this process is killed.
@@ -147,15 +150,22 @@ class Network {
   }
 
   /** Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block. */
-  async createWallet(name, amountSat = 0) {
+  async createWallet(name, amountSat = 0, options = {}) {
+    const { coins = 1, confirm = true } = checkOptions(options, 'coins', 'confirm');
     const { url, token } = this.endpoints.wallet;
     await new Service(url, token).call('POST', '/v1/wallets', { name, passphrase: WALLET_PASSPHRASE });
     const wallet = this.wallet(name);
     await wallet.call('POST', '/unlock', { passphrase: WALLET_PASSPHRASE });
     if (amountSat) {
-      const txid = await this.faucet(await wallet.newAddress(), amountSat);
-      await this.mine();
-      await this.wait({ txid });
+      const count = Math.max(1, coins, Math.ceil(Number(amountSat) / FAUCET_LIMIT_SAT));
+      const txids = [];
+      for (let index = 0; index < count; index++) {
+        txids.push(await this.faucet(await wallet.newAddress(), Math.floor((Number(amountSat) + index) / count)));
+      }
+      if (confirm) {
+        await this.mine();
+        for (const txid of txids) await this.wait({ txid });
+      }
     }
     return wallet;
   }

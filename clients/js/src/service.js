@@ -6,7 +6,7 @@ const http = require('node:http');
 const https = require('node:https');
 const { text } = require('node:stream/consumers');
 
-const { failure } = require('./control.js');
+const { failure, toJson } = require('./control.js');
 
 /** Sends requests to the routes below a URL. */
 class Service {
@@ -42,7 +42,7 @@ class Service {
     const response = await new Promise((resolve, reject) => {
       request(this.url + path, { method, headers, agent: false }, resolve)
         .on('error', reject)
-        .end(isText ? body : JSON.stringify(body));
+        .end(isText ? body : toJson(body));
     });
     if (response.statusCode >= 300) {
       throw failure(response.statusCode, await text(response));

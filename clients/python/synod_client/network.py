@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 STOP_S = 60
 # Regtest's rules, and no blocks but those that are asked for.
 QUIET = ("--preset", "regtest", "--block-time", "86400s")
+# The most that the faucet pays at once.
+FAUCET_LIMIT_SAT = 1_000_000_000
 
 
 def _program() -> str:
@@ -57,17 +59,18 @@ class Network:
         self.explorer = Explorer(endpoints["explorer"]["url"])
 
     @classmethod
-    def up(cls, folder: Union[str, "os.PathLike[str]"], *options: str) -> "Network":
+    def up(cls, folder: Union[str, "os.PathLike[str]"], *options: Union[str, int, "os.PathLike[str]"]) -> "Network":
         """Brings up a network on free ports, with its files in a folder; options are those of `synod up`.
 
         Without options it has regtest's rules, and blocks come only when asked for. Options replace these defaults,
         unless the first is `--test`. Its log is `up.log` in the folder.
         """
         folder = pathlib.Path(folder)
+        folder.mkdir(parents=True, exist_ok=True)
         command = [_program(), "up", "--ci", "--until-input-ends", "--ports", "auto", "--data", str(folder / "data")]
         with open(folder / "up.log", "ab") as log:
             process = subprocess.Popen(
-                [*command, *(options or QUIET)],
+                [*command, *(str(it) if isinstance(it, int) else it for it in options or QUIET)],
                 # Its end is noticed, also when this process is killed.
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
@@ -133,16 +136,22 @@ class Network:
         """An existing wallet, such as one from `--wallet NAME=AMOUNT`."""
         return Wallet(self.endpoints["wallet"]["url"], self.endpoints["wallet"]["token"], name)
 
-    def create_wallet(self, name: str, amount_sat: int = 0) -> Wallet:
-        """Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block."""
+    def create_wallet(self, name: str, amount_sat: int = 0, *, coins: int = 1, confirm: bool = True) -> Wallet:
+        """Creates an unlocked wallet. An amount is paid to it from the faucet, and confirmed by mining a block.
+
+        It is split into at least `coins` equal coins, each good for 25 payments per block. Without `confirm` no block is mined.
+        """
         service = Service(self.endpoints["wallet"]["url"], self.endpoints["wallet"]["token"])
         service.call("POST", "/v1/wallets", {"name": name, "passphrase": WALLET_PASSPHRASE})
         wallet = self.wallet(name)
         wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
         if amount_sat:
-            txid = self.faucet(wallet.new_address(), amount_sat)
-            self.mine()
-            self.wait(txid=txid)
+            count = max(1, coins, -(-amount_sat // FAUCET_LIMIT_SAT))
+            txids = [self.faucet(wallet.new_address(), (amount_sat + index) // count) for index in range(count)]
+            if confirm:
+                self.mine()
+                for txid in txids:
+                    self.wait(txid=txid)
         return wallet
 
     def events(self, node: int = 0) -> "EventStream[Event]":
@@ -167,7 +176,7 @@ class Network:
         final: bool = False,
         timeout_s: float = 600,
     ) -> Reached:
-        """Waits for a height, a transaction or finality; with none of them until all have the same tip."""
+        """Waits for a height, a transaction (or its fee bump) or finality; with none of them until all have the same tip."""
         body = {
             "height": height,
             "txid": txid,
@@ -195,7 +204,10 @@ class Network:
         return read(DoubleSpent, {**body, "reorg": body.get("reorg") and read(ReplacedBlocks, body["reorg"])})
 
     def drop(self, txid: str) -> List[str]:
-        """Removes a transaction and its descendants from all mempools, and returns their ids."""
+        """Removes a transaction and its descendants from all mempools, and returns their ids.
+
+        Its wallet sends it again after the next block; `double_spend` removes it for good.
+        """
         return list(self._control.request("DELETE", f"transactions/{txid}")["dropped"])
 
     def set_fees(self, fee_rate: Optional[float]) -> None:
