@@ -5,12 +5,12 @@ mod help;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use synod_lab::commands::{attack, compare, sim};
+use synod_wallet::help::{is_brief, print, suggest};
 
 use crate::control::{
-    balance, down, env, faucet, fees, load, logs, members, mempool, mine, net, node, reorg,
+    balance, block, down, env, faucet, fees, load, logs, members, mempool, mine, net, node, reorg,
     snapshot, status, time, tx, wait,
 };
 use crate::failure::{Exit, Failure};
@@ -23,7 +23,7 @@ use crate::{compat, doctor, health, lab, manuals, scenario, top, up, wallet};
 enum Cli {
     #[command(flatten)]
     Own(Command),
-    /// Create wallets, receive and send coins (the commands of synod-wallet).
+    /// Create wallets, send and receive coins, sign PSBTs and stake.
     Wallet(wallet::WalletArgs),
 }
 
@@ -35,7 +35,7 @@ enum Command {
     Down(down::DownArgs),
     /// Show the services of a running network.
     Status(status::StatusArgs),
-    /// Print the URLs and the token of a running network as shell variables: eval "$(synod env)".
+    /// Print the URLs and the token as variables: eval "$(synod env)".
     Env(env::EnvArgs),
     /// Watch nodes, tips, mempools, miners and validators on one page of the terminal.
     Top(top::TopArgs),
@@ -56,17 +56,19 @@ enum Command {
     Snapshot(snapshot::SnapshotCommand),
     /// Show or change the members of a permissioned network (bft, raft, paxos).
     Members(members::MembersArgs),
-    /// Send coins of a running network to an address.
+    /// Send coins of a running network to a wallet or an address.
     Faucet(faucet::FaucetArgs),
-    /// Show the balance of any address.
+    /// Show the balance of a wallet or of any address.
     Balance(balance::BalanceArgs),
-    /// Double-spend a payment, or drop it from all mempools.
+    /// Show a block and its transactions.
+    Block(block::BlockArgs),
+    /// Show a transaction, double-spend it, or drop it from all mempools.
     #[command(subcommand)]
     Tx(tx::TxCommand),
-    /// Set the rate that fee estimates report, or clear it.
+    /// Show the fee estimates, or set the rate that they report.
     #[command(subcommand)]
     Fees(fees::FeesCommand),
-    /// Fill the mempools, so that cheap payments miss the next block.
+    /// Show the mempool, or fill it so that cheap payments wait.
     #[command(subcommand)]
     Mempool(mempool::MempoolCommand),
     /// Send payments to the nodes at a steady rate.
@@ -105,18 +107,15 @@ pub fn command() -> clap::Command {
 }
 
 fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
-    let matches = command().try_get_matches_from(words).map_err(|mut error| {
-        if let Some(meant) = words
-            .get(1)
-            .and_then(|word| help::equivalent(word.to_str()?))
-        {
-            error.insert(
-                ContextKind::SuggestedSubcommand,
-                ContextValue::String(meant.to_owned()),
-            );
-        }
-        error
-    })?;
+    let command = if is_brief(words) {
+        help::brief(Cli::command())
+    } else {
+        command()
+    };
+    let tip = |name: &str| help::tip(name).filter(|_| words[1] == name);
+    let matches = command
+        .try_get_matches_from(help::with_defaults(words))
+        .map_err(|error| suggest(error, tip))?;
     Cli::from_arg_matches(&matches)
 }
 
@@ -129,6 +128,10 @@ pub fn run() -> ExitCode {
     let as_json = words.iter().any(|word| word == "--json");
     let command = match parse(&words) {
         Ok(Cli::Wallet(args)) => return wallet::run(args),
+        Ok(Cli::Own(Command::Balance(args))) => match args.wallet_command() {
+            Some(arguments) => return wallet::run(wallet::WalletArgs { arguments }),
+            None => Command::Balance(args),
+        },
         Ok(Cli::Own(command)) => command,
         Err(error) if as_json && error.use_stderr() => {
             let message = error.to_string();
@@ -137,7 +140,14 @@ pub fn run() -> ExitCode {
             return output::print(&Err(failure), true);
         }
         // Prints help, the version, or what is wrong.
-        Err(error) => error.exit(),
+        Err(error) => {
+            let _ = print(&error, is_brief(&words));
+            return ExitCode::from(if error.use_stderr() {
+                Exit::Usage
+            } else {
+                Exit::Done
+            } as u8);
+        }
     };
     output::print(&execute(command, &words), as_json)
 }
@@ -168,6 +178,7 @@ async fn execute(command: Command, words: &[OsString]) -> Result<CommandOutput, 
         Command::Compare(args) => return lab::run(|| compare::run(&args)),
         Command::Faucet(args) => return faucet::run(&args).await,
         Command::Balance(args) => return balance::run(&args).await,
+        Command::Block(args) => return block::run(&args).await,
         Command::Tx(command) => return tx::run(&command).await,
         Command::Fees(command) => return fees::run(&command).await,
         Command::Mempool(command) => return mempool::run(&command).await,

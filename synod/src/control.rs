@@ -1,6 +1,7 @@
 //! The commands that control a running network: each locates it and calls its services over REST.
 
 pub mod balance;
+pub mod block;
 mod branch;
 mod changes;
 mod condition;
@@ -23,8 +24,10 @@ mod obstacle;
 pub(crate) mod peers;
 pub(crate) mod produce;
 mod quorum;
+mod read;
 pub mod reorg;
 mod reseal;
+mod resolve;
 pub mod snapshot;
 pub mod status;
 mod step;

@@ -14,7 +14,7 @@ pub(crate) const SPEC_FILE: &str = "network.toml";
 /// The token of the control plane.
 pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
 /// The wallet that the faucet pays from and the first blocks pay to.
-pub(crate) const FAUCET_WALLET: &str = "faucet";
+pub(crate) const FAUCET_WALLET: &str = synod_wallet::network::seeded::FAUCET;
 /// The blocks that pay the faucet.
 pub(crate) const FAUCET_BLOCKS: u32 = 1_500;
 /// The cap of the default network's difficulty: 4,096 hashes a block, so that blocks on request take no time.

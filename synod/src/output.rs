@@ -1,6 +1,6 @@
 //! A command's output: human-readable text, or one JSON document with `--json`.
 
-use std::io::{self, ErrorKind, Write as _};
+use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
 use serde_json::Value;
@@ -30,6 +30,15 @@ impl CommandOutput {
     #[must_use]
     pub fn warn(mut self, warning: Option<String>) -> Self {
         self.warnings.extend(warning);
+        self
+    }
+
+    /// Rewrites the text if it goes to a terminal; scripts rely on the original.
+    #[must_use]
+    pub(crate) fn on_terminal(mut self, rewrite: impl FnOnce(&str) -> String) -> Self {
+        if io::stdout().is_terminal() {
+            self.text = rewrite(&self.text);
+        }
         self
     }
 

@@ -65,6 +65,7 @@ pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use ownership::has_network;
 pub(crate) use remembered::is_manual;
+pub(crate) use screen::interface_rows;
 
 use clock::restore_clock;
 use endpoints::last_endpoints;

@@ -4,6 +4,9 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::Args;
+use synod_wallet::resolve;
+
+use crate::failure::{Exit, Failure};
 
 /// How help and hints name the wallet.
 const PROGRAM: &str = "synod wallet";
@@ -14,7 +17,7 @@ const PROGRAM: &str = "synod wallet";
 pub(crate) struct WalletArgs {
     /// The arguments of synod-wallet; `synod wallet --help` lists them.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-    arguments: Vec<OsString>,
+    pub(crate) arguments: Vec<OsString>,
 }
 
 /// Runs the wallet. By default it uses the network that the other commands of `synod` control.
@@ -22,4 +25,25 @@ pub(crate) fn run(args: WalletArgs) -> ExitCode {
     let mut words = vec![OsString::from(PROGRAM)];
     words.extend(args.arguments);
     synod_wallet::cli::run_with(PROGRAM, words)
+}
+
+/// Makes the commands in a message of the wallet those of `synod wallet`.
+pub(crate) fn reword(text: &str) -> String {
+    text.replace("`synod-wallet ", &format!("`{PROGRAM} "))
+}
+
+impl From<resolve::Failure> for Failure {
+    fn from(failure: resolve::Failure) -> Self {
+        let code = match failure.code() {
+            // The code that the network's services have for it.
+            "address-invalid" => "bad-address",
+            code => code,
+        };
+        let own = Self::new(Exit::Refused, code, failure.message());
+        failure
+            .hint_text()
+            .map(reword)
+            .into_iter()
+            .fold(own, Self::hint)
+    }
 }

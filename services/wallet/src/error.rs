@@ -26,7 +26,7 @@ const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/walle
 
 const RESTORED: &str = "If it has, repeat a payment with `?restored=true`; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
 
-const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one.";
+const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one. The wallets of `synod wallet create` are in another directory, which `synod wallet serve --listen ADDRESS` serves.";
 
 impl From<WalletsError> for ApiError {
     fn from(error: WalletsError) -> Self {

@@ -1,8 +1,21 @@
 //! The overview of `synod --help`, with the commands grouped by task. clap lists subcommands only under one heading.
 
-use clap::Command;
+use std::ffi::OsString;
 
-const GROUPS: [(&str, &[&str]); 6] = [
+use clap::Command;
+use synod_wallet::help::{hide_options, overview};
+use synod_wallet::resolve::TxidPrefix;
+
+/// The commands that `-h` describes.
+const COMMON: [&str; 10] = [
+    "up", "down", "status", "env", "wallet", "faucet", "balance", "block", "tx", "mine",
+];
+/// The options that `up -h` describes.
+const COMMON_UP: [&str; 7] = [
+    "data", "test", "detach", "nodes", "engine", "wallet", "ports",
+];
+
+const GROUPS: [(&str, &[&str]); 7] = [
     (
         "Run a network",
         &["up", "down", "status", "env", "top", "logs"],
@@ -11,11 +24,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
         "Pay and mine",
         &["wallet", "faucet", "balance", "mine", "wait"],
     ),
+    ("Read the chain", &["block", "tx", "mempool", "fees"]),
     (
         "Set up a test",
-        &[
-            "snapshot", "time", "reorg", "tx", "fees", "mempool", "load", "scenario",
-        ],
+        &["snapshot", "time", "reorg", "load", "scenario"],
     ),
     ("Change nodes and connections", &["node", "net", "members"]),
     ("Simulate consensus", &["compare", "attack", "sim"]),
@@ -25,12 +37,9 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ),
 ];
 
-const EXAMPLE: &str = "  synod up --detach --test      # a network that mines only on request
-  synod faucet ADDRESS 0.5btc
-  synod mine
-  synod down
-
-`synod help COMMAND` describes a command.";
+const EXAMPLE: &str = "  synod up --detach --wallet alice=1btc --wallet bob
+  synod wallet -w alice send bob 0.1btc
+  synod balance bob";
 
 /// Replaces the flat list of commands by the groups.
 pub(super) fn grouped(command: Command) -> Command {
@@ -38,19 +47,51 @@ pub(super) fn grouped(command: Command) -> Command {
     let list = synod_wallet::help::list_commands(&command, &GROUPS);
     let template = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}\n\
-         {header}Options:{header:#}\n{{options}}\n\n{header}Example:{header:#}\n{EXAMPLE}"
+         {header}Options:{header:#}\n{{options}}\n\n{header}Example:{header:#}\n{EXAMPLE}\n\n\
+         `synod help COMMAND` describes a command."
     );
     command.help_template(template)
 }
 
-/// Returns the command that does what other tools have this name for.
-pub(super) fn equivalent(name: &str) -> Option<&'static str> {
-    match name {
-        "stop" | "kill" | "shutdown" => Some("down"),
-        "start" | "run" => Some("up"),
-        "generate" => Some("mine"),
-        _ => None,
+/// Returns the command line with the help of `-h`.
+pub(super) fn brief(command: Command) -> Command {
+    overview(command, &COMMON, &format!("Example:\n{EXAMPLE}")).mut_subcommand("up", |up| {
+        hide_options(up, |option| !COMMON_UP.contains(&option))
+    })
+}
+
+/// Inserts the subcommand that only reads where none is given.
+pub(super) fn with_defaults(words: &[OsString]) -> Vec<OsString> {
+    let word = |index: usize| words.get(index).and_then(|it| it.to_str());
+    let is_bare = word(2).is_none_or(|it| it.starts_with("--") && it != "--help");
+    let mut completed = words.to_vec();
+    match word(1) {
+        Some("mempool" | "fees" | "time") if is_bare => completed.insert(2, "show".into()),
+        Some("node" | "snapshot") if is_bare => completed.insert(2, "list".into()),
+        Some("tx") if word(2).is_some_and(|it| it.parse::<TxidPrefix>().is_ok()) => {
+            completed.insert(2, "show".into());
+        }
+        Some("version") => completed[1] = "--version".into(),
+        _ => {}
     }
+    completed
+}
+
+/// Names the command that does what other tools have this name for.
+pub(super) fn tip(name: &str) -> Option<String> {
+    let meant = match name {
+        "stop" | "kill" | "shutdown" => "down",
+        "start" | "run" => "up",
+        "generate" => "mine",
+        "height" | "tip" | "blocks" | "chain" => "block latest",
+        "send" | "pay" | "transfer" => "wallet -w NAME send RECIPIENT AMOUNT",
+        "wallets" | "accounts" => "wallet list",
+        "validators" => "wallet stake validators",
+        "delegate" => "wallet -w NAME stake delegate AMOUNT --delegate KEY",
+        "reset" | "clean" => return Some("`synod down --delete` erases the network and its wallets; `synod up` then starts a new one".to_owned()),
+        _ => return synod_wallet::cli::command().find_subcommand(name).map(|_| format!("use the subcommand 'wallet {name}'")),
+    };
+    Some(format!("use the subcommand '{meant}'"))
 }
 
 #[cfg(test)]

@@ -1,29 +1,50 @@
-//! `synod balance ADDRESS`.
+//! `synod balance ADDRESS`, or `synod balance WALLET`.
 
-use std::time::Duration;
+use std::ffi::OsString;
 
 use clap::Args;
 use serde::Deserialize;
 use serde_json::json;
+use synod_wallet::resolve::is_name;
 use synod_wallet_core::amount::format_btc;
-use synod_wallet_core::bitcoin::Address;
-use synod_wallet_core::payment_text::parse_address;
+use synod_wallet_core::payment_text::{AddressError, parse_address};
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
 use crate::failure::Failure;
 use crate::output::CommandOutput;
 
-const TIMEOUT: Duration = Duration::from_secs(30);
-
 /// Arguments of `synod balance`.
 #[derive(Args)]
 pub struct BalanceArgs {
-    /// The address; `synod wallet balance` shows a whole wallet.
-    #[arg(value_parser = parse_address)]
-    address: Address,
+    /// An address, or a wallet's name.
+    #[arg(value_name = "ADDRESS|WALLET", value_parser = parse_owner)]
+    owner: String,
     #[command(flatten)]
     network: NetworkArgs,
+}
+
+fn parse_owner(text: &str) -> Result<String, AddressError> {
+    Ok(if is_name(text) {
+        text.to_owned()
+    } else {
+        parse_address(text)?.to_string()
+    })
+}
+
+impl BalanceArgs {
+    /// Returns the arguments of `synod wallet` that show the balance, if a wallet is named.
+    pub(crate) fn wallet_command(&self) -> Option<Vec<OsString>> {
+        if !is_name(&self.owner) {
+            return None;
+        }
+        let mut words = vec!["balance".into(), OsString::from(&self.owner)];
+        if let Ok(data) = self.network.data_directory() {
+            words.extend(["--data".into(), data.into()]);
+        }
+        words.extend(self.network.json.then(|| "--json".into()));
+        Some(words)
+    }
 }
 
 /// What is read of `GET /api/address/{address}`.
@@ -54,13 +75,10 @@ impl Sums {
 /// No network runs, or its explorer does not respond.
 pub async fn run(args: &BalanceArgs) -> Result<CommandOutput, Failure> {
     let mut network = RunningNetwork::find(&args.network).await?;
-    let stats = match fetch(&network.services.endpoints.explorer.api, &args.address).await {
+    let path = format!("/api/address/{}", args.owner);
+    let stats: AddressStats = match network.services.read_explorer(&path).await {
         Ok(stats) => stats,
-        Err(error) => {
-            let failure =
-                Failure::of_request("cannot read the balance from the explorer", &error.into());
-            return Err(network.stopped_or(failure).await);
-        }
+        Err(failure) => return Err(network.stopped_or(failure).await),
     };
     let (confirmed, unconfirmed) = (stats.chain_stats.net_sat(), stats.mempool_stats.net_sat());
     let total = confirmed.saturating_add(unconfirmed);
@@ -74,20 +92,8 @@ pub async fn run(args: &BalanceArgs) -> Result<CommandOutput, Failure> {
         format!("{name:<12}{sign}{}", format_btc(sat.unsigned_abs()))
     });
     let data = json!({
-        "address": args.address.to_string(),
+        "address": args.owner,
         "confirmed_sat": confirmed, "unconfirmed_sat": unconfirmed, "total_sat": total,
     });
     Ok(CommandOutput::new(data, lines.join("\n")))
-}
-
-async fn fetch(api: &str, address: &Address) -> reqwest::Result<AddressStats> {
-    let client = synod_api::client::http_builder()
-        .no_proxy()
-        .timeout(TIMEOUT)
-        .build()?;
-    let response = client
-        .get(format!("{api}/address/{address}"))
-        .send()
-        .await?;
-    response.error_for_status()?.json().await
 }

@@ -159,5 +159,6 @@ async fn stop(data: &Path, args: &DownArgs) -> Result<CommandOutput, Failure> {
         services.join(", ")
     );
     let data = json!({"data": data, "network": ends.network, "services": services});
-    Ok(CommandOutput::new(data, text))
+    Ok(CommandOutput::new(data, text)
+        .on_terminal(|_| format!("stopped the {} network in {place}", ends.engine)))
 }

@@ -10,11 +10,11 @@ use synod_api::control::{FaucetPaid, FaucetPayment};
 use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, parse_amount};
 use synod_api::{AmountSat, ClientError, ExplorerClient, HashHex};
 use synod_explorer::ExplorerHandle;
+use synod_wallet_core::amount::format_btc;
 use tokio::time::{sleep, timeout};
 
-use super::condition::Condition;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, quorum, step};
+use super::{NetworkArgs, quorum, resolve, step, wait};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -32,7 +32,7 @@ const MINE_A_BLOCK: &str =
 /// Arguments of `synod faucet`.
 #[derive(Args)]
 pub struct FaucetArgs {
-    /// The address to pay to, or a payment link (bitcoin:ADDRESS?amount=0.5).
+    /// An address, a wallet's name, or a payment link (bitcoin:ADDRESS?amount=0.5).
     address: String,
     /// The amount: in bitcoin (0.5btc) or in satoshis (5000sat); by default the link's amount.
     #[arg(value_parser = TypedAmount::parse)]
@@ -62,6 +62,30 @@ impl FaucetArgs {
             network,
         }
     }
+
+    /// Returns the address and the amount.
+    async fn payment(&self) -> Result<(String, TypedAmount), Failure> {
+        let recipient = match self.explorer {
+            Some(_) => self.address.clone(),
+            None => resolve::address(&self.network, &self.address).await?,
+        };
+        let payment = PaymentText::parse(&recipient).map_err(|error| usage(&error.to_string()))?;
+        let linked = || payment.amount.map(TypedAmount::from);
+        let typed = self.amount.clone().or_else(linked).ok_or_else(|| {
+            usage("no amount was given").hint("give one after the address, such as 0.5btc")
+        })?;
+        if recipient != self.address && typed.note.is_some() {
+            return Err(usage("the amount has no unit").hint(format!(
+                "add btc or sat, as in `synod faucet {} 0.5btc`",
+                self.address
+            )));
+        }
+        Ok((payment.address, typed))
+    }
+}
+
+fn usage(message: &str) -> Failure {
+    Failure::new(Exit::Usage, "usage", message)
 }
 
 /// An amount, with a warning if it was given without a unit.
@@ -107,12 +131,7 @@ pub async fn run(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
 /// # Errors
 /// As [`run`].
 pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
-    let usage = |message: &str| Failure::new(Exit::Usage, "usage", message);
-    let payment = PaymentText::parse(&args.address).map_err(|error| usage(&error.to_string()))?;
-    let linked = || payment.amount.map(TypedAmount::from);
-    let typed = args.amount.clone().or_else(linked).ok_or_else(|| {
-        usage("no amount was given").hint("give one after the address, such as 0.5btc")
-    })?;
+    let (address, typed) = args.payment().await?;
     let (explorer, mut network) = match &args.explorer {
         Some(root) => {
             let explorer = ExplorerClient::new(root).map_err(|error| usage(&error.to_string()))?;
@@ -133,7 +152,7 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         }
     }
     let request = FaucetPayment {
-        address: payment.address,
+        address,
         amount_sat: typed.amount,
     };
     let paid = match &network {
@@ -146,7 +165,14 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         }
         _ => failure,
     })?;
-    let output = CommandOutput::new(json!(paid), paid.txid.to_string());
+    let output = CommandOutput::new(json!(paid), paid.txid.to_string()).on_terminal(|txid| {
+        let amount = format_btc(paid.amount_sat.to_sat());
+        format!(
+            "Sent {amount} to {}:\n{txid}\n{}/tx/{txid}",
+            args.address,
+            explorer.root()
+        )
+    });
     let output = output.warn(typed.note).warn(warning);
     if !args.wait {
         return Ok(output);
@@ -249,11 +275,10 @@ async fn confirmed_on_network(
     txid: HashHex,
     limit: Duration,
 ) -> Result<(), Failure> {
-    let confirmed = Condition::Transaction {
-        txid,
-        confirmations: 1,
-    };
-    let waiting = quorum::require(network.services.clone(), confirmed.wait(network, limit));
+    let waiting = quorum::require(
+        network.services.clone(),
+        wait::for_payment(network, txid, 1, limit),
+    );
     waiting.await.map(drop)
 }
 

@@ -3,17 +3,19 @@
 use clap::Subcommand;
 use futures_util::future::try_join_all;
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use synod_api::control::{FeeLevel, MAX_STEP_SAT_PER_VB};
 
 use super::network::RunningNetwork;
-use super::{NetworkArgs, step};
+use super::{NetworkArgs, read, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
 /// What to do with the fee estimates.
 #[derive(Subcommand)]
 pub enum FeesCommand {
+    /// Show the fee estimates (the default).
+    Show(NetworkArgs),
     /// Make all fee estimates report a rate; wallets then pay it.
     Set {
         /// The rate in sat/vB, 1 to 900.
@@ -27,12 +29,13 @@ pub enum FeesCommand {
     Clear(NetworkArgs),
 }
 
-/// Sets or clears the fee level.
+/// Shows, sets or clears the fee level.
 ///
 /// # Errors
 /// No network runs, or the rate is out of range.
 pub async fn run(command: &FeesCommand) -> Result<CommandOutput, Failure> {
     let (network, sat_per_vb) = match command {
+        FeesCommand::Show(network) => return show(network).await,
         FeesCommand::Set {
             sat_per_vb,
             network,
@@ -47,6 +50,23 @@ pub async fn run(command: &FeesCommand) -> Result<CommandOutput, Failure> {
         None => "fee estimates follow the mempool".to_owned(),
     };
     Ok(CommandOutput::new(json!(level), text))
+}
+
+async fn show(args: &NetworkArgs) -> Result<CommandOutput, Failure> {
+    let network = RunningNetwork::find(args).await?.services;
+    let rates: Value = network.read_explorer("/api/fee-estimates").await?;
+    let targets = [
+        ("next block", "1"),
+        ("6 blocks", "6"),
+        ("144 blocks", "144"),
+    ];
+    let rows = targets.into_iter().filter_map(|(name, blocks)| {
+        Some((name, format!("{:.2} sat/vB", rates[blocks].as_f64()?)))
+    });
+    Ok(CommandOutput::new(
+        json!({"sat_per_vb": rates}),
+        read::rows(rows),
+    ))
 }
 
 /// Sets the fee level of all running nodes.

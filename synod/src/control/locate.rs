@@ -23,7 +23,7 @@ pub struct NetworkArgs {
     pub json: bool,
     /// Whether the command was typed; otherwise it serves a request in the network's own process.
     #[arg(skip = true)]
-    is_typed: bool,
+    pub(super) is_typed: bool,
     /// Empty unless the command serves a request of the control API.
     #[arg(skip)]
     pub(super) local: LocalNetwork,

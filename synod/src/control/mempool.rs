@@ -1,4 +1,4 @@
-//! `synod mempool fill`: transactions that take all the space of the next blocks.
+//! `synod mempool`: shows it, or adds transactions that take all the space of the next blocks.
 
 mod filler;
 
@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use synod_api::control::{DEFAULT_FILL_SAT_PER_VB, FillMempool, FilledMempool, MAX_FILL_BLOCKS};
 use synod_wallet_core::bitcoin::consensus::serialize;
 
 use self::filler::Filler;
 use super::condition::Condition;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, fees, funding, step};
+use super::{NetworkArgs, fees, funding, read, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -23,6 +23,8 @@ const SPREAD_LIMIT: Duration = Duration::from_secs(60);
 /// What to do with the mempools.
 #[derive(Subcommand)]
 pub enum MempoolCommand {
+    /// Show its size and its newest transactions (the default).
+    Show(NetworkArgs),
     /// Fill the next blocks with transactions at a fee rate, so that cheaper payments wait.
     Fill(FillArgs),
 }
@@ -40,12 +42,15 @@ pub struct FillArgs {
     network: NetworkArgs,
 }
 
-/// Fills the mempools, and returns when all nodes have the transactions.
+/// Shows the mempool, or fills it and returns when all nodes have the transactions.
 ///
 /// # Errors
 /// No network runs, a number is out of range, or the faucet has too few coins.
 pub async fn run(command: &MempoolCommand) -> Result<CommandOutput, Failure> {
-    let MempoolCommand::Fill(args) = command;
+    let args = match command {
+        MempoolCommand::Show(network) => return show(network).await,
+        MempoolCommand::Fill(args) => args,
+    };
     let wanted = FillMempool {
         sat_per_vb: args.fee_rate,
         blocks: args.blocks,
@@ -58,6 +63,29 @@ pub async fn run(command: &MempoolCommand) -> Result<CommandOutput, Failure> {
         filled.transactions, filled.size_vb, filled.sat_per_vb
     );
     Ok(CommandOutput::new(json!(filled), text))
+}
+
+async fn show(args: &NetworkArgs) -> Result<CommandOutput, Failure> {
+    let network = RunningNetwork::find(args).await?.services;
+    let pool: Value = network.read_explorer("/api/mempool").await?;
+    let recent: Value = network.read_explorer("/api/mempool/recent").await?;
+    let txids = Vec::from_iter(
+        read::items(&recent)
+            .iter()
+            .map(|it| read::text(&it["txid"])),
+    );
+    let data = json!({"transactions": pool["count"], "size_vb": pool["vsize"], "fees_sat": pool["total_fee"], "recent": txids});
+    let facts = [
+        ("transactions", read::text(&pool["count"])),
+        ("size", format!("{} vB", pool["vsize"])),
+        ("fees", read::btc(&pool["total_fee"])),
+    ];
+    let text = read::rows(
+        facts
+            .into_iter()
+            .chain(txids.into_iter().map(|txid| ("recent", txid))),
+    );
+    Ok(CommandOutput::new(data, text).on_terminal(|text| network.with_link(text, "mempool")))
 }
 
 /// Executes the step that [`run`] requests.

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
-use super::{NetworkArgs, obstacle, produce, quorum, step};
+use super::{NetworkArgs, obstacle, produce, quorum, resolve, step};
 use crate::failure::{Exit, Failure};
 use crate::layout::{FAUCET_BLOCKS, HARDEST_BITS};
 use crate::output::CommandOutput;
@@ -50,7 +50,7 @@ pub struct MineArgs {
     /// How many blocks.
     #[arg(default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_MINE_BLOCKS)))]
     pub(crate) blocks: u32,
-    /// The payout address [default: the miner's].
+    /// The payout address or wallet [default: the miner's].
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) to: Option<String>,
     /// Mine on this node, such as one behind a partition, and wait for its side alone.
@@ -67,7 +67,10 @@ pub struct MineArgs {
 pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
     let request = MineNetworkBlocks {
         blocks: args.blocks,
-        to: args.to.clone(),
+        to: match &args.to {
+            Some(to) => Some(resolve::address(&args.network, to).await?),
+            None => None,
+        },
         node: args.node.clone(),
     };
     let path = "mine?cancel_on_disconnect=true";

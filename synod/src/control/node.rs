@@ -19,7 +19,7 @@ const SYNC_LIMIT: Duration = Duration::from_secs(540);
 /// What to do with the nodes.
 #[derive(Subcommand)]
 pub enum NodeCommand {
-    /// Show the nodes and their states.
+    /// Show the nodes and their states (the default).
     List(NetworkArgs),
     /// Start one more node, which gets its blocks from the others.
     Add(NetworkArgs),

@@ -13,6 +13,7 @@ use synod_api::control::{ReplaceBlocks, ReplacedBlocks};
 use synod_api::node::{SubmitStatus, TemplateQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Amount, Block, BlockHash, CompactTarget, Transaction, TxIn, Txid, Witness};
+use synod_wallet::resolve::TxidPrefix;
 
 use super::branch::{Choice, Draft};
 use super::condition::Condition;
@@ -38,7 +39,7 @@ pub struct ReorgArgs {
     pub(crate) depth: u32,
     /// Leave this payment out of the new blocks: it returns to the mempool; may be given several times.
     #[arg(long, value_name = "TXID")]
-    pub(crate) drop: Vec<HashHex>,
+    pub(crate) drop: Vec<TxidPrefix>,
     /// Leave out all payments of the replaced blocks; else the new blocks have them too.
     #[arg(long)]
     pub(crate) keep_mempool: bool,
@@ -58,9 +59,13 @@ pub(super) struct Conflict {
 /// # Errors
 /// No network runs, one of the blocks is final, or the chain is too short.
 pub async fn run(args: &ReorgArgs) -> Result<CommandOutput, Failure> {
+    let mut drop = Vec::new();
+    for prefix in &args.drop {
+        drop.push(super::resolve::txid(&args.network, prefix).await?);
+    }
     let request = ReplaceBlocks {
         depth: args.depth,
-        drop: args.drop.clone(),
+        drop,
         keep_mempool: args.keep_mempool,
     };
     let report: ReplacedBlocks =

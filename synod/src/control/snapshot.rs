@@ -21,7 +21,7 @@ const NO_MORE_FINALITY: &str = "with an outside peer the validators keep sealing
 pub enum SnapshotCommand {
     /// Save chains, mempools, index and wallets as they are now.
     Save(SnapshotArgs),
-    /// Show all snapshots.
+    /// Show all snapshots (the default).
     List(NetworkArgs),
     /// Revert the whole network to a snapshot; later changes are lost.
     Revert(SnapshotArgs),

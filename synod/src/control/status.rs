@@ -11,10 +11,11 @@ use synod_api::sync::SyncRequest;
 use synod_api::validator::ValidatorStatus;
 use synod_api::{ClientError, ExplorerClient, LightningClient, MinerClient, ValidatorClient};
 
-use super::network::{NamedNode, RunningNetwork, Services};
+use super::network::{NamedNode, RunningNetwork, Services, read_all_endpoints};
 use super::{NetworkArgs, quorum};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
+use crate::up::interface_rows;
 
 /// Arguments of `synod status`.
 #[derive(Args)]
@@ -257,5 +258,24 @@ fn to_output(network: &Services, process: Option<i32>, rows: &[Row]) -> CommandO
         "chain_id": ends.chain_id,
         "services": services,
     });
-    CommandOutput::new(data, text)
+    CommandOutput::new(data, text).on_terminal(|text| {
+        // All engines without mining share one preset, whose name says nothing.
+        let mut text = text.replacen(
+            &format!("sealed (engine {})", ends.engine),
+            &format!("{} network", ends.engine),
+            1,
+        );
+        let _ = write!(
+            text,
+            "\n  {:<names$}  {:<urls$}  the Esplora API at the root",
+            "esplora", ends.explorer.esplora_root
+        );
+        for (name, url, what) in read_all_endpoints(&network.data)
+            .iter()
+            .flat_map(interface_rows)
+        {
+            let _ = write!(text, "\n  {name:<names$}  {url:<urls$}  {what}");
+        }
+        format!("{text}\n\nchain id {}", ends.chain_id)
+    })
 }

@@ -34,7 +34,7 @@ const HEARTBEAT_POLL: Duration = Duration::from_millis(5);
 /// What to do with the clock.
 #[derive(Subcommand)]
 pub enum TimeCommand {
-    /// Show the network's time.
+    /// Show the network's time (the default).
     Show(NetworkArgs),
     /// Set the clock to a time; under pow it stops there.
     Set(SetArgs),

@@ -1,6 +1,7 @@
-//! `synod tx`: double-spends a payment, or drops it from the mempools.
+//! `synod tx`: shows a transaction, double-spends it, or drops it from the mempools.
 
 pub(crate) mod double_spend;
+mod show;
 
 use clap::{Args, Subcommand};
 use futures_util::future::try_join_all;
@@ -8,9 +9,10 @@ use reqwest::Method;
 use serde_json::json;
 use synod_api::HashHex;
 use synod_api::control::{DoubleSpend, DroppedTransactions};
+use synod_wallet::resolve::TxidPrefix;
 
 use super::network::RunningNetwork;
-use super::{NetworkArgs, step};
+use super::{NetworkArgs, resolve, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -20,6 +22,9 @@ pub(crate) const UNKNOWN_TRANSACTION: &str = "unknown-transaction";
 /// What to do with a transaction.
 #[derive(Subcommand)]
 pub enum TxCommand {
+    /// Show a transaction: its block, fee, inputs and outputs.
+    #[command(alias = "status")]
+    Show(TxArgs),
     /// Replace a payment of the faucet or the wallet service by a conflicting one, with a reorganization if it is confirmed.
     DoubleSpend {
         /// The address that gets the coins [default: the wallet that paid].
@@ -36,10 +41,16 @@ pub enum TxCommand {
 /// Names a transaction of a network.
 #[derive(Args)]
 pub struct TxArgs {
-    /// The transaction's id.
-    txid: HashHex,
+    /// The transaction's id, or its first 8 digits.
+    txid: TxidPrefix,
     #[command(flatten)]
     network: NetworkArgs,
+}
+
+impl TxArgs {
+    async fn txid(&self) -> Result<HashHex, Failure> {
+        resolve::txid(&self.network, &self.txid).await
+    }
 }
 
 /// Runs the command, and returns when all services show its result.
@@ -48,6 +59,7 @@ pub struct TxArgs {
 /// No network runs, or the transaction is unknown, final or not the network's to sign.
 pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
     match command {
+        TxCommand::Show(target) => show::run(target).await,
         TxCommand::DoubleSpend { to, target } => {
             // The keys are in the network's process.
             let control = RunningNetwork::find(&target.network)
@@ -55,7 +67,9 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
                 .services
                 .control()?;
             let how = DoubleSpend { to: to.clone() };
-            let spent = control.double_spend_with_report(target.txid, &how).await;
+            let spent = control
+                .double_spend_with_report(target.txid().await?, &how)
+                .await;
             let spent = spent.map_err(|error| Failure::of_request("no double spend", &error))?;
             let place = spent
                 .reorg
@@ -70,7 +84,7 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
             Ok(CommandOutput::new(json!(spent), text).warn(warning))
         }
         TxCommand::Drop(target) => {
-            let path = format!("transactions/{}", target.txid);
+            let path = format!("transactions/{}", target.txid().await?);
             let report: DroppedTransactions =
                 step::request(&target.network, Method::DELETE, &path, &json!({})).await?;
             let lines = report.dropped.iter().map(|it| format!("dropped {it}\n"));

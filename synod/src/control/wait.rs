@@ -4,11 +4,12 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use synod_api::HashHex;
+use synod_wallet::resolve::TxidPrefix;
 use tokio::time::timeout;
 
-use super::NetworkArgs;
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
+use super::{NetworkArgs, resolve};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -35,9 +36,9 @@ pub(crate) struct WaitTarget {
     /// A chain of at least this height.
     #[arg(long, value_name = "H")]
     pub(crate) height: Option<u32>,
-    /// Confirmations of this transaction.
+    /// Confirmations of this transaction, or of its fee bump.
     #[arg(long, value_name = "TXID")]
-    pub(crate) tx: Option<HashHex>,
+    pub(crate) tx: Option<TxidPrefix>,
     /// The same tip everywhere.
     #[arg(long)]
     pub(crate) synced: bool,
@@ -65,15 +66,44 @@ pub async fn run(args: &WaitArgs) -> Result<CommandOutput, Failure> {
             height: Some(height),
             ..
         } => Condition::Height(*height),
-        WaitTarget { tx: Some(txid), .. } => Condition::Transaction {
-            txid: *txid,
-            confirmations: args.conf,
-        },
+        WaitTarget { tx: Some(txid), .. } => {
+            let txid = resolve::txid(&args.network, txid).await?;
+            let left = args.timeout.saturating_sub(started.elapsed());
+            return for_payment(&mut network, txid, args.conf, left).await;
+        }
         WaitTarget { is_final: true, .. } => final_tip(&network.services).await?,
         _ => Condition::Synced,
     };
     let left = args.timeout.saturating_sub(started.elapsed());
     condition.wait(&mut network, left).await
+}
+
+/// Waits for the confirmations of a transaction, or of the fee bump that takes its place.
+pub(super) async fn for_payment(
+    network: &mut RunningNetwork,
+    requested: HashHex,
+    confirmations: u32,
+    limit: Duration,
+) -> Result<CommandOutput, Failure> {
+    let (started, mut txid) = (Instant::now(), requested);
+    loop {
+        let condition = Condition::Transaction {
+            txid,
+            confirmations,
+        };
+        let replaced = Box::pin(resolve::next_attempt(
+            network.services.clone(),
+            txid,
+            network.args.is_typed,
+        ));
+        tokio::select! {
+            reached = condition.wait(network, limit.saturating_sub(started.elapsed())) => {
+                let note = format!("{requested} was replaced by {txid}, which makes the same payment");
+                return Ok(reached?.warn((txid != requested).then_some(note)));
+            }
+            next = replaced => txid = next,
+        }
+    }
 }
 
 /// Returns the condition that the current tip is final.

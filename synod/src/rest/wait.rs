@@ -66,7 +66,7 @@ pub(super) async fn wait(
     let args = WaitArgs {
         target: WaitTarget {
             height: request.height,
-            tx: request.txid,
+            tx: request.txid.map(Into::into),
             synced: named == 0,
             is_final: request.is_final,
         },

@@ -101,7 +101,9 @@ pub struct UpArgs {
     /// The data directory; created if it is missing, otherwise its network is resumed.
     #[arg(long, env = "SYNOD_DATA", default_value = DEFAULT_DATA)]
     pub data: PathBuf,
-    /// Use the defaults for tests: --ephemeral, --ports auto, --mine manual, --max-data-bytes 100000, and under pow --preset regtest. Each is replaced by giving that option.
+    /// Keep nothing, use free ports, mine on request.
+    ///
+    /// These are the defaults for tests: --ephemeral, --ports auto, --mine manual, --max-data-bytes 100000, and under pow --preset regtest. Each is replaced by giving that option.
     #[arg(long)]
     pub test: bool,
     /// Keep nothing: the network's files are in memory where possible, and are deleted when it stops.
@@ -116,6 +118,9 @@ pub struct UpArgs {
     /// This is the process that `--detach` leaves running.
     #[arg(long, hide = true)]
     pub in_background: bool,
+    /// The process that started this one shows its output on a terminal.
+    #[arg(long, hide = true)]
+    pub(super) for_terminal: bool,
     /// How many nodes [default: 3, or as at the last start].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u16>,
@@ -152,9 +157,8 @@ pub struct UpArgs {
     /// How many miners compete, each at the next node [default: 1, or as at the last start].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_MINERS))]
     pub miners: Option<u16>,
-    /// A wallet of the wallet service that can pay without a password, and its first coins, such as shop=1btc; may be
-    /// given several times. Use it at /v1/wallets/NAME of that service; `synod wallet` has its own wallets.
-    #[arg(long, value_name = "NAME=AMOUNT", value_parser = parse_wallet)]
+    /// A wallet without a password for `synod wallet -w NAME` and /v1/wallets/NAME, such as bob or shop=1btc; can be repeated.
+    #[arg(long, value_name = "NAME[=AMOUNT]", value_parser = parse_wallet)]
     pub wallet: Vec<(String, AmountSat)>,
     /// Fixes the keys of a new network, and under pow its first blocks.
     #[arg(long)]
@@ -277,9 +281,11 @@ impl UpArgs {
 
 /// Reads a wallet's name and its first coins.
 fn parse_wallet(text: &str) -> Result<(String, AmountSat), String> {
-    let (name, amount) = text
-        .split_once('=')
-        .ok_or("expected NAME=AMOUNT, such as shop=1btc")?;
+    let (name, amount) = text.split_once('=').unwrap_or((text, "0"));
+    // The grammar of amounts has no zero, since no payment has.
+    if matches!(amount.trim(), "0" | "0btc" | "0sat") {
+        return Ok((name.trim().to_owned(), AmountSat::ZERO));
+    }
     let amount = parse_amount(amount, BareNumber::Satoshis).map_err(|error| error.to_string())?;
     Ok((name.trim().to_owned(), amount))
 }

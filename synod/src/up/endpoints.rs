@@ -83,8 +83,10 @@ pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs
         format!("{}\n", output::document(Some(&output), None))
     } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)
+    } else if args.for_terminal || std::io::stdout().is_terminal() {
+        screen::banner(endpoints, link, args)
     } else {
-        screen::table(endpoints, link, args, std::io::stdout().is_terminal())
+        screen::table(endpoints, link, args)
     };
     // Standard output may be closed; the network keeps running.
     let _ = std::io::stdout().write_all(text.as_bytes());

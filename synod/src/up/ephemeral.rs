@@ -15,13 +15,14 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, symlink};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_primitives::hex;
-use synod_service::DataDir;
+use synod_service::{DataDir, DataDirError};
 
 use super::delete::{LOCK_FILE, remove_lock};
 use super::interfaces::CONF_FILE;
 use super::ownership::check_free;
+use super::screen::{data_option, start_afresh};
 use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, SPEC_FILE};
 
 /// Linux's file system in memory.
@@ -56,8 +57,15 @@ impl NetworkFiles {
 
     fn open_with(path: &Path, is_ephemeral: bool, memory: &Path) -> Result<Self> {
         let is_created = !path.exists();
+        let named = DataDir::open(path).map_err(|error| match error {
+            DataDirError::InUse(_) => {
+                let flag = data_option(path);
+                anyhow!("{error}; `synod status{flag}` shows its network, and `synod down{flag}` stops it")
+            }
+            DataDirError::Io { .. } => error.into(),
+        })?;
         let mut files = Self {
-            named: DataDir::open(path)?,
+            named,
             ephemeral: None,
             is_created,
         };
@@ -68,7 +76,8 @@ impl NetworkFiles {
         }
         ensure!(
             !path.join(SEED_FILE).exists(),
-            "{name} holds a durable network, which an ephemeral one does not replace; choose another directory with --data"
+            "{name} holds a durable network, which an ephemeral one does not replace; {}",
+            start_afresh(path)
         );
         for name in LINKED.into_iter().chain([EPHEMERAL_FOLDER]) {
             check_free(&path.join(name)).inspect_err(|_| drop(remove_lock(path)))?;

@@ -15,10 +15,11 @@ use crate::failure::{Exit, Failure};
 use crate::text_file;
 
 /// The options that control how the command runs and do not describe the network.
-const ONLY_TYPED: [&str; 6] = [
+const ONLY_TYPED: [&str; 7] = [
     "config",
     "detach",
     "in-background",
+    "for-terminal",
     "ci",
     "json",
     "until-input-ends",

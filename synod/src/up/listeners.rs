@@ -124,7 +124,7 @@ struct ServiceCounts {
 
 pub(super) async fn bind_port(port: u16) -> Result<TcpListener> {
     let bound = bind(SocketAddr::from(([127, 0, 0, 1], port))).await;
-    bound.map_err(|error| anyhow!("{error}, or --ports auto"))
+    bound.map_err(|error| anyhow!("{error}, or --ports auto; if another network has it, `synod down` in that network's directory frees it"))
 }
 
 /// Binds the port of the control plane.

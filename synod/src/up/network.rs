@@ -15,6 +15,7 @@ use super::difficulty;
 use super::members;
 use super::memory::ServiceMemory;
 use super::miners;
+use super::screen::start_afresh;
 use super::sealing::{self, Choices, Sealing};
 use super::{ownership, secrets};
 use crate::control::time::{check_time, reason_for_running_clock};
@@ -280,13 +281,15 @@ fn check(
     if let Some(engine) = engine.filter(|engine| engine.name != holds) {
         let asked = engine.name;
         bail!(
-            "{path} holds a network of engine {holds}, not of {asked}; choose another directory with --data"
+            "{path} holds a network of engine {holds}, not of {asked}; {}",
+            start_afresh(&args.data)
         );
     }
     if let Some(preset) = preset.filter(|preset| preset.name() != spec.name) {
         let (name, asked) = (&spec.name, preset.name());
         bail!(
-            "{path} holds a network of {name}, not of {asked}; choose another directory with --data"
+            "{path} holds a network of {name}, not of {asked}; {}",
+            start_afresh(&args.data)
         );
     }
     let bonds = spec.consensus.bootstrap_seal.as_ref();
@@ -317,7 +320,8 @@ fn check(
     ];
     if let Some((flag, _)) = differs.iter().find(|(_, differs)| *differs) {
         bail!(
-            "{flag} is fixed when a network is made, and the one in {path} has another value; choose another directory with --data"
+            "{flag} is fixed when a network is made, and the one in {path} has another value; {}",
+            start_afresh(&args.data)
         );
     }
     Ok(())

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io::Write as _;
+use std::path::Path;
 
-use synod_api::endpoints::{AllEndpoints, CompatEndpoints};
+use synod_api::endpoints::AllEndpoints;
 use synod_chainspec::ChainSpec;
 
 use super::args::UpArgs;
@@ -21,15 +22,8 @@ pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
 }
 
 /// Returns the table of endpoints and what to do next. `link` authorizes a browser to operate the network.
-pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: bool) -> String {
+pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let endpoints = &all.services;
-    let bold = |text: &str| {
-        if has_colour {
-            format!("\x1b[1m{text}\x1b[0m")
-        } else {
-            text.to_owned()
-        }
-    };
     let mut rows: Vec<(String, String, &str)> = vec![
         (
             "explorer".to_owned(),
@@ -67,39 +61,22 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: b
         endpoints.wallet.url.clone(),
         "REST with a token, /docs",
     ));
-    rows.extend(interface_rows(&all.compat));
-    if let Some(url) = &endpoints.nigiri {
-        let what = "for scripts of Nigiri's: /faucet, /tx";
-        rows.push(("nigiri".to_owned(), url.clone(), what));
-    }
-    if let Some(control) = &endpoints.control {
-        rows.push((
-            "control".to_owned(),
-            control.url.clone(),
-            "REST with a token, /docs",
-        ));
-    }
+    rows.extend(interface_rows(all));
     let widest = rows.iter().map(|(name, ..)| name.len()).max().unwrap_or(0);
     let url_width = rows.iter().map(|(_, url, _)| url.len()).max().unwrap_or(0);
     let mut out = String::new();
-    let seconds = endpoints.ready_ms as f64 / 1000.0;
-    let engine = &endpoints.engine;
-    let head = match endpoints.network.as_str() {
-        // This preset is shared by all engines without mining.
-        "sealed" => format!("{engine} network is up after {seconds:.2} s"),
-        name => format!("{name} is up after {seconds:.2} s with {engine}"),
-    };
     // Writing to a string does not fail.
-    let _ = writeln!(out, "\n{}   chain id {}\n", bold(&head), endpoints.chain_id);
+    let _ = writeln!(
+        out,
+        "\n{}   chain id {}\n",
+        headline(all),
+        endpoints.chain_id
+    );
     for (name, url, what) in rows {
         let _ = writeln!(out, "  {name:<widest$}  {url:<url_width$}  {what}");
     }
     let data = args.data.display();
-    let flag = if args.data.as_os_str() == DEFAULT_DATA {
-        String::new()
-    } else {
-        format!(" --data {data}")
-    };
+    let flag = data_flag(args);
     let _ = writeln!(out, "\n  operate        {link}");
     let _ = writeln!(out, "  data, tokens   {data}/{ENDPOINTS_FILE}");
     let _ = writeln!(out, "  coins          synod faucet ADDRESS 0.5btc{flag}");
@@ -113,21 +90,86 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs, has_colour: b
             node.data
         );
     }
+    let _ = writeln!(out, "  stop           {}\n", how_to_stop(args));
+    out
+}
+
+/// Returns what a terminal shows instead of the table.
+pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
+    let (ends, flag) = (&all.services, data_flag(args));
+    let next = match &args.wallet[..] {
+        [] => format!("synod wallet create alice{flag} && synod faucet alice 1btc{flag}"),
+        [(payer, funds), (payee, _), ..] if funds.to_sat() >= 100_000 => {
+            format!("synod wallet -w {payer} send {payee} 10000sat{flag}")
+        }
+        [(name, _), ..] => format!("synod faucet {name} 0.5btc{flag}"),
+    };
+    let rows = [
+        ("explorer", ends.explorer.url.clone()),
+        ("operate", link.to_owned()),
+        ("wallet API", format!("{}/docs", ends.wallet.url)),
+        ("API token", format!("eval \"$(synod env{flag})\"")),
+        ("services", format!("synod status{flag}")),
+        ("stop", how_to_stop(args)),
+    ];
+    let rows = rows
+        .map(|(name, value)| format!("  {name:<12}{value}\n"))
+        .concat();
+    format!(
+        "\n\x1b[1m{}\x1b[0m\n\n{rows}\nNext:\n  {next}\n\n",
+        headline(all)
+    )
+}
+
+fn headline(all: &AllEndpoints) -> String {
+    let seconds = all.services.ready_ms as f64 / 1000.0;
+    let engine = &all.services.engine;
+    match all.services.network.as_str() {
+        // This preset is shared by all engines without mining.
+        "sealed" => format!("{engine} network is up after {seconds:.2} s"),
+        name => format!("{name} is up after {seconds:.2} s with {engine}"),
+    }
+}
+
+fn how_to_stop(args: &UpArgs) -> String {
+    let flag = data_flag(args);
     let stop = if args.in_background {
         format!("synod down{flag}")
     } else {
         "Ctrl-C".to_owned()
     };
-    let then = if args.ephemeral {
-        "nothing is kept".to_owned()
+    if args.ephemeral {
+        format!("{stop}; nothing is kept")
     } else {
-        format!("the next `synod up{flag}` continues from here")
-    };
-    let _ = writeln!(out, "  stop           {stop}; {then}\n");
-    out
+        format!("{stop}; the next `synod up{flag}` continues from here")
+    }
 }
 
-fn interface_rows(compat: &CompatEndpoints) -> Vec<(String, String, &'static str)> {
+fn data_flag(args: &UpArgs) -> String {
+    if args.data.as_os_str() == DEFAULT_DATA {
+        String::new()
+    } else {
+        data_option(&args.data)
+    }
+}
+
+/// Returns ` --data DIR`, quoted for a shell.
+pub(super) fn data_option(data: &Path) -> String {
+    let path = data.to_string_lossy();
+    format!(" --data {}", shlex::try_quote(&path).unwrap_or_default())
+}
+
+/// Returns the ways to get a new network when a directory holds another.
+pub(super) fn start_afresh(data: &Path) -> String {
+    format!(
+        "choose another directory with --data, or erase that network and its wallets with `synod down --delete{}`",
+        data_option(data)
+    )
+}
+
+/// Returns the name, URL and purpose of each interface that has no status of its own.
+pub(crate) fn interface_rows(all: &AllEndpoints) -> Vec<(String, String, &'static str)> {
+    let (endpoints, compat) = (&all.services, &all.compat);
     let rpc = compat
         .rpc
         .iter()
@@ -139,6 +181,18 @@ fn interface_rows(compat: &CompatEndpoints) -> Vec<(String, String, &'static str
         .iter()
         .map(|url| ("electrum", url, "the Electrum protocol"));
     let rows = rpc.chain(zmq).chain(electrum);
-    rows.map(|(name, url, what)| (name.to_owned(), url.clone(), what))
-        .collect()
+    let mut rows =
+        Vec::from_iter(rows.map(|(name, url, what)| (name.to_owned(), url.clone(), what)));
+    if let Some(url) = &endpoints.nigiri {
+        let what = "for scripts of Nigiri's: /faucet, /tx";
+        rows.push(("nigiri".to_owned(), url.clone(), what));
+    }
+    if let Some(control) = &endpoints.control {
+        rows.push((
+            "control".to_owned(),
+            control.url.clone(),
+            "REST with a token, /docs",
+        ));
+    }
+    rows
 }

@@ -69,7 +69,7 @@ pub(super) async fn open(
     for (name, amount) in &funds {
         let paid = fs::read_to_string(folder.join(name))?;
         ensure!(
-            paid.is_empty() || paid == amount.to_sat().to_string(),
+            paid.is_empty() || amount.to_sat() == 0 || paid == amount.to_sat().to_string(),
             "the wallet {name} has got its first coins already ({paid}sat); send it more with `synod faucet`"
         );
     }

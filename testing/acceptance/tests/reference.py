@@ -32,9 +32,19 @@ def table(headings, rows):
     return "\n".join([cells(headings), "|" + "---|" * len(headings), *map(cells, rows)])
 
 
+def compact(text):
+    """Puts each description of a long help on the line of its option."""
+    def aligned(section):
+        rows = [(head, " ".join(body.split())) for head, body in re.findall(r"^( {2,6}\S.*)\n((?: {10}.*\n|\n)*)", section[0], re.M)]
+        width = max(len(head) for head, _ in rows)
+        return "".join(f"{head:{width}}  {body}\n" for head, body in rows)
+
+    return re.sub(r"(?<=:\n)(?:\n? {2,6}\S.*\n(?:\n? {10}.*\n)+)+", aligned, text)
+
+
 def helps(command):
-    """What a command and all below it say with `-h`, by their names."""
-    text = re.sub(r"(\[env: \w+)=[^]]*", r"\1", help_of(command, "-h"))
+    """What a command and all below it say with `--help`, by their names."""
+    text = re.sub(r"(\[env: \w+)=[^]]*", r"\1", compact(help_of(command)))
     listed = re.search(r"^Commands:\n((?: .*\n)+)", text, re.M)
     found = {command: text}
     if command == "synod wallet":
@@ -65,7 +75,7 @@ def manual(program):
 def commands():
     parts = [part for program in PROGRAMS for part in manual(program)]
     introduction = (
-        "What each command says with `-h`; `--help` may say more. Options that all commands of a program have stand with the program. "
+        "What each command says with `--help`. Options that all commands of a program have stand with the program. "
         "Those of `synod-lightning` are in [lightning.md](../lightning.md#run-a-node)."
     )
     return page("Commands", introduction, parts)

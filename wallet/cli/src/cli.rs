@@ -3,7 +3,6 @@
 use std::{ffi::OsString, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use synod_wallet_hot::explorer::Explorer;
 use synod_wallet_offline::{
     cli::{CommonArgs, GLOBAL_OPTIONS, exit_codes, parse},
     commands::{
@@ -64,17 +63,21 @@ enum Command {
     List,
     /// Show a wallet's descriptors and other public information
     Info(wallets::InfoArgs),
-    /// Generate, list, verify and display addresses
-    #[command(subcommand)]
-    Address(address::AddressCommand),
+    /// Show an unused address, or generate, list and verify addresses
+    #[command(alias = "receive")]
+    Address {
+        #[command(subcommand)]
+        command: Option<address::AddressCommand>,
+    },
     /// Show the balance
-    Balance,
+    Balance(wallets::InfoArgs),
     /// List transactions, or export them as CSV
     History(history::HistoryArgs),
     /// List, freeze and unfreeze coins, and release those reserved by a PSBT
     #[command(subcommand)]
     Utxo(money::UtxoCommand),
     /// Send a payment
+    #[command(aliases = ["pay", "transfer"])]
     Send(send::SendArgs),
     /// Move the coins of private keys (WIF, descriptors) into this wallet
     Sweep(sweep::SweepArgs),
@@ -156,7 +159,12 @@ pub fn run() -> ExitCode {
 
 /// Runs a command line, whose hints name `program`.
 pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
-    let (mut cli, as_json) = match parse::<Cli>(help::grouped(Cli::command(), program), words) {
+    let layout = if help::is_brief(&words) {
+        help::brief
+    } else {
+        help::grouped
+    };
+    let (mut cli, as_json) = match parse::<Cli>(layout(Cli::command(), program), words) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };
@@ -164,6 +172,9 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
     if is_service {
         // `serve` has its own `--data`: the directory of its token.
         cli.network.data = None;
+    }
+    if let Command::Info(args) | Command::Balance(args) = &cli.command {
+        cli.common.home.wallet = args.name.clone().or(cli.common.home.wallet);
     }
     let invocation = Invocation::new(program, &cli.common)
         .with(
@@ -197,9 +208,7 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
 }
 
 /// Selects the network and the wallet directory.
-fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, Network), Failure> {
-    let mut session = cli.common.session()?;
-    session.opened = Some(label::take_sealed);
+fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
     let network = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
     // These could store a payment for the network that was used last, or would never reach the selected one.
     if matches!(
@@ -217,42 +226,71 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<(HotSession, Network), 
             | Command::Restore(_)
             | Command::Serve(_)
     );
-    if let Command::Info(args) = &cli.command {
-        session.wallet = args.name.clone().or(session.wallet);
-    }
-    if !is_about_directory {
-        network.find_seeded(&mut session, cli.network.offline)?;
-    }
-    let seeded_wallets = match cli.command {
-        Command::Tx(_) => network.seeded_sessions(&session),
-        _ => Vec::new(),
-    };
-    session.network = Some(network.name.clone());
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
-    let explorer = Explorer::new(&network.explorer, timeout)
-        .map_err(|e| synod_wallet_hot::failure::explorer_failure(&e))?
-        .expecting(network.expected.clone());
-    let hot = HotSession {
-        session,
-        explorer,
-        local_network: network.identity.clone(),
-        seeded_wallets,
-        offline: cli.network.offline,
-        as_json: cli.common.json,
-        invocation: invocation.clone(),
-    };
-    Ok((hot, network))
+    let mut hot = HotSession::new(&cli.common, network, timeout, invocation.clone())?;
+    hot.offline = cli.network.offline;
+    if !is_about_directory {
+        hot.select_wallet()?;
+    }
+    Ok(hot)
+}
+
+/// Suggests a wallet of the network when the user has none. It is never selected by default, since it could then pay by accident.
+fn suggest_wallet(hot: &HotSession, failure: Failure) -> Failure {
+    if failure.code() == "wallet-not-found"
+        && hot.session.wallet.is_none()
+        && let Some(name) = hot.network_names().first()
+    {
+        return failure.hint(format!(
+            "select a wallet of the network, as with -w {name}; `synod-wallet list` shows them"
+        ));
+    }
+    failure
 }
 
 async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
     if let Command::Serve(args) = &mut cli.command {
         args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
     }
-    let (hot, network) = session(&cli, invocation)?;
-    match cli.command {
+    let hot = session(&cli, invocation)?;
+    let mut names = match &cli.command {
+        Command::List => Vec::from_iter(hot.network_names()),
+        Command::Create(args) => vec![args.name.clone()],
+        _ => Vec::from_iter(
+            hot.session
+                .home
+                .find(hot.session.wallet.as_deref())
+                .map(|(name, _)| name.as_str().to_owned()),
+        ),
+    };
+    let what = match &cli.command {
+        // It names its recipient.
+        Command::Send(_) => None,
+        Command::Bump(_) => Some("Replaced the payment"),
+        Command::Cancel(_) => Some("Sent the cancellation"),
+        _ => Some("Sent the transaction"),
+    };
+    // The warning precedes the review of a payment. That of `create` has to follow the command.
+    if !hot.as_json && !matches!(cli.command, Command::Create(_)) {
+        for warning in names.drain(..).filter_map(|name| hot.name_clash(&name)) {
+            eprintln!("warning: {}", invocation.complete_text(&warning));
+        }
+    }
+    let outcome = Box::pin(dispatch(hot.clone(), cli.command)).await;
+    let mut output = outcome.map_err(|failure| suggest_wallet(&hot, failure))?;
+    if let Some(what) = what {
+        output = hot.announce(output, what);
+    }
+    Ok(output.warn_all(names.iter().filter_map(|name| hot.name_clash(name))))
+}
+
+async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> {
+    match command {
         Command::Create(args) => create::run(&hot, &args).await,
-        Command::Address(command) => address::run(&hot, &command).await,
-        Command::Balance => money::balance(&hot).await,
+        Command::Address { command } => {
+            address::run(&hot, &command.unwrap_or(address::AddressCommand::Unused)).await
+        }
+        Command::Balance(_) => money::balance(&hot).await,
         Command::History(args) => history::run(&hot, &args).await,
         Command::Label(command) => label::run(&hot, &command).await,
         Command::Rename(args) => manage::rename(&hot, &args).await,
@@ -274,9 +312,9 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
-        Command::Serve(args) => serve::run(&hot, &args, network).await,
+        Command::Serve(args) => serve::run(&hot, &args, hot.local.clone()).await,
         Command::Sync(args) => money::sync(&hot, &args).await,
-        Command::List => wallets::list(&hot.session),
+        Command::List => wallets::list(&hot.session, &hot.network_wallets()),
         Command::Info(args) => wallets::show(&hot.session, &args),
         Command::Message(command) => message::run(&hot.session, &command),
         Command::Signer(command) => signer::run(&command),

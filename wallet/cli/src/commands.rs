@@ -14,6 +14,7 @@ pub(crate) mod money;
 pub(crate) mod payees;
 pub(crate) mod payout;
 pub(crate) mod psbt;
+mod recipients;
 pub(crate) mod record;
 pub(crate) mod recover;
 pub(crate) mod reserves;
@@ -25,29 +26,82 @@ pub(crate) mod submit;
 pub(crate) mod sweep;
 pub(crate) mod tx;
 
+use std::{io::IsTerminal as _, time::Duration};
+
 use synod_wallet_core::descriptors::Descriptors;
 use synod_wallet_hot::{
-    explorer::{Explorer, identity::NetworkIdentity},
+    explorer::Explorer,
     failure::{explorer_failure, failure},
     hot::{HotWallet, NetworkSource},
 };
-use synod_wallet_offline::{commands::Session, exit::Failure, hints::Invocation, home::WalletName};
+use synod_wallet_offline::{
+    cli::CommonArgs, commands::Session, exit::Failure, hints::Invocation, home::WalletName,
+    output::Output,
+};
+
+use crate::network::Network;
 
 /// What a hot command runs in.
 #[derive(Debug, Clone)]
 pub(crate) struct HotSession {
     pub(crate) session: Session,
     pub(crate) explorer: Explorer,
+    /// The session of the user's wallet directory; `session` may be that of the network's.
+    pub(crate) own: Session,
     /// The network according to its data directory.
-    pub(crate) local_network: Option<NetworkIdentity>,
-    /// The wallets of `synod up --wallet` that `tx` commands search for a transaction.
-    pub(crate) seeded_wallets: Vec<Session>,
+    pub(crate) local: Network,
     pub(crate) offline: bool,
     pub(crate) as_json: bool,
     pub(crate) invocation: Invocation,
 }
 
 impl HotSession {
+    pub(crate) fn new(
+        args: &CommonArgs,
+        network: Network,
+        timeout: Duration,
+        invocation: Invocation,
+    ) -> Result<Self, Failure> {
+        let mut session = args.session()?;
+        session.opened = Some(label::take_sealed);
+        session.network = Some(network.name.clone());
+        let explorer = Explorer::new(&network.explorer, timeout)
+            .map_err(|e| explorer_failure(&e))?
+            .expecting(network.expected.clone());
+        Ok(Self {
+            own: session.clone(),
+            session,
+            explorer,
+            local: network,
+            offline: false,
+            as_json: args.json,
+            invocation,
+        })
+    }
+
+    /// On a terminal, adds to the txid of a payment what happened, and a link to the explorer.
+    pub(crate) fn announce(&self, output: Output, what: &str) -> Output {
+        let Some(txid) = output
+            .sent_txid()
+            .filter(|_| std::io::stdout().is_terminal())
+        else {
+            return output;
+        };
+        let headline = match output.data()["fee_sat"].as_u64() {
+            _ if output.data()["is_repeat"] == true => {
+                "This request was sent before; nothing was paid again".to_owned()
+            }
+            Some(fee) => format!("{what}, with a fee of {fee} sat"),
+            None => what.to_owned(),
+        };
+        let link = self
+            .local
+            .pages
+            .as_ref()
+            .map(|pages| format!("\n{pages}/tx/{txid}"));
+        output.map_text(|text| format!("{headline}:\n{text}{}", link.unwrap_or_default()))
+    }
+
     /// Opens the selected wallet.
     pub(crate) async fn wallet(&self) -> Result<HotWallet, Failure> {
         let public = self.session.public_wallet()?;
@@ -66,12 +120,13 @@ impl HotSession {
         let source = NetworkSource {
             explorer: &self.explorer,
             is_offline: self.offline,
-            local: self.local_network.as_ref(),
+            local: self.local.identity.as_ref(),
         };
-        // The database of a seeded wallet is reverted and deleted with its network.
-        let opened = match self.session.seeded {
-            Some(_) => HotWallet::open(directory, name, descriptors, birthday).await,
-            None => HotWallet::open_on(directory, name, descriptors, birthday, source).await,
+        // The database of a network's wallet is reverted and deleted with it.
+        let opened = if self.is_network_wallet() {
+            HotWallet::open(directory, name, descriptors, birthday).await
+        } else {
+            HotWallet::open_on(directory, name, descriptors, birthday, source).await
         };
         opened.map_err(failure)
     }

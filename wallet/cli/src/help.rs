@@ -3,6 +3,13 @@
 use std::fmt::Write as _;
 
 use clap::Command;
+pub use synod_wallet_offline::help::{hide_options, is_brief, print, suggest};
+use synod_wallet_offline::output::wrap;
+
+/// The commands that `-h` describes.
+const COMMON: [&str; 10] = [
+    "create", "list", "address", "balance", "send", "history", "tx", "bump", "psbt", "stake",
+];
 
 const GROUPS: [(&str, &[&str]); 7] = [
     (
@@ -42,7 +49,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const EXAMPLE: [&str; 4] = [
     "create shop",
     "address new --label \"Invoice 17\"",
-    "send --to ADDRESS:0.001btc --label Rent",
+    "send ADDRESS 0.001btc --label Rent",
     "history",
 ];
 
@@ -65,6 +72,42 @@ pub fn list_commands(command: &Command, groups: &[(&str, &[&str])]) -> String {
         }
     }
     list
+}
+
+/// Makes the help describe the common commands, only name the others, and end with `rest`.
+pub fn overview(command: Command, common: &[&str], rest: &str) -> Command {
+    let mut list = String::new();
+    for listed in common
+        .iter()
+        .filter_map(|name| command.find_subcommand(name))
+    {
+        let _ = writeln!(
+            list,
+            "  {:<8} {}",
+            listed.get_name(),
+            listed.get_about().unwrap_or_default()
+        );
+    }
+    let others = command
+        .get_subcommands()
+        .map(Command::get_name)
+        .filter(|name| !common.contains(name));
+    let others = wrap(
+        &format!("More (see --help): {}", Vec::from_iter(others).join(", ")),
+        2,
+    );
+    command.help_template(format!(
+        "{{usage-heading}} {{usage}}\n\nCommands:\n{list}\n{others}\n\n{rest}"
+    ))
+}
+
+/// Returns the wallet's command line with the help of `-h`.
+pub(crate) fn brief(command: Command, program: &str) -> Command {
+    let rest = format!(
+        "Options: -w NAME selects a wallet, --yes skips prompts, --json prints JSON\n\
+         Example: {program} -w alice send bob 0.1btc"
+    );
+    overview(command, &COMMON, &rest)
 }
 
 /// Replaces the flat list of commands by the groups, and adds an example that runs `program`.

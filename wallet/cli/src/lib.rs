@@ -5,5 +5,6 @@ mod commands;
 pub mod help;
 mod interrupt;
 pub mod network;
+pub mod resolve;
 
 pub use synod_wallet_offline::io::confirm;

@@ -17,9 +17,7 @@ use synod_wallet_hot::explorer::{
     identity::{ExpectedNetwork, Instance, NetworkIdentity},
 };
 use synod_wallet_offline::{
-    commands::Session,
     exit::{Exit, Failure},
-    home::{Home, WalletName},
     io::read_text,
 };
 
@@ -40,7 +38,7 @@ pub const SEEDED_FOLDER: &str = "wallet/seeded";
 /// The folder, or the link to one, that holds all files of an ephemeral network.
 pub const EPHEMERAL_FOLDER: &str = "ephemeral-network";
 /// The wallet directory of a network's wallet service.
-const SERVICE_WALLETS: &str = "wallet/wallets";
+pub(crate) const SERVICE_WALLETS: &str = "wallet/wallets";
 /// The mode bits of the group and of other users.
 const OTHERS_PERMISSIONS: u32 = 0o077;
 const MAX_ENDPOINTS_BYTES: usize = 1 << 20;
@@ -95,6 +93,7 @@ pub fn socket_path(data: &Path) -> io::Result<(PathBuf, File)> {
 }
 
 /// The selected network.
+#[derive(Debug, Clone)]
 pub(crate) struct Network {
     /// The URL of its Esplora API.
     pub(crate) explorer: String,
@@ -105,7 +104,9 @@ pub(crate) struct Network {
     /// What the explorer must serve; `None` if the user has chosen only a URL.
     pub(crate) expected: Option<ExpectedNetwork>,
     /// The folder with its files.
-    files: Option<PathBuf>,
+    pub(crate) files: Option<PathBuf>,
+    /// The URL of its explorer's pages.
+    pub(crate) pages: Option<String>,
 }
 
 impl Network {
@@ -149,49 +150,6 @@ impl Network {
         }
     }
 
-    /// Points a session at the network's wallet of the selected name, unless the user has one of that name.
-    pub(crate) fn find_seeded(
-        &self,
-        session: &mut Session,
-        is_offline: bool,
-    ) -> Result<(), Failure> {
-        if let (Some(files), Some(name)) = (&self.files, &session.wallet)
-            && WalletName::parse(name)
-                .is_ok_and(|name| matches!(session.home.kind(&name), Ok(None)))
-            && files.join(SEEDED_FOLDER).join(name).is_file()
-        {
-            // Correctness: its database must not sync with another network that has taken the port.
-            if !is_offline && !is_running(files) {
-                let message = format!("the network of wallet '{name}' is not running");
-                return Err(Failure::new(Exit::Unreachable, "no-network", message)
-                    .hint("start it with `synod up`, or add --offline"));
-            }
-            session.home = Home::new(files.join(SERVICE_WALLETS));
-            session.seeded = Some((files.join(SEED_FILE), name.clone()));
-        }
-        Ok(())
-    }
-
-    /// Returns a session for the selected wallet if it is the network's, or without a selection for each of those.
-    pub(crate) fn seeded_sessions(&self, session: &Session) -> Vec<Session> {
-        if session.seeded.is_some() {
-            return vec![session.clone()];
-        }
-        let (Some(files), None) = (&self.files, &session.wallet) else {
-            return Vec::new();
-        };
-        let Ok(entries) = fs::read_dir(files.join(SEEDED_FOLDER)) else {
-            return Vec::new();
-        };
-        let sessions = entries.filter_map(|entry| {
-            let mut session = session.clone();
-            session.wallet = Some(entry.ok()?.file_name().into_string().ok()?);
-            self.find_seeded(&mut session, false).ok()?;
-            session.seeded.is_some().then_some(session)
-        });
-        sessions.collect()
-    }
-
     /// Finds the nearest endpoints file, as `synod up --out` writes it.
     fn of_nearest_file(here: &Path) -> Option<Self> {
         // Security: in a shared folder any user could name an explorer. Only its owner can read a private file.
@@ -201,7 +159,7 @@ impl Network {
             .find_map(|folder| Self::of_directory(folder).ok())
     }
 
-    fn of_directory(data: &Path) -> Result<Self, String> {
+    pub(crate) fn of_directory(data: &Path) -> Result<Self, String> {
         let missing = |cause: &dyn std::fmt::Display| {
             format!("there is no network in {}: {cause}", data.display())
         };
@@ -230,6 +188,7 @@ impl Network {
             ));
         }
         network.files = Some(files);
+        network.pages = Some(endpoints.explorer.url);
         Ok(network)
     }
 
@@ -243,15 +202,16 @@ impl Network {
             identity: None,
             expected: None,
             files: None,
+            pages: None,
         }
     }
 }
 
-fn is_running(files: &Path) -> bool {
+pub(crate) fn is_running(files: &Path) -> bool {
     socket_path(files).is_ok_and(|(path, _folder)| UnixStream::connect(path).is_ok())
 }
 
-fn no_network(reason: &str) -> Failure {
+pub(crate) fn no_network(reason: &str) -> Failure {
     Failure::new(Exit::Unreachable, "no-network", reason)
         .hint("start one with `synod up`, or correct --data or SYNOD_DATA")
 }

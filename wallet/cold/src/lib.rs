@@ -99,7 +99,7 @@ fn execute(cli: Cli) -> Result<Output, Failure> {
     let session = cli.common.session()?;
     match cli.command {
         Command::Create(args) => create::run(&session, &args),
-        Command::List => wallets::list(&session),
+        Command::List => wallets::list(&session, &[]),
         Command::Info(args) => wallets::show(&session, &args),
         Command::Address(command) => address::run(&session, &command),
         Command::Psbt(command) => psbt::run(&session, &command),

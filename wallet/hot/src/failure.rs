@@ -73,7 +73,7 @@ pub fn explorer_failure(error: &ExplorerError) -> Failure {
     let failure = Failure::new(exit, error.code(), error);
     match error {
         ExplorerError::Unreachable { .. } => failure.hint(
-            "set the URL with --explorer or SYNOD_EXPLORER, or use stored data with --offline",
+            "start a network with `synod up`, set the URL with --explorer or SYNOD_EXPLORER, or use stored data with --offline",
         ),
         _ => failure,
     }

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::{
     commands::Session,
     exit::{Exit, Failure},
+    help,
     home::{Home, HomeArgs},
     output::{self, Output},
     password::PasswordArgs,
@@ -62,8 +63,23 @@ pub fn parse<C: FromArgMatches>(
     words: Vec<OsString>,
 ) -> Result<(C, bool), ExitCode> {
     let as_json = words.iter().any(|word| word == "--json");
+    let is_brief = help::is_brief(&words);
+    let has_command = words
+        .iter()
+        .skip(1)
+        .any(|word| command.find_subcommand(word).is_some());
+    let command = if is_brief {
+        help::hide_options(command, is_rare)
+    } else {
+        command
+    };
     command
         .try_get_matches_from(words)
+        .map_err(|error| {
+            help::suggest(error, |name| {
+                tip(name).filter(|_| !has_command).map(str::to_owned)
+            })
+        })
         .and_then(|matches| C::from_arg_matches(&matches))
         .map(|cli| (cli, as_json))
         .map_err(|error| {
@@ -79,13 +95,50 @@ pub fn parse<C: FromArgMatches>(
                 return ExitCode::from(Exit::Usage.number());
             }
             // Help and version go to standard output and end with 0.
-            let shown = error.print().is_ok();
+            let shown = help::print(&error, is_brief).is_ok();
             ExitCode::from(if shown && !error.use_stderr() {
                 0
             } else {
                 Exit::Usage.number()
             })
         })
+}
+
+/// Returns whether `-h` omits an option. The errors that call for one of these name it.
+fn is_rare(option: &str) -> bool {
+    ["allow-", "password-", "explorer"]
+        .iter()
+        .any(|prefix| option.starts_with(prefix))
+        || matches!(
+            option,
+            "data"
+                | "offline"
+                | "max-inputs"
+                | "recovery-path"
+                | "no-retry"
+                | "restored"
+                | "unconfirmed"
+                | "fee-from-amount"
+                | "encoding"
+        )
+}
+
+fn tip(command: &str) -> Option<&'static str> {
+    Some(match command {
+        "new" | "init" => "`create NAME` creates a wallet",
+        "recover" | "import" => {
+            "use `create NAME --recover` for seed words, `create NAME --watch-only FILE` for public keys, `restore FILE` for a backup"
+        }
+        "use" | "select" | "switch" | "load" => {
+            "`-w NAME` selects a wallet for one command, `export SYNOD_WALLET=NAME` for all"
+        }
+        "sign" => "use `psbt sign FILE` or `message sign`",
+        "broadcast" => "use `synod wallet tx broadcast FILE`",
+        "delegate" | "validators" => {
+            "use `synod wallet stake validators`, then `synod wallet stake delegate AMOUNT --delegate KEY`"
+        }
+        _ => return None,
+    })
 }
 
 /// Returns the table of exit codes.

@@ -147,8 +147,8 @@ impl Session {
             return Err(Failure::new(Exit::Refused, "watch-only", message)
                 .hint("`synod-wallet(hot) psbt create --to ADDRESS:AMOUNT -o pay.psbt` creates a PSBT to sign where the keys are; if they are on this machine, select them with --dir and -w"));
         }
-        let password = self.password.read()?;
-        Ok(self.open(&name, &password)?)
+        self.password
+            .retrying(|| Ok(self.open(&name, &self.password.read()?)?))
     }
 
     fn open(&self, name: &WalletName, password: &str) -> Result<Keystore, KeystoreError> {

@@ -208,6 +208,9 @@ impl From<PsbtError> for Failure {
         let findings = match &error {
             PsbtError::Refused(findings) => findings,
             PsbtError::Codes(codes) => return failure.maybe_hint(codes.hint()),
+            PsbtError::Incomplete(_) => return failure.hint(
+                "each missing signer runs `synod-wallet psbt sign FILE -o SIGNED` where the keys are",
+            ),
             _ => return failure,
         };
         let flags: Option<Vec<&str>> = findings.iter().map(psbt::Finding::flag).collect();

@@ -13,6 +13,7 @@ pub mod backup;
 pub mod cli;
 pub mod commands;
 pub mod exit;
+pub mod help;
 pub mod hints;
 pub mod home;
 pub mod io;

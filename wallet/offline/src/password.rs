@@ -17,6 +17,9 @@ use crate::{
     secret_prompt,
 };
 
+/// How often a password is prompted for before a command fails.
+const MAX_PROMPTS: usize = 3;
+
 /// The sources of a password; without any it is prompted for.
 #[derive(Debug, Clone, Default, Args)]
 #[group(id = "password", multiple = false)]
@@ -65,6 +68,24 @@ impl PasswordArgs {
         !self.password_stdin && self.password_fd.is_none() && self.password_file.is_none()
     }
 
+    /// Runs something that prompts for a password, and again if that was mistyped.
+    pub(crate) fn retrying<T>(
+        &self,
+        mut attempt: impl FnMut() -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let is_mistyped =
+            |failure: &Failure| matches!(failure.code(), "bad-password" | "passwords-differ");
+        for _ in 1..MAX_PROMPTS {
+            match attempt() {
+                Err(failure) if self.is_prompted() && is_mistyped(&failure) => {
+                    eprintln!("{failure}; try again");
+                }
+                outcome => return outcome,
+            }
+        }
+        attempt()
+    }
+
     /// Reads the password for a new wallet; on a terminal it prompts twice.
     ///
     /// # Errors
@@ -73,15 +94,17 @@ impl PasswordArgs {
         if let Some(password) = self.source()? {
             return Ok(password);
         }
-        let password = prompt("New password: ")?;
-        if *prompt("Repeat to confirm: ")? == *password {
-            return Ok(password);
-        }
-        Err(Failure::new(
-            Exit::Locked,
-            "passwords-differ",
-            "the two passwords differ",
-        ))
+        self.retrying(|| {
+            let password = prompt("New password: ")?;
+            if *prompt("Repeat to confirm: ")? == *password {
+                return Ok(password);
+            }
+            Err(Failure::new(
+                Exit::Locked,
+                "passwords-differ",
+                "the two passwords differ",
+            ))
+        })
     }
 
     fn source(&self) -> Result<Option<Zeroizing<String>>, Failure> {

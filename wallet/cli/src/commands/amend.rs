@@ -1,14 +1,15 @@
 //! `bump`, `cancel` and `cpfp`: fee bumping and cancellation of unconfirmed payments.
 
 use clap::Args;
-use synod_wallet_core::{amount::parse_fee_rate, bitcoin::Txid};
-use synod_wallet_hot::hot::{AmendRequest, Amendment};
+use synod_wallet_core::amount::parse_fee_rate;
+use synod_wallet_hot::hot::{AmendRequest, Amendment, HotWallet};
 use synod_wallet_offline::{exit::Failure, output::Output};
 
 use super::{
     HotSession, failure,
     submit::{Submission, SubmitArgs},
 };
+use crate::resolve::TxidPrefix;
 
 /// Options of all three commands.
 #[derive(Debug, Clone, Args)]
@@ -23,11 +24,11 @@ struct AmendArgs {
 /// Options of `bump`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct BumpArgs {
-    /// The unconfirmed transaction
-    txid: Txid,
-    /// The new fee rate in sat/vB, including unconfirmed ancestors
+    /// The unconfirmed transaction's id, or its first 8 digits
+    txid: TxidPrefix,
+    /// The new fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate, and at least the minimum for a replacement]
     #[arg(long, value_name = "SAT_PER_VB")]
-    fee_rate: String,
+    fee_rate: Option<String>,
     /// Also cancel later payments that spend this one's change; without this option the command lists them and fails
     #[arg(long)]
     cancel_later: bool,
@@ -42,8 +43,8 @@ pub(crate) struct BumpArgs {
 /// Options of `cancel`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct CancelArgs {
-    /// The unconfirmed transaction
-    txid: Txid,
+    /// The unconfirmed transaction's id, or its first 8 digits
+    txid: TxidPrefix,
     /// Fee rate in sat/vB [default: the explorer's estimate, and at least the minimum for a replacement]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
@@ -58,7 +59,7 @@ pub(crate) struct CancelArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct CpfpArgs {
     /// The unconfirmed transaction, incoming or outgoing
-    txid: Txid,
+    txid: TxidPrefix,
     /// Target fee rate in sat/vB for the package of the transaction, its ancestors and the child
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: String,
@@ -67,49 +68,54 @@ pub(crate) struct CpfpArgs {
 }
 
 pub(crate) async fn bump(hot: &HotSession, args: &BumpArgs) -> Result<Output, Failure> {
+    let fee_rate = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
+    let wallet = hot.fresh_wallet().await?;
     let request = AmendRequest {
         amendment: Amendment::Bump,
-        txid: args.txid,
-        fee_rate: Some(parse_fee_rate(&args.fee_rate)?),
+        txid: args.txid.in_wallet(&wallet).await?,
+        fee_rate,
         cancels_later: args.cancel_later,
         fee_from_amount: args.fee_from_amount,
         overrides: args.amend.submit.allow.overrides(),
     };
-    amend(hot, &request, &args.amend).await
+    amend(hot, &wallet, &request, &args.amend).await
 }
 
 pub(crate) async fn cancel(hot: &HotSession, args: &CancelArgs) -> Result<Output, Failure> {
-    let fee_rate = args.fee_rate.as_deref().map(parse_fee_rate);
+    let fee_rate = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
+    let wallet = hot.fresh_wallet().await?;
     let request = AmendRequest {
         amendment: Amendment::Cancel,
-        txid: args.txid,
-        fee_rate: fee_rate.transpose()?,
+        txid: args.txid.in_wallet(&wallet).await?,
+        fee_rate,
         cancels_later: args.cancel_later,
         fee_from_amount: false,
         overrides: args.amend.submit.allow.overrides(),
     };
-    amend(hot, &request, &args.amend).await
+    amend(hot, &wallet, &request, &args.amend).await
 }
 
 pub(crate) async fn cpfp(hot: &HotSession, args: &CpfpArgs) -> Result<Output, Failure> {
+    let fee_rate = Some(parse_fee_rate(&args.fee_rate)?);
+    let wallet = hot.fresh_wallet().await?;
     let request = AmendRequest {
         amendment: Amendment::Cpfp,
-        txid: args.txid,
-        fee_rate: Some(parse_fee_rate(&args.fee_rate)?),
+        txid: args.txid.in_wallet(&wallet).await?,
+        fee_rate,
         cancels_later: false,
         fee_from_amount: false,
         overrides: args.amend.submit.allow.overrides(),
     };
-    amend(hot, &request, &args.amend).await
+    amend(hot, &wallet, &request, &args.amend).await
 }
 
 /// Builds the transaction, and shows it, writes it as a PSBT, or signs and sends it.
 async fn amend(
     hot: &HotSession,
+    wallet: &HotWallet,
     request: &AmendRequest,
     args: &AmendArgs,
 ) -> Result<Output, Failure> {
-    let wallet = hot.fresh_wallet().await?;
     let mut order = wallet
         .amendment(hot.network(), request)
         .await
@@ -117,7 +123,7 @@ async fn amend(
     order.request.key.clone_from(&args.request_id);
     let submission = Submission {
         hot,
-        wallet: &wallet,
+        wallet,
         order: &order,
         is_stdin_taken: false,
     };

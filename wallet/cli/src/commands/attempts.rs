@@ -7,33 +7,18 @@ use synod_api::{
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
-    store::{MAX_PAYMENTS_LISTED, Store},
+    store::MAX_PAYMENTS_LISTED,
 };
 
 use super::HotSession;
 
-/// How many wallets are searched for a transaction when none is selected.
-const MAX_WALLETS: usize = 100;
 /// How many attempts of a payment are read, newest first.
 const MAX_ATTEMPTS: usize = 100;
 
 /// Opens the wallets that know a transaction: the selected one, or else any in the directory or of the network.
 pub(super) async fn wallets_with(hot: &HotSession, txid: Txid) -> Vec<HotWallet> {
-    let (home, selected) = (&hot.session.home, hot.session.wallet.as_deref());
-    let mut names = home.wallets().unwrap_or_default();
-    names.retain(|(name, _)| {
-        selected.is_none_or(|it| it == name.as_str())
-            && Store::path(home.dir(), name.as_str()).exists()
-    });
-    let (mut candidate, mut found) = (hot.clone(), Vec::new());
-    let mut sessions = hot.seeded_wallets.clone();
-    for (name, _) in names.iter().take(MAX_WALLETS) {
-        let mut session = hot.session.clone();
-        session.wallet = Some(name.as_str().to_owned());
-        sessions.push(session);
-    }
-    for session in sessions {
-        candidate.session = session;
+    let mut found = Vec::new();
+    for candidate in hot.searched_wallets() {
         // Looking up a transaction needs no wallet, so a damaged one is skipped.
         let Ok(wallet) = candidate.wallet().await else {
             continue;

@@ -1,6 +1,6 @@
 //! `history`: the wallet's transactions as text, JSON or CSV.
 
-pub(super) mod table;
+pub(crate) mod table;
 
 use std::{
     collections::HashMap,

@@ -17,6 +17,7 @@ use synod_wallet_offline::{
 use tokio::{runtime::Handle, task::block_in_place};
 
 use super::{HotSession, failure};
+use crate::resolve::TxidPrefix;
 
 /// The label commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -70,9 +71,14 @@ pub(super) fn parse_label(text: &str) -> Result<String, String> {
 
 async fn set(hot: &HotSession, args: &offline::SetArgs) -> Result<Output, Failure> {
     let reference = displayable(args.reference.trim());
-    let reference = normal_reference(LabelKind::of(&reference), &reference);
+    let mut reference = normal_reference(LabelKind::of(&reference), &reference);
     let (label, is_shortened) = clean(&args.text);
     let wallet = hot.wallet().await?;
+    if let Ok(prefix) = reference.parse::<TxidPrefix>()
+        && let Ok(txid) = prefix.in_wallet(&wallet).await
+    {
+        reference = txid.to_string();
+    }
     wallet
         .set_label(&reference, &label)
         .await

@@ -4,8 +4,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
 use synod_wallet_core::{
-    bitcoin::Txid, dates::utc, labels::clean, payment_text::PaymentText, text::displayable,
-    wallet::Funding,
+    bitcoin::Txid, dates::utc, labels::clean, text::displayable, wallet::Funding,
 };
 use synod_wallet_hot::{
     failure::failure,
@@ -141,7 +140,7 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
     let (explorer, funding) = (hot.network(), Funding::default());
     let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
     match command {
-        PayoutCommand::Add(args) => add(&wallet, args).await,
+        PayoutCommand::Add(args) => add(hot, &wallet, args).await,
         PayoutCommand::List(args) => list(hot, &wallet, args).await,
         PayoutCommand::Show { id } => wallet
             .payouts()
@@ -181,8 +180,8 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
     }
 }
 
-async fn add(wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
-    let payee = PaymentText::parse(&args.to)?;
+async fn add(hot: &HotSession, wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
+    let payee = super::recipients::parse(hot, &args.to).await?;
     let amount = payee.amount.ok_or_else(|| {
         Failure::new(
             Exit::Usage,

@@ -10,7 +10,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{inputs::lacks_proof, store::PaymentRow};
 use synod_wallet_offline::{
-    commands::psbt::{self as offline, OutputArgs, psbt_output, render},
+    commands::psbt::{self as offline, OutputArgs, psbt_output, render_prompt},
     exit::Failure,
     output::Output,
 };
@@ -21,7 +21,7 @@ use super::{HotSession, failure, send::PaymentArgs, submit::release_on_failure};
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum PsbtCommand {
     /// Create an unsigned PSBT; its coins are reserved for a day
-    Create(DraftArgs),
+    Create(Box<DraftArgs>),
     #[command(flatten)]
     Local(offline::PsbtCommand),
 }
@@ -107,7 +107,7 @@ pub(crate) fn draft_output(
     output: &OutputArgs,
 ) -> Result<Output, Failure> {
     // The reader of a long review may quit early; the signer shows it again.
-    let _ = writeln!(std::io::stderr(), "{}", render(&hot.session, review));
+    let _ = writeln!(std::io::stderr(), "{}", render_prompt(&hot.session, review));
     let data =
         json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.expires_at});
     let warnings = review.warnings();

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use clap::Args;
 use synod_wallet_core::{
-    amount::parse_fee_rate,
+    amount::{format_btc, parse_fee_rate},
     bitcoin::{FeeRate, OutPoint},
     labels::clean,
     payment_text::PaymentText,
@@ -22,19 +22,16 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, attempts, failure, label::parse_label, payees, submit::Submission};
+use super::{
+    HotSession, attempts, failure, label::parse_label, payees, recipients::RecipientArgs,
+    submit::Submission,
+};
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct PaymentArgs {
-    /// Recipient as ADDRESS:AMOUNT (50000, 50000sat or 0.0005btc) or payment URI (bitcoin:ADDRESS?amount=0.0005); with --max
-    /// only ADDRESS
-    #[arg(
-        long = "to",
-        value_name = "ADDRESS:AMOUNT",
-        required_unless_present = "payees"
-    )]
-    to: Vec<String>,
+    #[command(flatten)]
+    recipients: RecipientArgs,
     /// Recipients from a CSV file with the columns address, amount and optionally label; - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "max")]
     payees: Option<String>,
@@ -100,8 +97,7 @@ impl PaymentArgs {
         hot: &HotSession,
         wallet: &HotWallet,
     ) -> Result<Order, Failure> {
-        let typed = self.to.iter().map(|to| PaymentText::parse(to));
-        let mut payees = typed.collect::<Result<Vec<_>, _>>()?;
+        let mut payees = self.recipients.read(hot).await?;
         if let Some(file) = &self.payees {
             payees.extend(payees::read(file)?);
         }
@@ -222,7 +218,21 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         return submission.preview(repeated.as_ref()).await;
     }
     hot.session.check_signers()?;
-    submission.pay_with(repeated.as_ref()).await
+    let output = submission.pay_with(repeated.as_ref()).await?;
+    let what = match &order.payees[..] {
+        [
+            PaymentText {
+                address,
+                amount: Some(amount),
+                label,
+            },
+        ] if !args.payment.funding.fee_from_amount => {
+            let payee = label.clone().unwrap_or_else(|| address.to_string());
+            format!("Sent {} to {payee}", format_btc(amount.to_sat()))
+        }
+        _ => "Sent the payment".to_owned(),
+    };
+    Ok(hot.announce(output, &what))
 }
 
 #[cfg(test)]

@@ -49,7 +49,7 @@ pub(crate) enum StakeCommand {
 /// The key that a bond registers.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct KeyArgs {
-    /// The sealing key, or its delegate hash
+    /// The sealing key, or its delegate hash as `stake validators` lists it
     #[arg(long, value_name = "HEX")]
     delegate: String,
     /// The anchor of the key's hash chain, as `synod-validator key new` prints it

@@ -1,7 +1,7 @@
 //! `tx broadcast|status|wait`, which need no wallet, and `tx show|list|drop`.
 
 mod show;
-mod track;
+pub(crate) mod track;
 
 use std::{collections::BTreeSet, future::pending};
 
@@ -25,6 +25,7 @@ use synod_wallet_offline::{
 };
 
 use super::{HotSession, explorer_failure, failure};
+use crate::resolve::TxidPrefix;
 
 /// The transaction commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -53,15 +54,15 @@ pub(crate) struct BroadcastArgs {
 /// Options of `tx status`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct StatusArgs {
-    /// The transaction id
-    txid: Txid,
+    /// The transaction id, or its first 8 digits
+    txid: TxidPrefix,
 }
 
 /// Options of `tx wait`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct WaitArgs {
-    /// The transaction id
-    txid: Txid,
+    /// The transaction id, or its first 8 digits
+    txid: TxidPrefix,
     /// Confirmations to wait for; 0 waits until it is in the mempool
     #[arg(long, value_name = "N", default_value_t = 1)]
     conf: u32,
@@ -84,7 +85,7 @@ pub(crate) struct ListArgs {
     request_id: Option<String>,
     /// Only the attempts with this stable id, which is the txid of the first one
     #[arg(long, value_name = "ID")]
-    payment_id: Option<Txid>,
+    payment_id: Option<TxidPrefix>,
 }
 
 /// Parses a state by its name in the REST API.
@@ -98,7 +99,7 @@ pub(super) fn parse_state<T: serde::de::DeserializeOwned>(
 #[derive(Debug, Clone, Args)]
 pub(crate) struct DropArgs {
     /// The payment's transaction id, as `tx list` shows it
-    txid: Txid,
+    txid: TxidPrefix,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output, Failure> {
@@ -108,7 +109,7 @@ pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output,
         TxCommand::Wait(args) => track::wait(hot, args).await,
         TxCommand::Show(args) => show::run(hot, args).await,
         TxCommand::List(args) => list(hot, args).await,
-        TxCommand::Drop(args) => give_up(hot, args.txid).await,
+        TxCommand::Drop(args) => give_up(hot, &args.txid).await,
     }
 }
 
@@ -116,13 +117,14 @@ async fn find_payments(
     hot: &HotSession,
     wallet: &HotWallet,
     args: &ListArgs,
+    payment_id: Option<Txid>,
 ) -> Result<Vec<FullWalletPayment>, HotError> {
     let has_id = args.request_id.is_some() || args.payment_id.is_some();
     if has_id || args.state.is_some() {
         let filter = PaymentFilter {
             state: args.state,
             request_id: args.request_id.clone(),
-            payment_id: args.payment_id,
+            payment_id,
             is_own: !has_id,
             ..PaymentFilter::default()
         };
@@ -145,7 +147,13 @@ async fn find_payments(
 
 async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
-    let payments = find_payments(hot, &wallet, args).await.map_err(failure)?;
+    let payment_id = match &args.payment_id {
+        Some(id) => Some(id.in_wallet(&wallet).await?),
+        None => None,
+    };
+    let payments = find_payments(hot, &wallet, args, payment_id)
+        .await
+        .map_err(failure)?;
     let lines = payments.iter().map(|it| {
         let id = it.request_id.as_ref().map(|id| format!("  request {id}"));
         let error = it.error.as_ref().map(|error| format!("  {error}"));
@@ -160,13 +168,14 @@ async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
     Ok(Output::new(payments, text))
 }
 
-async fn give_up(hot: &HotSession, txid: Txid) -> Result<Output, Failure> {
+async fn give_up(hot: &HotSession, txid: &TxidPrefix) -> Result<Output, Failure> {
     if hot.offline && !hot.session.yes {
         let message = "cannot check offline whether the payment has reached the network";
         return Err(Failure::new(Exit::Refused, "payment-maybe-sent", message)
             .hint("--yes abandons it anyway; if it has reached the network, it stays paid"));
     }
     let wallet = hot.wallet().await?;
+    let txid = txid.in_wallet(&wallet).await?;
     wallet
         .deliveries()
         .give_up(txid, hot.network())

@@ -88,6 +88,24 @@ fn the_confirmed_transaction_is_signed_although_coins_and_blocks_arrive_meanwhil
 }
 
 #[test]
+fn a_mistyped_password_is_prompted_for_three_times() {
+    let program = HotProgram::funded(&[900_000]);
+    let password = std::fs::read_to_string(program.path("password")).expect("the password");
+    for (last, exit, payments) in [("wrong", 4, 0), (password.trim_end(), 0, 1)] {
+        let mut terminal = Terminal::start(
+            &program,
+            &format!("$WALLET send --to {ELSEWHERE}:50000 --yes"),
+        );
+        for typed in ["wrong", "wrong", last] {
+            terminal.read_until("Password: ");
+            terminal.reply(typed);
+        }
+        assert_eq!(terminal.exit_code(), Some(exit));
+        assert_eq!(posted(&program).len(), payments);
+    }
+}
+
+#[test]
 fn the_user_is_asked_again_when_another_payment_has_taken_the_coin() {
     let program = HotProgram::funded(&[900_000]);
     let line = format!("$WALLET send --to {ELSEWHERE}:50000 --password-file password");

@@ -76,9 +76,11 @@ pub fn password(session: &Session) -> Result<zeroize::Zeroizing<String>, Failure
     if public.wallet_kind == WalletKind::WatchOnly {
         return session.password.read_new();
     }
-    let password = session.password.read()?;
-    session.open(&public.name, &password)?;
-    Ok(password)
+    session.password.retrying(|| {
+        let password = session.password.read()?;
+        session.open(&public.name, &password)?;
+        Ok(password)
+    })
 }
 
 /// Writes the backup of the session's wallet, with a copy of its database if it has one.
@@ -134,7 +136,9 @@ pub fn left_out(home: &Home, public: &PublicWallet) -> Vec<String> {
 /// When the file is no backup, the password is wrong, or the name is taken.
 pub fn restore(session: &Session, args: &RestoreArgs) -> Result<Restored, Failure> {
     let bytes = read_input(&args.file, MAX_BACKUP_BYTES)?;
-    let backup = Backup::decrypt(&bytes, || session.password.read())?;
+    let backup = session
+        .password
+        .retrying(|| Backup::decrypt(&bytes, || session.password.read()))?;
     let name = args.name.as_deref().unwrap_or(backup.name.as_str());
     let name = session.home.free_name(name);
     let name =

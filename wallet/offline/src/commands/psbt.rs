@@ -25,7 +25,7 @@ pub use self::{
     device::{DeviceSigned, sign_on_device},
     output::{OutputArgs, psbt_output},
     qr::QrArgs,
-    show::render,
+    show::{render, render_prompt},
     sign::{
         Approval, Approved, approve_unattended, ask, check_unattended, is_prompted, run_sign, sign,
         sign_with,

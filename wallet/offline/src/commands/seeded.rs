@@ -17,6 +17,8 @@ use crate::exit::{Exit, Failure};
 
 /// The kind of their addresses.
 pub const SCRIPT_KIND: ScriptKind = ScriptKind::Wpkh;
+/// The wallet that the faucet pays from. Its seed is the network's own.
+pub const FAUCET: &str = "faucet";
 const MAX_SEED_FILE_BYTES: u64 = 1024;
 
 /// Derives a wallet's seed, as a tagged hash (BIP340).
@@ -38,11 +40,12 @@ pub(super) fn keys(seed_file: &Path, name: &str) -> Result<AccountKeys, Failure>
         );
         Failure::new(Exit::InvalidData, "network-seed", message)
     })?;
-    Ok(AccountKeys::from_seed(
-        &*wallet_seed(&seed, name),
-        SCRIPT_KIND,
-        0,
-    )?)
+    let seed = if name == FAUCET {
+        Zeroizing::new(seed)
+    } else {
+        wallet_seed(&seed, name)
+    };
+    Ok(AccountKeys::from_seed(&*seed, SCRIPT_KIND, 0)?)
 }
 
 impl Session {

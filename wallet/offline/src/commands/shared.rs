@@ -208,14 +208,19 @@ impl SharedWallet {
             if unlocked.keys.count() >= wanted && !self.public.descriptors.is_policy() {
                 break;
             }
-            if password.is_none() || session.password.is_prompted() {
-                password = Some(session.password.read_for(name.as_str())?);
-            }
-            let typed = password.as_deref().map_or("", String::as_str);
-            match session.open(name, typed) {
+            let opened = session.password.retrying(|| {
+                if password.is_none() || session.password.is_prompted() {
+                    password = Some(session.password.read_for(name.as_str())?);
+                }
+                let typed = password.as_deref().map_or("", String::as_str);
+                Ok(session.open(name, typed)?)
+            });
+            match opened {
                 Ok(keystore) => unlocked.add(name, keystore)?,
-                Err(KeystoreError::BadPassword) => unlocked.refused.push(name.as_str().to_owned()),
-                Err(error) => return Err(error.into()),
+                Err(failure) if failure.code() == KeystoreError::BadPassword.code() => {
+                    unlocked.refused.push(name.as_str().to_owned());
+                }
+                Err(failure) => return Err(failure),
             }
         }
         if unlocked.keystores.is_empty() {

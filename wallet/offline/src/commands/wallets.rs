@@ -18,20 +18,43 @@ pub struct InfoArgs {
     pub name: Option<String>,
 }
 
-/// Lists the wallets; one whose file is damaged is listed with what is wrong.
+/// Lists the wallets of the directory, then those of the network; one whose file is damaged is listed with what is wrong.
 ///
 /// # Errors
 /// When the directory cannot be read.
-pub fn list(session: &Session) -> Result<Output, Failure> {
+pub fn list(session: &Session, of_network: &[Session]) -> Result<Output, Failure> {
     let (mut data, mut rows, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, wallet_kind) in session.home.wallets()? {
-        match read_public_wallet(&session.home, name.clone(), wallet_kind) {
+    let own = session.home.wallets()?.into_iter().map(|(name, kind)| {
+        (
+            name.as_str().to_owned(),
+            read_public_wallet(&session.home, name, kind),
+            false,
+        )
+    });
+    let served = of_network.iter().map(|it| {
+        (
+            it.wallet.clone().unwrap_or_default(),
+            it.public_wallet(),
+            true,
+        )
+    });
+    for (name, public, is_served) in own.chain(served) {
+        match public {
             Ok(public) => {
-                let (kind, keys) = (type_text(&public), kind_text(wallet_kind));
-                rows.push([name.as_str().to_owned(), kind, keys.to_owned()]);
-                data.push(summary(&public));
+                let mut row = vec![
+                    name,
+                    type_text(&public),
+                    kind_text(public.wallet_kind).to_owned(),
+                ];
+                let mut item = summary(&public);
+                if is_served {
+                    row.push("of the network".to_owned());
+                    item["of_network"] = json!(true);
+                }
+                rows.push(row);
+                data.push(item);
             }
-            Err(failure) => warnings.push(format!("{}: {failure}", name.as_str())),
+            Err(failure) => warnings.push(format!("{name}: {failure}")),
         }
     }
     if data.is_empty() && warnings.is_empty() {

@@ -4,11 +4,11 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::json;
 use synod_api::wallet::{FullWalletPayment, WalletPaymentState as State};
-use synod_wallet_core::{amount::format_btc, bitcoin::Txid, dates::utc, text::counted};
-use synod_wallet_hot::{hot::HotWallet, responses::with_fields};
+use synod_wallet_core::{amount::format_btc, dates::utc, text::counted};
+use synod_wallet_hot::responses::with_fields;
 use synod_wallet_offline::{
     commands::label::shown,
-    exit::{Exit, Failure},
+    exit::Failure,
     output::{Output, table},
 };
 
@@ -16,28 +16,19 @@ use crate::commands::{
     HotSession,
     attempts::{self, to_txid},
     failure,
-    history::table::SHORT_TXID_CHARS,
 };
+use crate::resolve::TxidPrefix;
 
 /// Options of `tx show`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ShowArgs {
     /// The id of any of the payment's transactions, or the first digits that `history` shows
-    #[arg(value_parser = parse_prefix)]
-    txid: String,
-}
-
-fn parse_prefix(text: &str) -> Result<String, String> {
-    let is_valid = (SHORT_TXID_CHARS..=64).contains(&text.len())
-        && text.bytes().all(|it| it.is_ascii_hexdigit());
-    is_valid
-        .then(|| text.to_ascii_lowercase())
-        .ok_or_else(|| format!("expected {SHORT_TXID_CHARS} to 64 hex digits"))
+    txid: TxidPrefix,
 }
 
 pub(super) async fn run(hot: &HotSession, args: &ShowArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
-    let txid = complete(&wallet, &args.txid).await?;
+    let txid = args.txid.in_wallet(&wallet).await?;
     let mut attempts = attempts::of(&wallet, txid).await.map_err(failure)?;
     let current = [State::Confirmed, State::Pending, State::Unsent]
         .iter()
@@ -50,38 +41,13 @@ pub(super) async fn run(hot: &HotSession, args: &ShowArgs) -> Result<Output, Fai
     let payment = described
         .map_err(failure)?
         .pop()
-        .ok_or_else(|| not_found(&args.txid))?;
+        .ok_or_else(|| args.txid.not_found())?;
     attempts.reverse();
     let text = text(&payment, &attempts);
     Ok(Output::new(
         with_fields(payment, json!({"attempts": attempts})),
         text,
     ))
-}
-
-async fn complete(wallet: &HotWallet, prefix: &str) -> Result<Txid, Failure> {
-    if let Ok(txid) = prefix.parse() {
-        return Ok(txid);
-    }
-    let mut entries = wallet.history().await.map_err(failure)?;
-    entries.retain(|entry| entry.txid.to_string().starts_with(prefix));
-    match &entries[..] {
-        [] => Err(not_found(prefix)),
-        [only] => Ok(only.txid),
-        [first, second, ..] => {
-            let message = format!(
-                "both {} and {} begin with {prefix}; give the whole txid",
-                first.txid, second.txid
-            );
-            Err(Failure::new(Exit::Usage, "txid-ambiguous", message))
-        }
-    }
-}
-
-fn not_found(txid: &str) -> Failure {
-    let message = format!("transaction {txid} not found in this wallet on this network");
-    Failure::new(Exit::NotFound, "tx-unknown", message)
-        .hint("`synod-wallet history` lists the transactions")
 }
 
 fn text(payment: &FullWalletPayment, attempts: &[FullWalletPayment]) -> String {

@@ -111,23 +111,30 @@ impl<'a> Tracker<'a> {
     }
 }
 
+/// Returns the attempt of the same payment that the network has in place of a transaction.
+pub(crate) async fn other_attempt(hot: &HotSession, txid: Txid) -> Option<Txid> {
+    Some(Tracker::new(hot, txid).other_attempt().await.ok()??.txid)
+}
+
 pub(super) async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output, Failure> {
-    let mut tracker = Tracker::new(hot, args.txid);
+    let txid = args.txid.in_any_wallet(hot).await?;
+    let mut tracker = Tracker::new(hot, txid);
     let Some(status) = tracker.poll().await? else {
-        let message = format!("transaction {} not found", args.txid);
+        let message = format!("transaction {txid} not found");
         return Err(tracker.explain(Failure::new(Exit::NotFound, "tx-unknown", message)));
     };
-    Ok(output(args.txid, &status))
+    Ok(output(txid, &status))
 }
 
 pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
-    let mut tracker = Tracker::new(hot, args.txid);
+    let txid = args.txid.in_any_wallet(hot).await?;
+    let mut tracker = Tracker::new(hot, txid);
     let reached = async {
         loop {
             if let Some(status) = tracker.poll().await?
                 && status.confirmations >= args.conf
             {
-                return Ok(output(args.txid, &status));
+                return Ok(output(txid, &status));
             }
             tokio::time::sleep(POLL).await;
         }
@@ -135,8 +142,8 @@ pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Fa
     let outcome = tokio::time::timeout(Duration::from_secs(args.timeout), reached).await;
     outcome.unwrap_or_else(|_| {
         let message = format!(
-            "{} did not reach {} confirmations within {} s",
-            args.txid, args.conf, args.timeout
+            "{txid} did not reach {} confirmations within {} s",
+            args.conf, args.timeout
         );
         Err(tracker.explain(Failure::new(Exit::Timeout, "wait-timeout", message)))
     })

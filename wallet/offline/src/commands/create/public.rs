@@ -33,12 +33,30 @@ pub struct PublicArgs {
     /// Bitcoin Core, Sparrow, Specter, Coldcard, Electrum, BlueWallet, Caravan or Liana
     #[arg(long, value_name = "FILE|DESCRIPTOR|KEY", conflicts_with_all = ["recover", "words", "bip39"])]
     pub watch_only: Option<String>,
-    /// Create a multisig wallet that requires M signatures
-    #[arg(long, value_name = "M", requires = "key", conflicts_with_all = ["recover", "words", "bip39", "watch_only", "account"])]
-    pub multisig: Option<usize>,
+    /// Create a multisig wallet that requires M signatures, such as 2 or 2-of-3
+    #[arg(long, value_name = "M", value_parser = parse_threshold, requires = "key", conflicts_with_all = ["recover", "words", "bip39", "watch_only", "account"])]
+    pub multisig: Option<(usize, Option<usize>)>,
     /// A signer's key, repeated for each signer: the output of `export key`, or [FINGERPRINT/PATH]KEY
     #[arg(long, value_name = "FILE|KEY", requires = "multisig")]
     pub key: Vec<String>,
+    /// The keys after the first in `--key *.key`. If the option took several values, it would take a name that follows it.
+    #[arg(index = 2, value_name = "KEY", requires = "key", hide = true)]
+    more_keys: Vec<String>,
+}
+
+/// Parses `M` or `M-of-N`.
+fn parse_threshold(text: &str) -> Result<(usize, Option<usize>), &'static str> {
+    let number = |text: &str| {
+        text.parse()
+            .map_err(|_| "expected M or M-of-N, such as 2-of-3")
+    };
+    match ["-of-", "of", "/"]
+        .iter()
+        .find_map(|it| text.split_once(it))
+    {
+        Some((required, signers)) => Ok((number(required)?, Some(number(signers)?))),
+        None => Ok((number(text)?, None)),
+    }
 }
 
 /// A wallet without keys that was made.
@@ -93,8 +111,17 @@ pub fn create_public(
 }
 
 /// Makes a shared wallet's descriptors of its signers' keys.
-fn shared(args: &CreateArgs, required: usize) -> Result<Definition, Failure> {
-    let sources = args.public.key.iter();
+fn shared(
+    args: &CreateArgs,
+    (required, signers): (usize, Option<usize>),
+) -> Result<Definition, Failure> {
+    let sources = args.public.key.iter().chain(&args.public.more_keys);
+    let given = sources.clone().count();
+    if let Some(signers) = signers.filter(|it| *it != given) {
+        let message =
+            format!("{required}-of-{signers} needs {signers} keys, but --key has {given}");
+        return Err(Failure::new(Exit::Usage, "usage", message));
+    }
     let keys = sources.map(|source| definition_bytes(source));
     shared_definition(args.script_kind()?, required, keys)
 }

@@ -1,17 +1,34 @@
 //! Renders a review as text: every recipient in full, the fee in satoshis and in percent.
 
-use std::fmt::Write;
+use std::{
+    fmt::Write,
+    io::{self, IsTerminal as _},
+};
 
 use synod_wallet_core::{
     amount::{format_btc, format_rate},
-    psbt::{OutputView, Review, Role, Severity},
+    psbt::{InputView, OutputView, Review, Role, Severity},
     text::grouped,
 };
 
 use super::{Session, contract, stake};
+use crate::output::{UNBROKEN_SPACE, wrap};
 
-/// Renders a review.
+/// The column at which the values begin.
+const INDENT: usize = 13;
+
+/// Renders a review for standard output.
 pub fn render(session: &Session, review: &Review) -> String {
+    render_for(session, review, io::stdout().is_terminal())
+}
+
+/// Renders a review for standard error.
+pub fn render_prompt(session: &Session, review: &Review) -> String {
+    render_for(session, review, io::stderr().is_terminal())
+}
+
+/// A terminal gets wrapped lines and fuller words; scripts get one line for each item.
+fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
     let mut text = format!("transaction  {}\n", review.txid);
     // Writing into a string cannot fail.
     let _ = match &session.network {
@@ -19,25 +36,12 @@ pub fn render(session: &Session, review: &Review) -> String {
         None => writeln!(text, "network      regtest"),
     };
     for input in &review.inputs {
-        let amount = input.amount_sat.map_or("unknown".to_owned(), format_btc);
-        let proof = if input.is_proven {
-            "proven"
-        } else {
-            "not proven"
-        };
-        let whose = if input.is_own { "own" } else { "foreign" };
-        let needed = input.required_signatures;
-        let needed = needed.map_or_else(String::new, |needed| format!(" of {needed}"));
-        let _ = writeln!(
-            text,
-            "input        {amount}  {whose}, {proof}, signatures {}{needed}  {}",
-            input.signatures, input.outpoint
-        );
+        text.push_str(&input_text(input, is_terminal));
     }
     let mut outputs: Vec<_> = review.outputs.iter().collect();
     outputs.sort_by_key(|output| output.payee.unwrap_or(usize::MAX));
     for output in outputs {
-        text.push_str(&output_text(output));
+        text.push_str(&output_text(output, is_terminal));
     }
     text.push_str(&record_text(review));
     text.push_str(&contract::render(review));
@@ -62,10 +66,31 @@ pub fn render(session: &Session, review: &Review) -> String {
         let _ = writeln!(text, "{kind}      {finding}");
     }
     text.truncate(text.trim_end().len());
+    if is_terminal {
+        return Vec::from_iter(text.lines().map(|line| wrap(line, INDENT))).join("\n");
+    }
     text
 }
 
-fn output_text(output: &OutputView) -> String {
+fn input_text(input: &InputView, is_terminal: bool) -> String {
+    let amount = input.amount_sat.map_or("unknown".to_owned(), format_btc);
+    let whose = if input.is_own { "own" } else { "foreign" };
+    let proof = if input.is_proven {
+        "proven"
+    } else {
+        "not proven"
+    };
+    let needed = input.required_signatures;
+    let needed = needed.map_or_else(String::new, |needed| format!(" of {needed}"));
+    let state = match (is_terminal, input.signatures) {
+        (true, 0) if needed.is_empty() => format!("{whose} coin, amount {proof}, not signed yet"),
+        (true, count) => format!("{whose} coin, amount {proof}, signatures {count}{needed}"),
+        (false, count) => format!("{whose}, {proof}, signatures {count}{needed}"),
+    };
+    format!("input        {amount}  {state}  {}\n", input.outpoint)
+}
+
+fn output_text(output: &OutputView, is_terminal: bool) -> String {
     let role = match output.role {
         Role::Payment => "pays       ".to_owned(),
         Role::Change { index } => format!("change {index:<4}"),
@@ -81,10 +106,18 @@ fn output_text(output: &OutputView) -> String {
         .label
         .as_ref()
         .map_or_else(String::new, |label| format!("  \"{label}\""));
-    format!(
-        "{role}  {}  to {target}{label}\n",
-        format_btc(output.amount_sat)
-    )
+    let amount = format_btc(output.amount_sat);
+    if !is_terminal {
+        return format!("{role}  {amount}  to {target}{label}\n");
+    }
+    let (role, whose) = match output.role {
+        Role::Change { index } => ("change", format!(" this wallet's change address {index}")),
+        Role::Own { index } => ("own", format!(" this wallet's address {index}")),
+        _ => (role.as_str(), String::new()),
+    };
+    let label = label.replacen("  ", " ", 1);
+    let target = target.replace(' ', UNBROKEN_SPACE);
+    format!("{role:<INDENT$}{amount}  to{whose}{label} {target}\n")
 }
 
 fn record_text(review: &Review) -> String {

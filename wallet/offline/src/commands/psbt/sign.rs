@@ -9,7 +9,7 @@ use synod_wallet_core::{
 
 use super::{
     super::{Session, shared},
-    AllowArgs, SignArgs, batch, device, psbt_output, render, sign_shared,
+    AllowArgs, SignArgs, batch, device, psbt_output, render_prompt, sign_shared,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -152,7 +152,7 @@ impl Approval {
         review.set_chain_state(self.chain_state);
         let refusals = review.refusals(self.allow.overrides());
         if !refusals.is_empty() {
-            eprintln!("{}", render(session, review));
+            eprintln!("{}", render_prompt(session, review));
             return Err(PsbtError::Refused(refusals).into());
         }
         ask(session, review, self.is_stdin_taken, "Sign this?")?;
@@ -178,7 +178,7 @@ pub fn ask(
 ) -> Result<(), Failure> {
     // Contract terms and record operations are always shown: addresses and amounts do not reveal them.
     if !session.yes || !review.contracts.is_empty() || review.record_operation.is_some() {
-        eprintln!("{}", render(session, review));
+        eprintln!("{}", render_prompt(session, review));
     }
     if is_prompted(session, is_stdin_taken) {
         confirm(question)

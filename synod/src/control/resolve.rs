@@ -1,0 +1,146 @@
+//! Wallet names, abbreviated txids and fee bumps, by the wallet's rules.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use synod_api::HashHex;
+use synod_wallet::resolve::{TxidPrefix, Wallets, is_name};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+use tokio::time::sleep;
+
+use super::NetworkArgs;
+use super::network::{RunningNetwork, Services};
+use super::read::{items, text};
+use super::tx::UNKNOWN_TRANSACTION;
+use crate::failure::{Exit, Failure};
+use crate::wallet::reword;
+
+/// How long a wait lasts before it first looks for a fee bump; most are over by then.
+const FIRST_SEARCH: Duration = Duration::from_millis(250);
+/// The pause between later searches.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
+/// How many wallets of the service are searched.
+const MAX_WALLETS: usize = 100;
+
+/// Replaces a wallet's name by its address. Requests over REST have no access to the user's wallets.
+pub(super) async fn address(args: &NetworkArgs, recipient: &str) -> Result<String, Failure> {
+    if !args.is_typed || !is_name(recipient) {
+        return Ok(recipient.to_owned());
+    }
+    let data = RunningNetwork::find(args).await?.services.data;
+    let (address, clash) = Wallets::of_network(&data)?.address(recipient).await?;
+    if let Some(warning) = clash {
+        args.note(&reword(&warning));
+    }
+    Ok(address.to_string())
+}
+
+/// Completes a txid from the chain and the mempool, or else from the wallets, which also know replaced ones.
+pub(super) async fn txid(args: &NetworkArgs, prefix: &TxidPrefix) -> Result<HashHex, Failure> {
+    if let Some(txid) = prefix.whole() {
+        return Ok(to_hash(txid));
+    }
+    let network = RunningNetwork::find(args).await?.services;
+    let ids = search(&network, "transaction", prefix).await?;
+    let mut found = prefix.choose(ids.iter().filter_map(|id| id.parse().ok()))?;
+    if found.is_none() {
+        found = prefix.choose(Wallets::of_network(&network.data)?.txids(prefix).await)?;
+    }
+    found.map(to_hash).ok_or_else(|| {
+        Failure::new(
+            Exit::Refused,
+            UNKNOWN_TRANSACTION,
+            format!("no transaction begins with {prefix}"),
+        )
+        .hint("`synod mempool`, `synod block` and `synod wallet history` list transactions")
+    })
+}
+
+/// Returns the ids of one kind that the explorer finds for some digits.
+pub(super) async fn search(
+    network: &Services,
+    kind: &str,
+    prefix: &TxidPrefix,
+) -> Result<Vec<String>, Failure> {
+    let found: Value = network
+        .read_explorer(&format!("/v1/search?q={prefix}"))
+        .await?;
+    let hits = items(&found["items"])
+        .iter()
+        .filter(|hit| hit["kind"] == kind);
+    Ok(hits.map(|hit| text(&hit["id"])).collect())
+}
+
+/// Returns once the network has another attempt of the same payment in place of a transaction.
+///
+/// Correctness: only a wallet can tell a fee bump from a cancellation or a double spend, since the chain does not mark change.
+pub(super) async fn next_attempt(
+    mut network: Services,
+    txid: HashHex,
+    has_user_wallets: bool,
+) -> HashHex {
+    sleep(FIRST_SEARCH).await;
+    loop {
+        if let Ok(node) = network.first_node()
+            && node
+                .transaction(txid)
+                .await
+                .is_err_and(|error| error.status() == Some(404))
+        {
+            let mut attempts = served_attempts(&network, txid).await;
+            if has_user_wallets {
+                attempts.extend(user_attempt(&network, txid).await);
+            }
+            for attempt in attempts {
+                if attempt != txid && node.transaction(attempt).await.is_ok() {
+                    return attempt;
+                }
+            }
+        }
+        sleep(SEARCH_INTERVAL).await;
+        // The wait itself reports a network that has stopped.
+        let _ = network.refresh_states().await;
+    }
+}
+
+async fn served_attempts(network: &Services, txid: HashHex) -> Vec<HashHex> {
+    let wallets = network
+        .read_wallets(&format!("?limit={MAX_WALLETS}"))
+        .await
+        .unwrap_or_default();
+    let mut attempts = Vec::new();
+    for wallet in items(&wallets["wallets"]) {
+        let payments = format!("/{}/payments", text(&wallet["name"]));
+        if let Some(payment) = network.read_wallets(&format!("{payments}/{txid}")).await
+            && let Some(id) = payment["payment_id"].as_str()
+            && let Some(list) = network
+                .read_wallets(&format!("{payments}?payment_id={id}"))
+                .await
+        {
+            attempts.extend(
+                items(&list["items"])
+                    .iter()
+                    .filter_map(|it| text(&it["txid"]).parse::<HashHex>().ok()),
+            );
+        }
+    }
+    attempts
+}
+
+async fn user_attempt(network: &Services, txid: HashHex) -> Option<HashHex> {
+    // Opening a wallet gives it a database for this network, so that waits until there is a replacement.
+    let known: Value = network
+        .read_explorer(&format!("/v1/transactions/{txid}"))
+        .await
+        .ok()?;
+    known["replaced_by"].as_str()?;
+    let wallets = Wallets::of_network(&network.data).ok()?;
+    wallets
+        .other_attempt(Txid::from_byte_array(txid.to_internal()))
+        .await
+        .map(to_hash)
+}
+
+fn to_hash(txid: Txid) -> HashHex {
+    HashHex::from_internal(txid.to_byte_array())
+}

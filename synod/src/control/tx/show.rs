@@ -1,0 +1,49 @@
+//! `synod tx show`.
+
+use serde_json::Value;
+
+use super::TxArgs;
+use crate::control::network::RunningNetwork;
+use crate::control::read::{btc, confirmations, items, rows, text, utc};
+use crate::failure::Failure;
+use crate::output::CommandOutput;
+
+pub(super) async fn run(args: &TxArgs) -> Result<CommandOutput, Failure> {
+    let txid = args.txid().await?;
+    let network = RunningNetwork::find(&args.network).await?.services;
+    let tx: Value = network
+        .read_explorer(&format!("/v1/transactions/{txid}"))
+        .await?;
+    let fee = tx["fee_rate_sat_vb"]
+        .as_f64()
+        .map(|rate| format!("{} sat, {rate:.2} sat/vB", tx["fee_sat"]));
+    let facts = [
+        ("txid", txid.to_string()),
+        ("kind", text(&tx["kind"])),
+        ("status", text(&tx["status"])),
+        ("replaced by", text(&tx["replaced_by"])),
+        ("block", text(&tx["block"]["height"])),
+        ("confirmations", confirmations(&tx)),
+        ("time", utc(&tx["time"])),
+        ("fee", fee.unwrap_or_default()),
+    ];
+    let inputs = items(&tx["inputs"])
+        .iter()
+        .map(|it| ("from", coin(&it["prevout"])));
+    let outputs = items(&tx["outputs"]).iter().map(|it| ("to", coin(it)));
+    let shown = rows(facts.into_iter().chain(inputs).chain(outputs));
+    Ok(CommandOutput::new(tx, shown)
+        .on_terminal(|shown| network.with_link(shown, &format!("tx/{txid}"))))
+}
+
+/// A coinbase's input has no coin.
+fn coin(output: &Value) -> String {
+    if output.is_null() {
+        return String::new();
+    }
+    format!(
+        "{}  {}",
+        output["address"].as_str().unwrap_or("(no address)"),
+        btc(&output["amount_sat"])
+    )
+}
