@@ -77,11 +77,3 @@ test('types have the fields of the OpenAPI document', async () => {
     assert.deepEqual(fields.sort(), Object.keys(schemas[name].properties).sort(), name);
   }
 });
-
-test('amounts can be BigInts, and a wallet can start with more than the faucet pays at once', async (t) => {
-  const network = await networkFor(t, '--test', '--nodes', '1');
-  await network.faucet(SHOP, 50_000n);
-  const wallet = await network.createWallet('whale', 2_000_000_001n);
-  assert.equal((await wallet.balance()).confirmed_sat, 2_000_000_001);
-  assert.equal((await wallet.payment(await wallet.pay(SHOP, 7_000n))).amount_sat, 7_000);
-});

@@ -39,6 +39,10 @@ def compact(text):
         width = max(len(head) for head, _ in rows)
         return "".join(f"{head:{width}}  {body}\n" for head, body in rows)
 
+    def names(values):
+        return "[possible values: " + ", ".join(re.findall(r"^ +- ([\w-]+)", values[0], re.M)) + "]"
+
+    text = re.sub(r"Possible values:(?:\n {10}- .*)+", names, text)
     return re.sub(r"(?<=:\n)(?:\n? {2,6}\S.*\n(?:\n? {10}.*\n)+)+", aligned, text)
 
 

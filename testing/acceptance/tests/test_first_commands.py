@@ -6,12 +6,13 @@ import os
 import re
 import select
 import shlex
+import shutil
 import subprocess
 
 import pytest
 import synod_client
 
-from network import PATIENCE_S, SOMEBODY, program
+from network import PATIENCE_S, ROOT, SOMEBODY, program
 
 
 class Newcomer:
@@ -175,3 +176,14 @@ def test_the_kit_creates_its_folder_and_funds_a_wallet_with_any_amount(tmp_path)
         height = network.explorer.height()
         assert len(network.create_wallet("busy", 90_000, coins=3, confirm=False).coins()) == 3
         assert network.explorer.height() == height
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
+def test_the_javascript_kit_takes_bigints_and_funds_a_wallet_with_any_amount(user):
+    script = """require(process.argv[1]).Network.attach().then(async (network) => {
+        await network.faucet(process.argv[2], 50_000n);
+        await (await network.createWallet('whale', 2_000_000_001n)).pay(process.argv[2], 7_000n);
+    })"""
+    subprocess.run(["node", "-e", script, ROOT / "clients/js/src/index.js", SOMEBODY], cwd=user.folder, check=True, timeout=PATIENCE_S)
+    assert user.data(f"balance {SOMEBODY}")["total_sat"] == 57_000
+    assert sum(it["amount_sat"] for it in user.kit.wallet("whale").deposits()) == 2_000_000_001
