@@ -8,7 +8,7 @@
 
 x-service: &service
   image: synod
-  build: .
+  pull_policy: never
   restart: unless-stopped
   # Open requests have ten seconds to end; then a node writes its coins and its mempool.
   stop_grace_period: 2m
@@ -98,13 +98,16 @@ x-paxos: &paxos
   depends_on: { paxos-init: *done }
 
 services:
+  # Only this service builds the image, since parallel builds of one tag can fail. All others depend on it.
+  image: { <<: *service, build: ., command: synod --version, restart: "no", network_mode: none }
+
   # Proof of work. It runs without any profile; each service has a volume of its own.
   volumes-init:
     <<: [*init, *pow]
     environment: &pow-payout { <<: *pow-names, SYNOD_PAYOUT: "${SYNOD_PAYOUT:-}" }
     volumes: ["spec:/data/spec", "node-1:/data/node-1", "node-2:/data/node-2", "miner:/data/miner", "explorer:/data/explorer",
               "wallet:/data/wallet", *secrets, "./docker/devnet.toml:/host/devnet.toml:ro"]
-    depends_on: {}
+    depends_on: { image: *done }
   node-1:
     <<: [*node, *pow]
     command: synod-container node node-1
@@ -139,7 +142,7 @@ services:
     command: synod-container volumes
     volumes: &members-volumes ["members-spec:/data/spec", "member-1:/data/member-1", "member-2:/data/member-2",
                                "member-3:/data/member-3", "members-explorer:/data/explorer", "members-wallet:/data/wallet", *secrets]
-    depends_on: {}
+    depends_on: { image: *done }
   members-init:
     { <<: *members, command: synod-container init, restart: "no", volumes: *members-volumes, depends_on: { members-volumes: *done } }
   member-1:
@@ -161,7 +164,7 @@ services:
     depends_on: { members-wait: *done }
 
   # The other engines, with one volume each. The service with the engine's name brings up the rest and ends when they are ready.
-  pos-init: { <<: [*init, *pos], volumes: ["pos:/data", *secrets], depends_on: {} }
+  pos-init: { <<: [*init, *pos], volumes: ["pos:/data", *secrets], depends_on: { image: *done } }
   pos-1: { <<: [*node, *pos], command: synod-container node pos-1, ports: ["127.0.0.1:9530:9330"] }
   pos-2: { <<: [*node, *pos], command: synod-container node pos-2 }
   pos-validator-1: { <<: [*validator, *pos], command: synod-container validator 1 }
@@ -173,7 +176,7 @@ services:
   pos: { <<: [*ready, *pos], depends_on: [pos-1, pos-2, pos-explorer, pos-wallet,
                                           pos-validator-1, pos-validator-2, pos-validator-3, pos-validator-4] }
 
-  dpos-init: { <<: [*init, *dpos], volumes: ["dpos:/data", *secrets], depends_on: {} }
+  dpos-init: { <<: [*init, *dpos], volumes: ["dpos:/data", *secrets], depends_on: { image: *done } }
   dpos-1: { <<: [*node, *dpos], command: synod-container node dpos-1, ports: ["127.0.0.1:9630:9330"] }
   dpos-2: { <<: [*node, *dpos], command: synod-container node dpos-2 }
   dpos-validator-1: { <<: [*validator, *dpos], command: synod-container validator 1 }
@@ -185,7 +188,7 @@ services:
   dpos: { <<: [*ready, *dpos], depends_on: [dpos-1, dpos-2, dpos-explorer, dpos-wallet,
                                             dpos-validator-1, dpos-validator-2, dpos-validator-3, dpos-validator-4] }
 
-  bft-init: { <<: [*init, *bft], volumes: ["bft:/data", *secrets], depends_on: {} }
+  bft-init: { <<: [*init, *bft], volumes: ["bft:/data", *secrets], depends_on: { image: *done } }
   bft-1: { <<: [*node, *bft], command: synod-container node bft-1, ports: ["127.0.0.1:9730:9330"] }
   bft-2: { <<: [*node, *bft], command: synod-container node bft-2 }
   bft-3: { <<: [*node, *bft], command: synod-container node bft-3 }
@@ -194,7 +197,7 @@ services:
   bft-wallet: { <<: [*wallet, *bft], ports: ["127.0.0.1:9733:9333"] }
   bft: { <<: [*ready, *bft], depends_on: [bft-1, bft-2, bft-3, bft-4, bft-explorer, bft-wallet] }
 
-  raft-init: { <<: [*init, *raft], volumes: ["raft:/data", *secrets], depends_on: {} }
+  raft-init: { <<: [*init, *raft], volumes: ["raft:/data", *secrets], depends_on: { image: *done } }
   raft-1: { <<: [*node, *raft], command: synod-container node raft-1, ports: ["127.0.0.1:9830:9330"] }
   raft-2: { <<: [*node, *raft], command: synod-container node raft-2 }
   raft-3: { <<: [*node, *raft], command: synod-container node raft-3 }
@@ -202,7 +205,7 @@ services:
   raft-wallet: { <<: [*wallet, *raft], ports: ["127.0.0.1:9833:9333"] }
   raft: { <<: [*ready, *raft], depends_on: [raft-1, raft-2, raft-3, raft-explorer, raft-wallet] }
 
-  paxos-init: { <<: [*init, *paxos], volumes: ["paxos:/data", *secrets], depends_on: {} }
+  paxos-init: { <<: [*init, *paxos], volumes: ["paxos:/data", *secrets], depends_on: { image: *done } }
   paxos-1: { <<: [*node, *paxos], command: synod-container node paxos-1, ports: ["127.0.0.1:9930:9330"] }
   paxos-2: { <<: [*node, *paxos], command: synod-container node paxos-2 }
   paxos-3: { <<: [*node, *paxos], command: synod-container node paxos-3 }
@@ -225,7 +228,8 @@ services:
     volumes: ["prometheus:/prometheus", "./docker/prometheus:/etc/prometheus:ro"]
     ports: ["127.0.0.1:9090:9090"]
   grafana-init:
-    { <<: [*init, *service], profiles: [monitoring], command: synod-container grafana-password, volumes: ["grafana:/data", *secrets] }
+    { <<: [*init, *service], profiles: [monitoring], command: synod-container grafana-password, volumes: ["grafana:/data", *secrets],
+      depends_on: { image: *done } }
   grafana:
     image: ${SYNOD_GRAFANA_IMAGE:-grafana/grafana:11.1.0}
     <<: *monitoring

@@ -6,7 +6,7 @@
 
 x-service: &service
   image: synod
-  build: { context: .. }
+  pull_policy: never
   restart: unless-stopped
   # Open requests have ten seconds to end; then a node writes its coins and its mempool.
   stop_grace_period: 2m
@@ -28,6 +28,8 @@ x-node: &node
 services:
   volumes-init:
     <<: *service
+    # Only this service builds the image, since parallel builds of one tag can fail. All others depend on it.
+    build: { context: .. }
     command: synod-container volumes
     restart: "no"
     user: "0:0"

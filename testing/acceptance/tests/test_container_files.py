@@ -33,6 +33,18 @@ def test_no_two_services_have_the_same_port(file):
     assert len(ports) == len(set(ports))
 
 
+@pytest.mark.parametrize("file", FILES)
+def test_one_service_builds_the_image_before_any_other_needs_it(file):
+    services = {name: it for name, it in load(file)["services"].items() if it["image"] == "synod"}
+    [builder] = [name for name, it in services.items() if "build" in it]
+
+    def waits(name):
+        return name == builder or any(map(waits, services[name].get("depends_on", [])))
+
+    assert "profiles" not in services[builder]
+    assert [name for name, it in services.items() if not waits(name) or it["pull_policy"] != "never"] == []
+
+
 def test_every_engine_has_a_profile():
     services = load(FILES[0])["services"]
     for engine in ("pow", "pos", "dpos", "bft", "raft", "paxos"):

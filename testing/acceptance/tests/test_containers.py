@@ -197,7 +197,7 @@ def test_the_profile_of_an_engine_pays_also_without_one_of_those_who_make_blocks
     docker.remove("")
     assert "the network is ready" in docker.compose("--profile", engine, "run", "--rm", engine)
     # The services of other networks were not asked for.
-    assert docker.containers() == docker.containers(f"name={PROJECT}[-_]{engine}")
+    assert docker.containers() == docker.containers(f"name={PROJECT}[-_]({engine}|image)")
     assert tip(engine)["engine"] == engine
     docker("kill", docker.container(f"{engine}-validator-3" if engine.endswith("pos") else f"{engine}-3"))
     confirm(engine, faucet(engine, ALICE))
