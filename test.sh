@@ -6,7 +6,7 @@
 #   ./test.sh --rest           what --all adds to ./test.sh
 #   ./test.sh --quick          --all without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
 #   ./test.sh --changed [REV]  the tests that the changes since REV (default: HEAD) can affect; see testing/affected.sh
-#   ./test.sh --extended       beyond --all: earlier releases, more restarts and restores, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
+#   ./test.sh --extended       beyond --all: earlier releases, more restarts, outages and restores, Lightning, third-party regtest suites, the fuzzer, API documentation, all container profiles
 #   ./test.sh --lint-separate  formatting and lints of the separate workspaces that --extended tests
 #   ./test.sh --prebuild       builds those workspaces at the lowest priority, and tests nothing
 set -uo pipefail
@@ -175,6 +175,7 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
     suite "random restarts" env SYNOD_RESTART_SEEDS=5 testing/acceptance/run.sh tests/test_restarts.py -k random
     suite "restores of a wallet's files" env SYNOD_EXCHANGE_VOLUMES=1 SYNOD_EXCHANGE_SECONDS=60 testing/acceptance/run.sh tests/test_exchange_accounts.py
     suite "recovery procedures" env SYNOD_RECOVERIES=1 testing/acceptance/run.sh tests/test_replace_machine.py tests/test_recovery_procedures.py -n 2
+    suite "outages of machines" env SYNOD_OUTAGE_SECONDS=20 testing/acceptance/run.sh tests/test_machines.py -s
     suite "a long sync" env SYNOD_SYNC_BLOCKS=20000 testing/acceptance/run.sh tests/test_standalone_nodes.py -k in_proportion
     suite "a large backup" env SYNOD_BACKUP_CUSTOMERS=100000 testing/acceptance/run.sh tests/test_large_backup.py
     check "fuzzer" "${fuzzer[@]}" 10
