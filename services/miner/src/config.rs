@@ -11,8 +11,8 @@ use synod_api::miner::{MAX_THREADS, MinerStatus, MiningPolicy};
 use synod_api::{LaterPayout, MINER_PORT, NODE_PORT, Payout};
 use synod_service::config::{ConfigError, HttpArguments, HttpSettings, Sources};
 use synod_service::logging::LogFormat;
-use synod_service::{DataDir, Token, auth::TokenError};
 use synod_service::upstreams::Nodes;
+use synod_service::{DataDir, Token, auth::TokenError};
 use toml::Value;
 
 use crate::handle::MinerHandle;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use synod_api::validator::{ValidatorNode, ValidatorStatus};
 use synod_api::{ClientError, HashHex, Payout};
-use synod_service::upstreams::{Nodes, PROBE_INTERVAL};
 use synod_service::config::HttpSettings;
+use synod_service::upstreams::{Nodes, PROBE_INTERVAL};
 use synod_service::{
     AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
@@ -122,11 +122,15 @@ async fn sign_and_serve(
     let shutdown = shutdown.child();
     let nodes = config.nodes.iter().map(NodeEndpoint::client);
     let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-    let app = || App::new(http::document(), &Limits::default()).access(config.http.access(AccessPolicy::default()));
+    let app = || {
+        App::new(http::document(), &Limits::default())
+            .access(config.http.access(AccessPolicy::default()))
+    };
     let read_chain_id = || async { Ok(config.signer.chain_id().await?) };
     let is_down = |error: &_| match error {
-ValidatorError::Signer(SignError::Remote(error)) => error.is_transient(),
-_ => false };
+        ValidatorError::Signer(SignError::Remote(error)) => error.is_transient(),
+        _ => false,
+    };
     let waited = synod_service::wait_for_dependency(
         "signer",
         (&listener, app),

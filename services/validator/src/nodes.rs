@@ -100,7 +100,10 @@ impl NodeEndpoint {
     /// Names a node whose token does not change.
     #[must_use]
     pub fn with_token(url: String, token: String) -> Self {
-        Self { url, token: Some(Arc::new(move || token.clone())) }
+        Self {
+            url,
+            token: Some(Arc::new(move || token.clone())),
+        }
     }
 
     pub(crate) fn client(&self) -> Result<NodeClient, ClientError> {

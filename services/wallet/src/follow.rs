@@ -2,11 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use synod_service::{Check, Shutdown};
+use synod_service::{ApiError, Check, Shutdown};
 use synod_wallet_core::wallet::WalletError;
-use synod_wallet_hot::{explorer::Explorer, hot::HotError, store::Work};
+use synod_wallet_hot::{explorer::Explorer, store::Work};
 
-use super::{OpenWallet, Wallets, WalletsError};
+use super::{OpenWallet, Wallets};
 
 /// The duration of one long poll for a change.
 const CHANGE_WAIT: Duration = Duration::from_secs(10);
@@ -114,17 +114,15 @@ async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) 
                 .err(),
         );
     }
-    let has = |is_meant: fn(&HotError) -> bool| {
-        errors
-            .iter()
-            .any(|it| matches!(it, WalletsError::Hot(error) if is_meant(error)))
-    };
-    if has(|it| matches!(it, HotError::Wallet(WalletError::CannotConnect))) {
+    if errors
+        .iter()
+        .any(|it| it.problem().code == WalletError::CannotConnect.code())
+    {
         check.fail(
             "the explorer lacks blocks of a wallet, which the log names; if the network was restored or recovered, \
              POST /v1/wallets/{name}/rescan",
         );
-    } else if has(|_| true) {
+    } else if errors.iter().any(|it| it.status().is_server_error()) {
         check.fail("a wallet cannot be synced; see the log for the cause");
     } else {
         check.pass();
@@ -137,7 +135,7 @@ async fn sync_open(
     wallets: Vec<Arc<OpenWallet>>,
     explorer: &Explorer,
     shutdown: &Shutdown,
-) -> Result<(), WalletsError> {
+) -> Result<(), ApiError> {
     let mut result = Ok(());
     for wallet in wallets {
         if shutdown.is_stopping() {

@@ -44,7 +44,7 @@ struct NetworkArgs {
     /// The network's data directory [default: $SYNOD_DATA, else the nearest .synod, from here upwards]
     #[arg(long, value_name = "DIR", global = true)]
     data: Option<PathBuf>,
-    /// URL of the explorer's Esplora API [default: that of the network, else http://127.0.0.1:9332/api]
+    /// URL of the explorer's Esplora API, or several with commas [default: that of the network, else http://127.0.0.1:9332/api]
     #[arg(long, value_name = "URL", global = true, env = "SYNOD_EXPLORER")]
     explorer: Option<String>,
     /// Timeout of each request to the explorer

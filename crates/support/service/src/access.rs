@@ -72,10 +72,11 @@ impl AccessPolicy {
     /// as the host.
     fn check_host(&self, host: &str, local: Option<&LocalAddress>) -> Result<(), ApiError> {
         let name = host_name(host);
-        let is_listed = self
-            .allowed_hosts
-            .iter()
-            .any(|it| it == "*" || it.trim_matches(['[', ']']).eq_ignore_ascii_case(&name) || it.eq_ignore_ascii_case(host));
+        let is_listed = self.allowed_hosts.iter().any(|it| {
+            it == "*"
+                || it.trim_matches(['[', ']']).eq_ignore_ascii_case(&name)
+                || it.eq_ignore_ascii_case(host)
+        });
         let is_local = name == "localhost"
             || name.ends_with(".localhost")
             || name.parse::<IpAddr>().is_ok_and(|it| {

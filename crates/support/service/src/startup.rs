@@ -35,7 +35,7 @@ where
         let result = loop {
             match open().await {
                 Err(error) if is_transient(&error) => {
-                    check.fail_with(format!("waiting for the {name}"), &error)
+                    check.fail_with(format!("waiting for the {name}"), &error);
                 }
                 result => break result.map(Some),
             }

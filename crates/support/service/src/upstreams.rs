@@ -1,4 +1,4 @@
-//! A pool of interchangeable upstreams: the nodes of an explorer, miner or validator, or the explorers of a wallet (ADR 33).
+//! A pool of interchangeable upstreams: the nodes of an explorer, miner or validator, or the explorers of a wallet (ADR 34).
 //!
 //! All requests and streams of a service use one upstream at a time. A pool of one sends no probes.
 
@@ -178,7 +178,7 @@ impl<C: Upstream> Upstreams<C> {
             let reason = failure(&result);
             let has_failed = reason.is_some();
             self.update(&clients, |it| {
-                it.record_request(index, reason, Instant::now())
+                it.record_request(index, reason, Instant::now());
             });
             if is_last || !has_failed || !switches.has_changed().unwrap_or(false) {
                 return result;
@@ -199,7 +199,7 @@ impl<C: Upstream> Upstreams<C> {
             match now {
                 now if Defect::rank(now.as_ref()) == Defect::rank(before.as_ref()) => {}
                 Some(cause) => {
-                    tracing::warn!(upstream = client.name(), %cause, "an upstream is not usable")
+                    tracing::warn!(upstream = client.name(), %cause, "an upstream is not usable");
                 }
                 None => tracing::info!(upstream = client.name(), "an upstream is usable again"),
             }

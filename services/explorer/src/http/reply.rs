@@ -176,7 +176,7 @@ impl From<StoreError> for Refusal {
     fn from(error: StoreError) -> Self {
         if error.is_busy() {
             Self::unavailable("too many concurrent requests")
-        } else if matches!(error, StoreError::Connect(_)) {
+        } else if matches!(error, StoreError::Connect { .. }) {
             Self::unavailable("the index database is unreachable")
         } else {
             Self::internal(error)

@@ -134,3 +134,27 @@ async fn a_block_is_not_final_because_the_node_finalized_its_height_on_another_b
     assert_eq!(explorer.json("/v1/blocks/5").await["is_final"], true);
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn a_node_that_lacks_final_blocks_rejects_nothing_and_the_check_names_the_remedy() {
+    let (node, _) = with_final_payment().await;
+    let explorer = start(&node).await;
+    let payment = pay(&[node.chain().coin(2)], &[(p2wpkh(2), 1)]);
+    node.refuse_with(Some("non-final"));
+    let broadcast = async || {
+        let request = explorer.client.post(format!("{}/api/tx", explorer.url));
+        let sent = request
+            .body(synod_primitives::hex::encode(payment.raw()))
+            .send();
+        sent.await.expect("a response").status()
+    };
+    assert_eq!(broadcast().await, 400);
+    fork(&node, 3, 0);
+    assert_eq!(broadcast().await, 503);
+    let names_remedy = |_| async {
+        let (status, body) = explorer.refusal("/health/ready").await;
+        status == 503 && body.contains("--reindex")
+    };
+    explorer.wait_until("the remedy", names_remedy).await;
+    explorer.stop().await.expect("a clean stop");
+}

@@ -112,7 +112,11 @@ impl NodeCollector {
         let view = self.0.chain.view();
         let interval_s = self.0.spec.consensus.engine.settings().block_interval_s();
         [
-            ("synod_block_interval_seconds", "Expected time between blocks, 0 where the miners decide it", interval_s.unwrap_or(0).into()),
+            (
+                "synod_block_interval_seconds",
+                "Expected time between blocks, 0 where the miners decide it",
+                interval_s.unwrap_or(0).into(),
+            ),
             (
                 "synod_block_height",
                 "Height of the active chain",

@@ -35,7 +35,9 @@ impl Thresholds {
             .max(MIN_OFFSET_S);
         let staked =
             slots.map(|it| MAX_EMPTY_EPOCHS * u64::from(it.per_epoch) * u64::from(it.slot_s));
-        let spacing_s = engine.block_interval_s().filter(|_| !engine.kind().is_sealed());
+        let spacing_s = engine
+            .block_interval_s()
+            .filter(|_| !engine.kind().is_sealed());
         let mined = spacing_s.map(|it| MAX_EMPTY_BLOCK_TIMES * u64::from(it));
         Self {
             max_future_s,

@@ -321,7 +321,9 @@ impl Validator {
         nodes: &[&TestNode],
         payout: u8,
     ) -> Self {
-        let nodes = nodes.iter().map(|node| NodeEndpoint::with_token(node.url.clone(), node.token.clone()));
+        let nodes = nodes
+            .iter()
+            .map(|node| NodeEndpoint::with_token(node.url.clone(), node.token.clone()));
         let token = Token::generate().expect("randomness");
         let mut config = ValidatorConfig::new(nodes.collect(), signer, token);
         config.watch_slots = Some(0);

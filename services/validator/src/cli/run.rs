@@ -82,7 +82,9 @@ fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {
     if files.len() > 1 && files.len() != settings.nodes.len() {
         bail!("name one --node-token-file for each --node, or one for all");
     }
-    let tokens = files.iter().map(|path| Ok(Arc::new(client_token(path)?) as _));
+    let tokens = files
+        .iter()
+        .map(|path| Ok(Arc::new(client_token(path)?) as _));
     let tokens = tokens.collect::<Result<Vec<Arc<dyn Fn() -> String + Send + Sync>>>>()?;
     let of = |index: usize| tokens.get(index).or(tokens.first()).cloned();
     let nodes = settings.nodes.iter().enumerate();

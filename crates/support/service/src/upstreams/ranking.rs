@@ -140,7 +140,7 @@ impl Ranking {
                 }
                 // The probes will also show when this is over.
                 Err(reason) => {
-                    (member.outage, member.failure, member.avoidance) = (Some(reason), None, None)
+                    (member.outage, member.failure, member.avoidance) = (Some(reason), None, None);
                 }
             }
         }

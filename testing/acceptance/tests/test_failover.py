@@ -1,0 +1,136 @@
+"""Separate services with several upstreams, and what they report when they have none."""
+
+import contextlib
+import signal
+
+import pytest
+
+from network import SOMEBODY, Process, bearer, free_port, get, post, program, wait_for
+
+
+class Service:
+    def __init__(self, data, name, options):
+        address = f"127.0.0.1:{free_port()}"
+        self.data, self.url, self.log = data, f"http://{address}", data.with_suffix(".log")
+        self.process = Process([program(f"synod-{name}"), *options, "--data", data, "--listen", address], self.log)
+
+    def get(self, path):
+        return get(self.url + path)
+
+    def post(self, path, body):
+        token = next(self.data.glob("*token")).read_text().strip()
+        return post(self.url + path, body, headers=bearer(token))
+
+    def wait_ready(self):
+        wait_for("readiness", lambda: self.get("/health/ready").status == 200)
+
+    def assert_fails(self, check, reason):
+        wait_for(reason, lambda: reason in self.get("/health/ready").json["checks"].get(check, ""))
+        assert f'synod_health_check{{check="{check}"}} 0' in self.get("/metrics").text
+        assert reason in self.log.read_text()
+        assert self.get("/health/live").status == 200
+
+
+class Site:
+    def __init__(self, folder, stack):
+        self.folder, self.stack, self.count = folder, stack, 0
+
+    def start(self, name, *options):
+        self.count += 1
+        service = Service(self.folder / f"{name}-{self.count}", name, options)
+        self.stack.callback(service.process.kill)
+        wait_for(name, lambda: service.process.child.poll() is not None or service.get("/health/live").status == 200)
+        assert service.process.child.poll() is None, service.log.read_text()
+        return service
+
+    def node(self, *options, network="regtest"):
+        return self.start("node", "run", "--dev", "--network", network, *options)
+
+    def explorer(self, *nodes):
+        explorer = self.start("explorer", "--esplora-listen", "127.0.0.1:0", *(f"--node={it.url}" for it in nodes))
+        explorer.wait_ready()
+        return explorer
+
+    def wallet(self, *explorers):
+        """Returns a service with the unlocked wallet `shop`, and an address of that."""
+        urls = ",".join(f"{it.url}/api" for it in explorers)
+        service = self.start("wallet", "serve", "--dir", self.folder / "wallets", "--explorer", urls, "--sync-interval", "1")
+        secret = {"passphrase": "a long passphrase"}
+        assert service.post("/v1/wallets", {"name": "shop", **secret}).status == 201
+        assert service.post("/v1/wallets/shop/unlock", {**secret, "seconds": 900}).status == 200
+        return service, service.post("/v1/wallets/shop/addresses", {}).json["address"]
+
+
+@pytest.fixture
+def site(tmp_path):
+    with contextlib.ExitStack() as stack:
+        yield Site(tmp_path, stack)
+
+
+def mine(node, blocks, payout=SOMEBODY):
+    return node.post("/dev/v1/mine", {"blocks": blocks, "payout": payout}).json["blocks"]
+
+
+def pay(wallet):
+    return wallet.post("/v1/wallets/shop/payments", {"recipients": [{"address": SOMEBODY, "amount_sat": 10_000}]})
+
+
+@pytest.mark.parametrize("loss", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+def test_a_payment_confirms_without_the_preferred_node_and_explorer(site, loss):
+    first = site.node()
+    second = site.node("--peer", first.url)
+    explorers = [site.explorer(first, second) for _ in range(2)]
+    wallet, address = site.wallet(*explorers)
+    miner = site.start("miner", "--node", f"{first.url},{second.url}", "--policy", "manual", "--payout", SOMEBODY)
+    mine(first, 1, address)
+    mine(first, 100)
+    wait_for("the blocks", lambda: second.get("/v1/chain").json["height"] == 101)
+    wait_for("the indexes", lambda: all(it.get("/api/blocks/tip/height").text == "101" for it in explorers))
+
+    for lost in (first, explorers[0]):
+        lost.process.child.send_signal(loss)
+    # It is refused only while no upstream is usable, and then nothing is stored.
+    txid = wait_for("the payment", lambda: pay(wallet).json.get("txid"))
+    wait_for("its delivery", lambda: second.get(f"/v1/transactions/{txid}").status == 200)
+    wait_for("the miner", lambda: miner.get("/v1/status").json["node"] == second.url)
+    assert miner.post("/v1/mine", {"blocks": 1}).status == 200
+    wait_for("the confirmation", lambda: explorers[1].get(f"/api/tx/{txid}/status").json["confirmed"])
+    assert f'synod_upstream_usable{{upstream="{explorers[0].url}",preference="1"}} 0' in wallet.get("/metrics").text
+
+
+def test_a_node_of_another_chain_is_not_followed_and_a_wallet_reports_the_outage(site):
+    own, foreign = site.node(), site.node(network="devnet")
+    explorer = site.explorer(own, foreign)
+    wallet, _ = site.wallet(explorer)
+    own.process.kill()
+    explorer.assert_fails("node", "the node is unreachable")
+    wallet.assert_fails("explorer", "the node is unreachable")
+    assert explorer.get("/api/v1/backend-info").json["network"] == "regtest"
+    explorer.process.kill()
+    wallet.assert_fails("explorer", "the explorer is unreachable")
+
+
+def test_a_wallet_names_the_rescan_when_the_network_has_lost_its_blocks(site):
+    node = site.node()
+    wallet, address = site.wallet(site.explorer(node))
+    mine(node, 1)
+    [lost] = mine(node, 1, address)
+    mine(node, 110)
+    assert wallet.post("/v1/wallets/shop/rescan", {}).status == 200
+    node.post("/dev/v1/chain/invalidate", {"hash": lost})
+    wallet.assert_fails("sync", "/rescan")
+    assert wallet.post("/v1/wallets/shop/rescan", {}).status == 200
+    wallet.wait_ready()
+
+
+def test_services_wait_for_their_database_and_signer(site, tmp_path):
+    closed = f"127.0.0.1:{free_port()}"
+    explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", f"--node=http://{closed}", f"--database=postgres://ann@{closed}/shop")
+    explorer.assert_fails("database", "waiting for the database")
+    assert explorer.get("/api/blocks/tip/height").status == 503
+    token = tmp_path / "token"
+    token.write_text("t" * 32)
+    options = [f"--node=http://{closed}", f"--remote-signer=http://{closed}", "--remote-signer-token-file", token]
+    validator = site.start("validator", "run", *options)
+    validator.assert_fails("signer", "waiting for the signer")
+    assert [it.process.stop() for it in (explorer, validator)] == [0, 0]
