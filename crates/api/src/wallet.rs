@@ -44,8 +44,8 @@ pub use self::payments::{
     PaymentRecipient, WalletPayment, WalletPaymentPage, WalletPaymentState,
 };
 pub use self::payouts::{
-    ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, PayoutSettings,
-    PayoutState,
+    ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutDecision, PayoutHold, PayoutPage,
+    PayoutQueue, PayoutSettings, PayoutState, SurplusSweep,
 };
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,
@@ -69,7 +69,9 @@ pub use self::stake::{
 pub use self::stamps::{
     CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt, StampStatus, StampVerification,
 };
-pub use self::tokens::{CreateWalletToken, TokenScope, WalletToken, WalletTokenList};
+pub use self::tokens::{
+    CreateWalletToken, TokenLimits, TokenName, TokenScope, WalletToken, WalletTokenList,
+};
 pub use self::webhooks::{WalletWebhook, WalletWebhookPage};
 use crate::{AmountSat, HashHex};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{PaymentRecipient, Payout, WalletPayment};
+use super::{PaymentRecipient, Payout, TokenName, WalletPayment};
 use crate::{AmountSat, HashHex};
 
 /// An output that pays one of the wallet's receiving addresses, also from the wallet itself.
@@ -14,6 +14,12 @@ use crate::{AmountSat, HashHex};
 pub struct Deposit {
     /// The output as `TXID:VOUT`. A fee bump drops it and makes another deposit.
     pub id: String,
+    /// When the wallet first saw it or a deposit that it bumps in the mempool, else its block's time, in Unix seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_seen_at: Option<u64>,
+    /// The txid of the first attempt of its payment, which fee bumps keep.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payment_id: Option<HashHex>,
     /// Its state.
     pub state: DepositState,
     /// The address that it pays.
@@ -27,6 +33,9 @@ pub struct Deposit {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
+    /// True for a block reward that cannot be spent yet; absent otherwise. An event reports when it matures.
+    #[serde(default, skip_serializing_if = "super::is_false")]
+    pub immature: bool,
 }
 
 /// The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final, or with 6 confirmations)
@@ -73,6 +82,9 @@ pub struct Withdrawal {
     pub is_final: bool,
     /// Its transactions, oldest first, each with its own state and error. At most one confirms.
     pub attempts: Vec<WalletPayment>,
+    /// The wallet token that requested it; absent for the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested_by: Option<TokenName>,
 }
 
 /// The state of a withdrawal: `draft` (a PSBT), `unsent` (signed; the wallet retries the broadcast), `pending` (in the

@@ -25,7 +25,8 @@ pub struct CompileContract {
     /// The public keys, at most 20, by the names that the contract has for them.
     #[serde(default)]
     pub keys: BTreeMap<String, String>,
-    /// How long the hot key, the heir or the sender has to wait: `144` (blocks), `12h`, `30d`.
+    /// How long the hot key, the heir or the sender has to wait: `144` (blocks), `12h`, `30d`; or a deadline in UTC,
+    /// such as `2030-01-31T12:00`. Only a deadline is independent of how fast blocks are made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delay: Option<String>,
     /// The SHA256 of the secret of a swap, in hex.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use super::{FullPaymentBody, PsbtBody};
+use super::{FullPaymentBody, PsbtBody, TokenName};
 use crate::{AmountSat, HashHex};
 
 /// Queues a payout: `POST /v1/wallets/{name}/payouts`.
@@ -71,8 +71,54 @@ pub struct Payout {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
-    /// Why it is `unsent` or `failed`, or is `queued` and set aside.
+    /// Why it is `unsent` or `failed`, or is `queued` and set aside or held.
     pub error: Option<String>,
+    /// Its equal share of the fees of its batch, and of the children that raise that batch's fee.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_share_sat: Option<AmountSat>,
+    /// The wallet token that requested it; absent for the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested_by: Option<TokenName>,
+    /// Why it needs approval. It is removed by an approval, and stays if the payout is cancelled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<PayoutHold>,
+    /// Its approval or rejection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<PayoutDecision>,
+}
+
+/// Why a payout waits for approval.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PayoutHold {
+    /// The reason, in words.
+    pub reason: String,
+    /// When it is cancelled without a decision, in Unix seconds.
+    pub expires_at: u64,
+}
+
+/// The approval or rejection of a payout.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct PayoutDecision {
+    /// False for a rejection.
+    pub approved: bool,
+    /// When it was made, in Unix seconds.
+    pub decided_at: u64,
+    /// The wallet token that made it; absent for the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decided_by: Option<TokenName>,
+}
+
+/// Where a wallet's surplus goes: `PUT /v1/wallets/{name}/payout-queue/sweep`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SurplusSweep {
+    /// The name of a watch-only wallet of this service.
+    pub to: String,
+    /// What the wallet keeps beyond its queued payouts.
+    pub above_sat: AmountSat,
 }
 
 /// The state of a payout: `queued`, `cancelled`, or that of its batch: `draft` (a PSBT), `unsent` (signed; the wallet retries
@@ -207,6 +253,15 @@ pub struct PayoutQueue {
     /// are held. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unexplained_spends: Vec<HashHex>,
+    /// The queued payouts that wait for approval; absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held: Option<u32>,
+    /// What the wallet lacks for the payouts that are not held, with estimated fees; absent if it has enough.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shortfall_sat: Option<AmountSat>,
+    /// Where the surplus goes; absent if it stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sweep: Option<SurplusSweep>,
     /// Why the queued payouts or a batch are delayed.
     pub error: Option<String>,
     /// Its settings.

@@ -4,7 +4,9 @@ use reqwest::Method;
 
 use super::{WalletClient, once};
 use crate::client::ClientError;
-use crate::wallet::{ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue};
+use crate::wallet::{
+    ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutPage, PayoutQueue, SurplusSweep,
+};
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
@@ -44,6 +46,36 @@ impl WalletClient {
         self.http
             .json(self.http.request(Method::DELETE, &path, &[]))
             .await
+    }
+
+    /// Exempts a payout from its token's limits.
+    pub async fn approve_payout(&self, name: &str, id: i64) -> Result<Payout, ClientError> {
+        let path = ["v1", "wallets", name, "payouts", &id.to_string(), "approve"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Cancels a held payout.
+    pub async fn reject_payout(&self, name: &str, id: i64) -> Result<Payout, ClientError> {
+        let path = ["v1", "wallets", name, "payouts", &id.to_string(), "reject"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
+    }
+
+    /// Sets where the wallet's surplus goes; `None` keeps it.
+    pub async fn set_surplus_sweep(
+        &self,
+        name: &str,
+        sweep: Option<&SurplusSweep>,
+    ) -> Result<PayoutQueue, ClientError> {
+        let path = ["v1", "wallets", name, "payout-queue", "sweep"];
+        let request = match sweep {
+            Some(sweep) => self.http.request(Method::PUT, &path, &[]).json(sweep),
+            None => self.http.request(Method::DELETE, &path, &[]),
+        };
+        self.http.json(request).await
     }
 
     /// Makes a new attempt of a failed payout's batch.
