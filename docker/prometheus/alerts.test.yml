@@ -138,3 +138,15 @@ tests:
           - { labels: '{alertname="ValidatorNotSigning", job="bad"}', value: 1 }
           - { labels: '{alertname="RequestsFail", job="bad"}', value: 1 }
           - { labels: '{alertname="UnexplainedSpend", job="bad"}', value: 1 }
+
+  - name: a hot wallet runs short
+    interval: 1m
+    input_series:
+      - { series: 'synod_wallet_payout_shortfall_satoshis{job="bad", instance="a"}', values: 4000000x9 }
+      - { series: 'synod_wallet_payout_shortfall_satoshis{job="good", instance="b"}', values: 0x6 500x2 }
+    alert_rule_test:
+      - alertname: HotWalletShort
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bad, instance: a }
+            exp_annotations: { summary: the wallets of a lack 4000000 sat for their payouts }

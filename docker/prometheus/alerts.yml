@@ -90,3 +90,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} fails or turns away requests" }
+
+      - alert: HotWalletShort
+        expr: synod_wallet_payout_shortfall_satoshis > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: 'the wallets of {{ $labels.instance }} lack {{ printf "%.0f" $value }} sat for their payouts' }

@@ -10,8 +10,11 @@ CREATE TABLE requests (
     fee_rate     INTEGER,
     label        TEXT,
     metadata     TEXT    NOT NULL DEFAULT '{}',
-    -- The id of the wallet token that made it.
+    -- The id and the label of the wallet token that made it.
     token        TEXT,
+    token_label  TEXT,
+    -- Set if its fee is raised like that of a batch.
+    raises_fee   INTEGER NOT NULL DEFAULT 0,
     instruction  TEXT    NOT NULL DEFAULT 'pay' CHECK (instruction IN ('pay', 'hold', 'cancel')),
     is_psbt      INTEGER NOT NULL DEFAULT 0,
     is_single    INTEGER NOT NULL DEFAULT 0,
@@ -20,6 +23,7 @@ CREATE TABLE requests (
     requested_at INTEGER NOT NULL DEFAULT (unixepoch())
 ) STRICT;
 CREATE INDEX requests_by_key ON requests (key) WHERE key IS NOT NULL;
+CREATE INDEX raising_requests ON requests (request) WHERE raises_fee;
 
 -- SQLite cannot drop a unique column, so these tables are created again. Dropping `payments` empties those that refer to it.
 -- The attempts of one key become the request with the number of the newest; payouts and contract spends follow.
@@ -146,10 +150,21 @@ CREATE TABLE payouts (
     attempt    INTEGER REFERENCES payments (id),
     -- Why a queued payout is held, or was left out of the last batch.
     error      TEXT,
+    -- The id of a token with limits, and its `TokenLimits` without the addresses (ADR 33).
+    limited_by TEXT,
+    limits     TEXT,
+    -- The fees that count toward those limits, and when the last was added.
+    charged_sat INTEGER NOT NULL DEFAULT 0,
+    charged_at INTEGER,
+    -- A `PayoutHold` and a `PayoutDecision`.
+    hold       TEXT,
+    decision   TEXT,
     CHECK ((stage = 'batched') = (batch IS NOT NULL AND attempt IS NOT NULL))
 ) STRICT;
-INSERT INTO payouts SELECT id, number, address, amount_sat, created_at, stage, batch, attempt, error FROM old_payouts;
+INSERT INTO payouts (id, request, address, amount_sat, created_at, stage, batch, attempt, error)
+    SELECT id, number, address, amount_sat, created_at, stage, batch, attempt, error FROM old_payouts;
 CREATE INDEX payouts_by_stage ON payouts (stage);
+CREATE INDEX limited_payouts ON payouts (limited_by, stage, charged_at) WHERE limited_by IS NOT NULL;
 CREATE INDEX payouts_by_batch ON payouts (batch, address, amount_sat) WHERE batch IS NOT NULL;
 
 -- What a repeated contract spend or sweep gets again. The PSBT has no secrets.
@@ -201,3 +216,25 @@ CREATE TABLE unexplained_spends (
     status TEXT NOT NULL CHECK (status IN ('open', 'explained', 'reconciled', 'dismissed'))
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX unexplained_spends_by_status ON unexplained_spends (status);
+
+-- Limited tokens that were revoked. A request that was running then can still reach the queue.
+CREATE TABLE revoked_tokens (token TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+
+-- What a fee-raising child pays for each batch among its ancestors.
+CREATE TABLE fee_children (
+    parent  BLOB    NOT NULL CHECK (length(parent) = 32),
+    child   BLOB    NOT NULL CHECK (length(child) = 32),
+    fee_sat INTEGER NOT NULL CHECK (fee_sat >= 0),
+    PRIMARY KEY (parent, child)
+) STRICT, WITHOUT ROWID;
+
+-- A `SurplusSweep`, the checksum of its target's descriptors, and why the last sweep failed.
+CREATE TABLE surplus_sweep (
+    id       INTEGER PRIMARY KEY CHECK (id = 1),
+    sweep    TEXT    NOT NULL,
+    checksum TEXT    NOT NULL,
+    error    TEXT
+) STRICT;
+
+-- Whether the last event reported a payout as held, or a deposit as immature.
+ALTER TABLE account_entries ADD COLUMN is_waiting INTEGER NOT NULL DEFAULT 0;

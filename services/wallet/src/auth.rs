@@ -63,10 +63,10 @@ async fn authorize(
             detail,
         ));
     };
-    scopes::check(grant.scope, request.method(), route.as_str())?;
+    scopes::check(&grant, request.method(), route.as_str())?;
 
     TOKEN
-        .scope(grant.id, run_until(&grant.ended, request, next))
+        .scope(grant.caller, run_until(&grant.ended, request, next))
         .await
 }
 

@@ -18,7 +18,8 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::WalletsError;
 use crate::problems::{
-    AddressProblem, CreateProblem, PayoutProblem, RestoredPaymentProblem, UnlockProblem,
+    AddressProblem, CreateProblem, PayoutProblem, RestoredPaymentProblem, ScopeProblem,
+    UnlockProblem,
 };
 
 /// How a wallet of several signers pays.
@@ -83,6 +84,8 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
             | HotError::Payout(
                 PayoutError::Batched(_)
                     | PayoutError::NotFailed(_)
+                    | PayoutError::NotHeld(_)
+                    | PayoutError::OverLimit(..)
                     | PayoutError::PartlyPaid(_)
                     | PayoutError::Restored
                     | PayoutError::NotRestored
@@ -105,6 +108,7 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
                 .with("txid", txid.to_string())
                 .with_hint("Do not pay again unless it is missing from GET /v1/wallets/{name}/payments after a restart; retrying with the same `Idempotency-Key` is always safe.");
         }
+        HotError::Payout(PayoutError::Foreign(_)) => return ScopeProblem::Insufficient.error(text),
         HotError::Payout(PayoutError::AddressesRestored) => {
             return AddressProblem::Restored.error(text);
         }

@@ -46,6 +46,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(replayable(routes!(coins::consolidate, coins::release)))
         .routes(routes!(history::list))
         .routes(routes!(history::export))
+        .routes(routes!(history::statement))
         .routes(routes!(labels::list, labels::set))
         .routes(routes!(labels::export))
         .merge(label_files())

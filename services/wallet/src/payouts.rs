@@ -2,6 +2,7 @@
 
 mod scheduler;
 mod supervisor;
+mod surplus;
 
 use futures_util::future::BoxFuture;
 use synod_api::wallet::{PayoutBatch, PayoutQueue};

@@ -45,6 +45,18 @@ synod_service::problems! {
         TooMany = 409 => "too-many-tokens",
     }
 
+    /// Why the limits of a token are refused.
+    LimitsProblem {
+        /// The limits are empty or out of range, or the scope is not `spend`
+        Invalid = 422 => "token-limits",
+    }
+
+    /// Why a surplus is not sent to a wallet.
+    SurplusProblem {
+        /// The source is watch-only, or the target is not another, watch-only wallet
+        BadTarget = 422 => "sweep-target",
+    }
+
     /// Why a valid wallet token is refused.
     ScopeProblem {
         /// The wallet token's scope does not include this route

@@ -16,7 +16,7 @@ use synod_wallet_offline::{
 
 use crate::commands::{
     HotSession, address, amend, backup, consolidate, contract, create, history, label, manage,
-    money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, tx,
+    money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, treasury, tx,
 };
 use crate::{help, interrupt, network::Network};
 
@@ -112,6 +112,8 @@ enum Command {
     /// Queue payments, and send them in batches
     #[command(subcommand)]
     Payout(payout::PayoutCommand),
+    /// Manage a wallet service's tokens, approvals and sweep to a cold wallet
+    Treasury(treasury::TreasuryArgs),
     /// Show, broadcast and track transactions
     #[command(subcommand)]
     Tx(tx::TxCommand),
@@ -224,6 +226,7 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
             | Command::Rename(_)
             | Command::Delete(_)
             | Command::Restore(_)
+            | Command::Treasury(_)
             | Command::Serve(_)
     );
     let timeout = Duration::from_secs(cli.network.explorer_timeout);
@@ -311,6 +314,7 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::Contract(command) => contract::run(&hot, &command).await,
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
+        Command::Treasury(args) => treasury::run(cli.common.home.wallet.as_deref(), args).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, hot.local.clone()).await,
         Command::Sync(args) => money::sync(&hot, &args).await,

@@ -24,6 +24,7 @@ pub(crate) mod stake;
 pub(crate) mod stamp;
 pub(crate) mod submit;
 pub(crate) mod sweep;
+pub(crate) mod treasury;
 pub(crate) mod tx;
 
 use std::{io::IsTerminal as _, time::Duration};

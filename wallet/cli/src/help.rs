@@ -43,7 +43,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Use stake, contracts and records",
         &["stake", "contract", "record"],
     ),
-    ("Automate", &["serve", "completions", "exit-codes"]),
+    (
+        "Automate",
+        &["serve", "treasury", "completions", "exit-codes"],
+    ),
 ];
 
 const EXAMPLE: [&str; 4] = [

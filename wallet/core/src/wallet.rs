@@ -41,6 +41,7 @@ mod siblings;
 mod size;
 mod stake;
 mod stake_bump;
+mod surplus;
 mod sync;
 mod view;
 

@@ -9,5 +9,5 @@ pub use self::{
     choose::ContractSpender,
     party::ContractParty,
     spend::{UnsignedSpend, read_address, send, sign},
-    status::status_body,
+    status::{FullContractStatus, early_warnings, status_body},
 };

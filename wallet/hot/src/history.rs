@@ -1,5 +1,6 @@
 //! Selects transactions by date, for listings and exports.
 
+pub mod books;
 pub mod csv;
 pub mod statement;
 
@@ -45,9 +46,12 @@ impl Selection {
         wallet: &HotWallet,
         limit: usize,
     ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
+        wallet.history_in(self.period(), self.order, limit).await
+    }
+
+    fn period(&self) -> RangeInclusive<u64> {
         let since = self.since.as_ref().map_or(0, |time| *time.start());
-        let until = self.until.as_ref().map_or(u64::MAX, |time| *time.end());
-        wallet.history_in(since..=until, self.order, limit).await
+        since..=self.until.as_ref().map_or(u64::MAX, |time| *time.end())
     }
 }
 

@@ -42,6 +42,7 @@ mod restored;
 mod revival;
 mod siblings;
 mod stake;
+mod statement;
 mod sync;
 mod tracking;
 
@@ -74,7 +75,7 @@ pub use self::{
     pages::{ListPage, PageRange},
     pay::{Paid, PayRequest},
     payment_filter::PaymentFilter,
-    payouts::{Batch, PayoutError, Payouts, Remedy, Rescue},
+    payouts::{Batch, PayoutError, Payouts, Remedy, Rescue, Surplus},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     sync::{FeedStatus, SyncScope, Syncer},
 };

@@ -9,14 +9,24 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use synod_api::wallet::{TokenLimits, TokenName};
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Txid},
     wallet::{Funding, Recipient},
 };
 
 tokio::task_local! {
-    /// The id of the wallet token on whose behalf the current task makes requests.
-    pub static TOKEN: String;
+    /// The wallet token on whose behalf the current task makes requests.
+    pub static TOKEN: Caller;
+}
+
+/// A wallet token that makes a request.
+#[derive(Debug, Clone)]
+pub struct Caller {
+    /// What is recorded of it.
+    pub name: TokenName,
+    /// What it may pay without approval.
+    pub limits: Option<TokenLimits>,
 }
 
 /// An address and its amount in satoshis; `None` is everything.
@@ -47,6 +57,8 @@ pub enum Purpose {
     Raw(Txid),
     /// One transaction of a consolidation.
     Consolidation,
+    /// A transfer of the surplus to a watch-only wallet.
+    Surplus,
     /// A stake operation.
     Stake(String),
     /// A write of records.
@@ -116,7 +128,9 @@ pub struct Request {
     /// The caller's metadata.
     pub metadata: BTreeMap<String, String>,
     /// See [`TOKEN`].
-    pub token: Option<String>,
+    pub token: Option<TokenName>,
+    /// Whether its fee is raised like that of a batch.
+    pub raises_fee: bool,
     /// What its owner wants.
     pub instruction: Instruction,
     /// Whether all its attempts are PSBTs.
@@ -136,7 +150,7 @@ impl Request {
             key,
             purpose,
             fingerprint: Some(String::new()),
-            token: TOKEN.try_with(String::clone).ok(),
+            token: TOKEN.try_with(|it| it.name.clone()).ok(),
             ..Self::default()
         }
     }

@@ -3,6 +3,7 @@
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
 pub(crate) mod accounts;
+pub(crate) mod approvals;
 mod batch;
 mod change_set;
 mod checkpoint;
@@ -31,6 +32,7 @@ mod siblings;
 mod snapshot;
 mod status;
 pub(crate) mod summaries;
+mod surplus;
 #[cfg(test)]
 mod tests;
 mod webhooks;

@@ -1,12 +1,12 @@
 //! The routes that wallet tokens may use. A route that is not listed here requires the operator's token.
 
 use axum::http::Method;
-use synod_api::wallet::TokenScope::{self, Read, Receive, Spend};
+use synod_api::wallet::TokenScope::{self, Approve, Read, Receive, Spend};
 use synod_service::ApiError;
 use utoipa::IntoResponses as _;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::problems::ScopeProblem;
+use crate::{problems::ScopeProblem, wallets::tokens::Grant};
 
 const WALLET: &str = "/v1/wallets/{name}";
 
@@ -24,6 +24,7 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", "/events"),
     (Read, "GET", "/history"),
     (Read, "GET", "/history/export"),
+    (Read, "GET", "/history/statement"),
     (Read, "GET", "/labels"),
     (Read, "GET", "/labels/export"),
     (Read, "GET", "/outputs"),
@@ -55,7 +56,23 @@ const ROUTES: &[(TokenScope, &str, &str)] = &[
     (Spend, "POST", "/psbts"),
     (Spend, "DELETE", "/psbts/{payment}"),
     (Spend, "POST", "/stamps"),
+    (Approve, "POST", "/payouts/{payout}/approve"),
+    (Approve, "POST", "/payouts/{payout}/reject"),
 ];
+
+/// The only routes of the scope `spend` that a token with limits may use.
+const LIMITED: [(&str, &str); 2] = [("POST", "/payouts"), ("DELETE", "/payouts/{payout}")];
+
+fn includes(scope: TokenScope, needed: TokenScope) -> bool {
+    needed == scope || needed == Read || (scope, needed) == (Spend, Receive)
+}
+
+fn excludes_limited(method: &str, route: &str) -> bool {
+    required(method, route) == Some(Spend)
+        && !route
+            .strip_prefix(WALLET)
+            .is_some_and(|path| LIMITED.contains(&(method, path)))
+}
 
 fn required(method: &str, route: &str) -> Option<TokenScope> {
     let method = if method == "HEAD" { "GET" } else { method };
@@ -66,9 +83,13 @@ fn required(method: &str, route: &str) -> Option<TokenScope> {
 }
 
 /// Refuses a route that a scope does not include.
-pub(super) fn check(scope: TokenScope, method: &Method, route: &str) -> Result<(), ApiError> {
+pub(super) fn check(grant: &Grant, method: &Method, route: &str) -> Result<(), ApiError> {
+    let scope = grant.scope;
     let detail = match required(method.as_str(), route) {
-        Some(needed) if needed <= scope => return Ok(()),
+        _ if grant.caller.limits.is_some() && excludes_limited(method.as_str(), route) => {
+            "A token with limits pays only through POST /v1/wallets/{name}/payouts.".to_owned()
+        }
+        Some(needed) if includes(scope, needed) => return Ok(()),
         Some(needed) => {
             format!("This route requires the scope `{needed}`; the token has `{scope}`.")
         }
@@ -93,7 +114,12 @@ pub(crate) fn document<S: Clone + Send + Sync + 'static>(
             let Some(operation) = operation else { continue };
             let scope = required(method, path);
             if let Some(scope) = scope {
-                let note = format!("\n\nA wallet token needs the scope `{scope}`.");
+                let limits = if excludes_limited(method, path) {
+                    " and no limits"
+                } else {
+                    ""
+                };
+                let note = format!("\n\nA wallet token needs the scope `{scope}`{limits}.");
                 operation
                     .description
                     .get_or_insert_default()

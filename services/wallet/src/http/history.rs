@@ -2,5 +2,6 @@
 
 mod export;
 mod list;
+mod statement;
 
-pub(crate) use self::{export::*, list::*};
+pub(crate) use self::{export::*, list::*, statement::*};

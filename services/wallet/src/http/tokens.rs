@@ -4,17 +4,51 @@ use axum::{
     extract::State,
     http::{HeaderMap, HeaderValue, StatusCode},
 };
-use synod_api::wallet::{CreateWalletToken, WalletToken, WalletTokenList};
+use synod_api::wallet::{CreateWalletToken, TokenLimits, TokenScope, WalletToken, WalletTokenList};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{ALL, CursorGone, PageQuery, Paged},
 };
+use synod_wallet_offline::commands::address::parse_address;
 
 use crate::{
     AppState,
     bodies::{idempotency_key, label},
-    problems::{LabelProblem, TokenProblem, WalletProblem},
+    error::of_failure,
+    problems::{LabelProblem, LimitsProblem, TokenProblem, WalletProblem},
 };
+
+/// The most allowed addresses of a token.
+const MAX_ADDRESSES: usize = 100;
+
+/// Validates limits, and gives their addresses the spelling that payouts have.
+fn normalize(limits: &mut TokenLimits, scope: TokenScope) -> Result<(), ApiError> {
+    let refuse = |detail: &str| Err(LimitsProblem::Invalid.error(detail));
+    if scope != TokenScope::Spend {
+        return refuse("Only a token with the scope `spend` has limits.");
+    }
+    if limits.per_payment_sat.or(limits.per_day_sat).is_none() && limits.addresses.is_none() {
+        return refuse("Set a limit per payment, a limit per day, or allowed addresses.");
+    }
+    if limits.hold_s == Some(0) {
+        return refuse("A hold lasts at least one second.");
+    }
+    if limits
+        .addresses
+        .as_ref()
+        .is_some_and(|it| it.len() > MAX_ADDRESSES)
+    {
+        return refuse(&format!(
+            "A token has at most {MAX_ADDRESSES} allowed addresses."
+        ));
+    }
+    for address in limits.addresses.iter_mut().flatten() {
+        *address = parse_address(address)
+            .map_err(|error| of_failure(&error).with("field", "limits.addresses"))?
+            .to_string();
+    }
+    Ok(())
+}
 
 /// Create a token for one wallet
 ///
@@ -37,15 +71,19 @@ use crate::{
         WalletProblem,
         TokenProblem,
         LabelProblem,
+        LimitsProblem,
     ),
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<CreateWalletToken>,
+    Json(mut body): Json<CreateWalletToken>,
 ) -> Result<(StatusCode, Json<WalletToken>), ApiError> {
-    let label = label(body.label)?;
+    body.label = label(body.label)?;
+    if let Some(limits) = &mut body.limits {
+        normalize(limits, body.scope)?;
+    }
     let key = idempotency_key(&headers)?;
     let credentials = headers
         .get("authorization")
@@ -53,7 +91,7 @@ pub(crate) async fn create(
         .unwrap_or_default();
     let token = state
         .wallets
-        .create_token(&name, body.scope, label, key, credentials)
+        .create_token(&name, body, key, credentials)
         .await?;
     Ok((StatusCode::CREATED, Json(token)))
 }
@@ -86,7 +124,8 @@ pub(crate) async fn list(
 
 /// Revoke a wallet's token
 ///
-/// Its running requests and event streams end. Payments and payouts that it has already stored are still sent.
+/// Its running requests and event streams end. The queued payouts of a token with limits are held; all else that it has stored
+/// is still sent.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/tokens/{token_id}",

@@ -9,17 +9,17 @@ pub(super) mod creation;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use synod_api::wallet::{TokenScope, WalletToken};
+use synod_api::wallet::{CreateWalletToken, TokenLimits, TokenName, TokenScope, WalletToken};
 use synod_service::{ApiError, Shutdown, Token};
 use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
-use synod_wallet_hot::hot::now_unix;
+use synod_wallet_hot::{hot::now_unix, request::Caller};
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
-use crate::{idempotency::key_taken, problems::TokenProblem};
+use crate::{error::of_hot, idempotency::key_taken, problems::TokenProblem};
 
 /// Distinguishes wallet tokens from the operator's, also for secret scanners.
 pub(crate) const PREFIX: &str = "synod_wallet_";
@@ -27,7 +27,7 @@ pub(crate) const PREFIX: &str = "synod_wallet_";
 const MAX_TOKENS: usize = 100;
 /// The most secrets that repeated requests add to a token; then the oldest of those ends.
 const MAX_REISSUED: usize = 10;
-const MAX_FILE_BYTES: u64 = 1 << 20;
+const MAX_FILE_BYTES: u64 = 4 << 20;
 /// How many hex digits of a token's hash are its id.
 const ID_DIGITS: usize = 16;
 
@@ -48,6 +48,8 @@ struct StoredToken {
     label: Option<String>,
     created_at: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    limits: Option<TokenLimits>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     request_id: Option<String>,
     /// The random input of the secret, if the request has an idempotency key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -64,7 +66,7 @@ impl TokenFile {
             new.request_id.is_some() && token.request_id == new.request_id
         };
         if let Some(token) = self.tokens.iter_mut().find(is_repeated) {
-            if token.scope != new.scope || token.label != new.label {
+            if token.scope != new.scope || token.label != new.label || token.limits != new.limits {
                 return Err(key_taken());
             }
             if !token.has_hash(&new.sha256) {
@@ -93,13 +95,15 @@ impl StoredToken {
     }
 
     fn body(&self) -> WalletToken {
-        WalletToken::new(self.id(), self.scope, self.label.clone(), self.created_at)
+        let mut body = WalletToken::new(self.id(), self.scope, self.label.clone(), self.created_at);
+        body.limits.clone_from(&self.limits);
+        body
     }
 }
 
 /// What a valid token permits.
 pub(crate) struct Grant {
-    pub(crate) id: String,
+    pub(crate) caller: Caller,
     pub(crate) scope: TokenScope,
     /// Fires when the token is revoked, or the wallet gives up its name.
     pub(crate) ended: Shutdown,
@@ -112,8 +116,7 @@ impl Wallets {
     pub(crate) async fn create_token(
         &self,
         name: &str,
-        scope: TokenScope,
-        label: Option<String>,
+        wanted: CreateWalletToken,
         request_id: Option<String>,
         credentials: &[u8],
     ) -> Result<WalletToken, ApiError> {
@@ -132,8 +135,9 @@ impl Wallets {
         let secret = format!("{PREFIX}{}", Hmac::<sha256::Hash>::from_engine(engine));
         let mut body = file.add(StoredToken {
             sha256: hash(secret.as_bytes()),
-            scope,
-            label,
+            scope: wanted.scope,
+            label: wanted.label,
+            limits: wanted.limits,
             created_at: now_unix(),
             salt: request_id.is_some().then_some(salt),
             request_id,
@@ -151,8 +155,19 @@ impl Wallets {
         Ok(file.tokens.iter().map(StoredToken::body).collect())
     }
 
-    /// Revokes a token, and ends its running requests.
+    /// Revokes a token, ends its running requests and, if it has limits, holds its queued payouts.
+    ///
+    /// Correctness: the hold comes first, so that a failed or interrupted revocation can be repeated.
     pub(crate) async fn revoke_token(&self, name: &str, id: &str) -> Result<(), ApiError> {
+        let tokens = self.tokens(name).await?;
+        if tokens.iter().any(|it| it.id == id && it.limits.is_some()) {
+            let wallet = self.find(name).await?;
+            wallet.hot.payouts().hold_token(id).await.map_err(of_hot)?;
+        }
+        self.remove_token(name, id).await
+    }
+
+    async fn remove_token(&self, name: &str, id: &str) -> Result<(), ApiError> {
         let mut registry = self.registry.lock().await;
         let mut file = self.current_tokens(&registry, name)?;
         let Some(index) = file.tokens.iter().position(|token| token.id() == id) else {
@@ -193,7 +208,10 @@ impl Wallets {
         }
         let grants = registry.grants.entry(name.to_owned()).or_default();
         Ok(Some(Grant {
-            id: token.id(),
+            caller: Caller {
+                name: TokenName::new(token.id(), token.label.clone()),
+                limits: token.limits.clone(),
+            },
             scope: token.scope,
             ended: grants.entry(token.id()).or_default().clone(),
         }))

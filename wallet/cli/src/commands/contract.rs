@@ -11,7 +11,7 @@ use synod_wallet_core::{
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    contract::ContractParty,
+    contract::{ContractParty, early_warnings},
     hot::{HotWallet, PayRequest},
 };
 use synod_wallet_offline::{
@@ -99,6 +99,9 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         order: &order,
         is_stdin_taken: args.file == "-",
     };
+    for warning in early_warnings(&contract) {
+        eprintln!("warning: {warning}");
+    }
     if args.dry_run {
         return submission.preview(None).await;
     }

@@ -1,5 +1,6 @@
 //! `history`: the wallet's transactions as text, JSON or CSV.
 
+mod books;
 pub(crate) mod table;
 
 use std::{
@@ -56,6 +57,9 @@ pub(crate) struct HistoryArgs {
     /// One row per recipient or receiving address [default on a terminal, except with --csv]
     #[arg(long)]
     by_recipient: bool,
+    /// One row per change of the balance or the stake, with its kind, and the totals before and after
+    #[arg(long, conflicts_with_all = ["by_recipient", "limit"])]
+    statement: bool,
     /// Write the CSV to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE", requires = "csv")]
     output: Option<PathBuf>,
@@ -71,6 +75,10 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         since: args.since.clone(),
         until: args.until.clone(),
     };
+    if args.statement {
+        let statement = wallet.statement(&selection, hot.network()).await;
+        return books::output(&statement.map_err(failure)?, args);
+    }
     let limit = args
         .limit
         .unwrap_or(if args.csv { MAX_LISTED } else { LISTED });

@@ -55,7 +55,12 @@ pub(crate) async fn run(hot: &HotSession, command: &LabelCommand) -> Result<Outp
         }
         LabelCommand::Import(args) => import(hot, args).await,
         LabelCommand::Export(args) => {
-            let labels = hot.wallet().await?.export_labels().await.map_err(failure)?;
+            let labels = hot
+                .wallet()
+                .await?
+                .export_with_payees()
+                .await
+                .map_err(failure)?;
             offline::export(&labels, args)
         }
     }

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
+use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState, TokenName};
 use synod_wallet_core::{
     bitcoin::Txid, dates::utc, labels::clean, text::displayable, wallet::Funding,
 };
@@ -311,7 +311,7 @@ fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {
     Ok((key.to_owned(), value.to_owned()))
 }
 
-fn format_payout(payout: &Payout) -> String {
+pub(super) fn format_payout(payout: &Payout) -> String {
     let mut fields = vec![
         payout.id.to_string(),
         utc(payout.created_at),
@@ -332,11 +332,29 @@ fn format_payout(payout: &Payout) -> String {
             .iter()
             .map(|(key, value)| displayable(&format!("{key}={value}"))),
     );
+    let who = |token: &TokenName| displayable(token.label.as_ref().unwrap_or(&token.id));
+    if payout.hold.is_some() || payout.decision.is_some() {
+        fields.extend(
+            payout
+                .requested_by
+                .as_ref()
+                .map(|it| format!("requested by {}", who(it))),
+        );
+    }
+    fields.extend(payout.decision.as_ref().map(|it| {
+        let verb = if it.approved { "approved" } else { "rejected" };
+        format!(
+            "{verb} by {}",
+            it.decided_by
+                .as_ref()
+                .map_or("the operator".to_owned(), who)
+        )
+    }));
     fields.extend(payout.error.clone());
     fields.join("  ")
 }
 
-fn format_queue(queue: &PayoutQueue) -> String {
+pub(super) fn format_queue(queue: &PayoutQueue) -> String {
     let settings = queue.settings;
     let idle = if settings.paused { "paused" } else { "none" };
     let fee_rate = settings
@@ -367,5 +385,13 @@ fn format_queue(queue: &PayoutQueue) -> String {
             .then(|| "retries     automatic".to_owned()),
     );
     lines.extend((queue.set_aside > 0).then(|| format!("set aside   {}", queue.set_aside)));
+    lines.extend(queue.held.map(|it| format!("held        {it}")));
+    lines.extend(queue.shortfall_sat.map(|it| format!("short by    {it}")));
+    lines.extend(
+        queue
+            .sweep
+            .as_ref()
+            .map(|it| format!("sweep       above {} to {}", it.above_sat, it.to)),
+    );
     lines.join("\n")
 }

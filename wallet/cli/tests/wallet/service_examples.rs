@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 
 use crate::{running::Running, support::address};
 
-/// Operations that need the caller's own device, receiver, transaction, backup or taproot coins, or never end. Those on stores need a real
+/// Operations that need the caller's own device, receiver, transaction, backup, cold wallet or taproot coins, or never end. Those on stores need a real
 /// explorer, and run in the tests of `synod`.
-const NEED_OWN_DATA: [&str; 10] = [
+const NEED_OWN_DATA: [&str; 11] = [
+    "/payout-queue/sweep",
     "/webhooks",
     "{token_id}",
     "{name}/reserves/private",

@@ -71,7 +71,7 @@ pub enum ContractError {
     Mistyped(String),
     /// A delay that cannot be read.
     #[error(
-        "invalid delay '{0}' (expected up to 65535 blocks, or minutes, hours, days or weeks up to 388 days)"
+        "invalid delay '{0}' (expected up to 65535 blocks, or minutes, hours, days or weeks up to 388 days, or a date from 1986 to 2037)"
     )]
     Delay(String),
     /// A template lacks a value.

@@ -9,7 +9,7 @@ use bdk_wallet::{
 use serde::Serialize;
 
 use super::{Branch, ContractCoin, ContractError};
-use crate::dates::utc;
+use crate::dates::{parse_utc, utc};
 
 /// The unit of delays in time, in seconds (BIP68).
 const INTERVAL_SECONDS: u64 = 512;
@@ -17,12 +17,48 @@ const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
+/// When the timed branch of a template opens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Timelock {
+    /// After a delay from the confirmation of each coin.
+    Delay(RelLockTime),
+    /// At a time.
+    Deadline(AbsLockTime),
+}
+
+impl fmt::Display for Timelock {
+    /// Writes its miniscript.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Delay(delay) => write!(f, "older({delay})"),
+            Self::Deadline(time) => write!(f, "after({})", time.to_consensus_u32()),
+        }
+    }
+}
+
+/// Reads a delay, or a deadline in UTC such as `2030-01-31T12:00`.
+///
+/// # Errors
+/// [`ContractError::Delay`], also for a time that a script cannot express.
+pub fn parse_delay(text: &str) -> Result<Timelock, ContractError> {
+    // A year alone is a number of blocks.
+    let Some(period) = parse_utc(text).filter(|_| text.contains('-')) else {
+        return parse_relative(text).map(Timelock::Delay);
+    };
+    u32::try_from(*period.start())
+        .ok()
+        .and_then(|time| AbsLockTime::from_consensus(time).ok())
+        .filter(AbsLockTime::is_block_time)
+        .map(Timelock::Deadline)
+        .ok_or_else(|| ContractError::Delay(crate::text::displayable(text)))
+}
+
 /// Reads a delay: a number of blocks (`144`, `144 blocks`), or a time (`90m`, `12h`, `30 days`, `4w`), which is
 /// rounded up to 512 seconds.
 ///
 /// # Errors
 /// [`ContractError::Delay`], also for more than 65535 blocks or 388 days.
-pub fn parse_delay(text: &str) -> Result<RelLockTime, ContractError> {
+fn parse_relative(text: &str) -> Result<RelLockTime, ContractError> {
     let wrong = || ContractError::Delay(crate::text::displayable(text));
     let plain = text.trim().to_lowercase();
     let digits = plain
@@ -82,6 +118,26 @@ impl fmt::Display for Wait {
 }
 
 impl Branch {
+    /// Returns why it can open earlier than its terms suggest, if it is funded at a time (Unix seconds).
+    pub fn early_warning(&self, now: u64) -> Option<String> {
+        let name = self.name();
+        if let Some(deadline) = self.after.filter(AbsLockTime::is_block_time) {
+            let time = u64::from(deadline.to_consensus_u32());
+            return (time <= now)
+                .then(|| format!("the deadline of branch {name} passed at {}", utc(time)));
+        }
+        let delay = self.older?;
+        let reason = if delay.is_height_locked() {
+            "a network can make many blocks per second"
+        } else {
+            "the time that the chain was idle before the funding counts toward it"
+        };
+        Some(format!(
+            "the delay of branch {name} ({}) can pass early, because {reason}; use a deadline for a fixed time",
+            delay_text(delay)
+        ))
+    }
+
     /// Returns whether its delays are in time, not in blocks.
     pub fn counts_time(&self) -> bool {
         self.older.is_some_and(|delay| delay.is_time_locked())
@@ -183,7 +239,7 @@ mod tests {
             ("388d", "388 days"),
         ] {
             assert_eq!(
-                parse_delay(text).map(delay_text).as_deref(),
+                parse_relative(text).map(delay_text).as_deref(),
                 Ok(said),
                 "{text}"
             );
@@ -197,6 +253,8 @@ mod tests {
             "1.5d",
             "-1",
             "2 years",
+            "1980-01-01",
+            "2038-02-01",
             "99999999999999999999",
         ] {
             let code = parse_delay(text).map_err(|error| error.code());

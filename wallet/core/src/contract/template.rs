@@ -2,12 +2,9 @@
 
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
-use bdk_wallet::{
-    bitcoin::hashes::sha256,
-    miniscript::{DefiniteDescriptorKey, RelLockTime},
-};
+use bdk_wallet::{bitcoin::hashes::sha256, miniscript::DefiniteDescriptorKey};
 
-use super::{Contract, ContractError, compile};
+use super::{Contract, ContractError, Timelock, compile};
 
 /// A ready-made contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,8 +24,8 @@ pub enum Template {
 pub struct TemplateValues {
     /// The keys by the names that the template has.
     pub keys: BTreeMap<String, DefiniteDescriptorKey>,
-    /// The delay.
-    pub delay: Option<RelLockTime>,
+    /// The delay or deadline.
+    pub delay: Option<Timelock>,
     /// The SHA256 of the secret.
     pub hash: Option<sha256::Hash>,
 }
@@ -51,13 +48,13 @@ impl Template {
         }
         let text = match self {
             Self::Escrow => "multi(2,buyer,seller,arbiter)".to_owned(),
-            Self::Vault => format!("or_d(pk(recovery),and_v(v:pk(hot),older({})))", delay()?),
-            Self::Inheritance => format!("or_d(pk(owner),and_v(v:pk(heir),older({})))", delay()?),
+            Self::Vault => format!("or_d(pk(recovery),and_v(v:pk(hot),{}))", delay()?),
+            Self::Inheritance => format!("or_d(pk(owner),and_v(v:pk(heir),{}))", delay()?),
             Self::Swap => {
                 let missing = "the SHA256 of the secret";
                 let hash = values.hash.ok_or(ContractError::ValueMissing(missing))?;
                 let delay = delay()?;
-                format!("andor(pk(receiver),sha256({hash}),and_v(v:pk(sender),older({delay})))")
+                format!("andor(pk(receiver),sha256({hash}),and_v(v:pk(sender),{delay}))")
             }
         };
         compile(&text, &values.keys)

@@ -6,7 +6,7 @@ use bdk_wallet::{
 };
 
 use super::{
-    BuildError, Funding, Location, Obstacle, Wallet,
+    BuildError, Funding, Location, Obstacle, Progress, Wallet,
     assemble::{Fee, Parts},
     is_stake_transaction,
     records::is_record,
@@ -42,6 +42,20 @@ impl Wallet {
         let is_marker = is_record(&transaction) && self.spends_own_coins(&transaction);
         (keychain == KeychainKind::External && self.was_accepted(outpoint.txid) && !is_marker)
             .then_some(output)
+    }
+
+    /// As [`Self::progress`], for a transaction that the wallet stores.
+    pub fn find_progress(&self, txid: Txid) -> Option<Progress> {
+        let transaction = self.graph.graph().get_tx(txid)?;
+        Some(self.progress(txid, &transaction))
+    }
+
+    /// Returns whether a coin is a block reward that cannot be spent yet.
+    pub fn is_immature(&self, coin: OutPoint) -> bool {
+        self.view()
+            .coins
+            .get(&coin)
+            .is_some_and(|it| !self.is_mature(it))
     }
 
     /// Returns whether a transaction pays the wallet's coins to a recipient, which may be one of its own receiving addresses.

@@ -19,7 +19,7 @@ use crate::psbt::MAX_PSBT_BYTES;
 /// The most bytes of inputs in a PSBT that is written. Base64 holds three bytes in four.
 const MAX_EXPORTED_BYTES: usize = MAX_PSBT_BYTES / 10 * 7;
 /// The same for one that is signed in memory.
-const MAX_INTERNAL_BYTES: usize = 32 << 20;
+pub(super) const MAX_INTERNAL_BYTES: usize = 32 << 20;
 /// An upper bound on the bytes that each signer adds to an input of a PSBT: key, path, script and signature.
 const SIGNER_BYTES: usize = 500;
 /// The most change addresses that unsent PSBTs use: half of the usual gap limit, so that later change is within it too.
@@ -63,13 +63,7 @@ impl Wallet {
                 && wanted.below.is_none_or(|limit| value < limit)
         }));
         let outputs = [output(Amount::ZERO, self.change_address()?.1)];
-        let base_vb = self.signed_size(0, &outputs)?;
-        let fitting =
-            (MAX_TRANSACTION_VB - base_vb) / (self.signed_size(1, &outputs)? - base_vb + 1);
-        let max_inputs = usize::try_from(fitting)
-            .unwrap_or(usize::MAX)
-            .min(wanted.max_inputs)
-            .min(MAX_NAMED_COINS);
+        let max_inputs = self.fitting_inputs(&outputs)?.min(wanted.max_inputs);
         let max_bytes = if wanted.as_psbts {
             MAX_EXPORTED_BYTES
         } else {
@@ -110,12 +104,22 @@ impl Wallet {
         })
     }
 
-    fn is_mergeable(&self, coin: &Coin) -> bool {
+    /// Returns the most inputs of a transaction with these outputs.
+    pub(super) fn fitting_inputs(&self, outputs: &[TxOut]) -> Result<usize, BuildError> {
+        let base_vb = self.signed_size(0, outputs)?;
+        let fitting =
+            (MAX_TRANSACTION_VB - base_vb) / (self.signed_size(1, outputs)? - base_vb + 1);
+        Ok(usize::try_from(fitting)
+            .unwrap_or(usize::MAX)
+            .min(MAX_NAMED_COINS))
+    }
+
+    pub(super) fn is_mergeable(&self, coin: &Coin) -> bool {
         coin.height.is_some() && self.is_spendable(coin)
     }
 
     /// Groups coins by the limits of a transaction. In a PSBT, each input carries its whole previous transaction.
-    fn divide<'w>(
+    pub(super) fn divide<'w>(
         &self,
         coins: Vec<&'w Coin>,
         max_inputs: usize,

@@ -20,7 +20,9 @@ impl Wallet {
             LabelKind::Pubkey => scripts_of(reference)
                 .into_iter()
                 .any(|script| self.has_script(script)),
-            LabelKind::Output => reference.parse().is_ok_and(|coin| self.has_output(coin)),
+            LabelKind::Output => reference
+                .parse()
+                .is_ok_and(|coin| self.has_output(coin) || self.has_paid(coin)),
             LabelKind::Input => reference.parse().is_ok_and(|input| self.spends_own(input)),
             LabelKind::Xpub => {
                 !reference.is_empty() && self.descriptors.external().contains(reference)
@@ -62,7 +64,16 @@ impl Wallet {
         self.graph.index.index_of_spk(script).is_some()
     }
 
-    fn has_output(&self, coin: OutPoint) -> bool {
+    /// Returns whether an output is in one of the wallet's payments.
+    fn has_paid(&self, output: OutPoint) -> bool {
+        let transaction = self.graph.graph().get_tx(output.txid);
+        transaction.is_some_and(|it| {
+            (output.vout as usize) < it.output.len() && self.spends_own_coins(&it)
+        })
+    }
+
+    /// Returns whether an output, spent or not, pays one of the wallet's addresses.
+    pub fn has_output(&self, coin: OutPoint) -> bool {
         self.graph.index.txout(coin).is_some()
     }
 

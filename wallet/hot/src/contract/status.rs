@@ -1,18 +1,72 @@
 //! The status of a contract: coins, branches and past spends.
 
+use serde::Serialize;
 use synod_api::wallet::{
     ContractBranch, ContractCoinBody, ContractSpendBody, ContractStatus, ContractWait,
 };
-use synod_wallet_core::contract::{Branch, ContractCoin, ContractFile, Wait};
+use synod_wallet_core::contract::{Branch, Contract, ContractCoin, ContractFile, Wait};
 use synod_wallet_offline::exit::Failure;
+use utoipa::ToSchema;
 
 use crate::{
     explorer::{ContractSpend, ContractState},
+    hot::now_unix,
     responses::{amount, txid_hex},
 };
 
-/// Returns the status of a contract.
-pub fn status_body(file: &ContractFile, state: &ContractState) -> Result<ContractStatus, Failure> {
+/// The state of a contract, and how certain its coins are. The three amounts add up to `amount_sat`.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct FullContractStatus {
+    /// The state.
+    #[serde(flatten)]
+    pub status: ContractStatus,
+    /// The coins in the mempool, which their sender can still take back.
+    pub unconfirmed_sat: u64,
+    /// The coins in blocks that are not final.
+    pub confirmed_sat: u64,
+    /// The coins in blocks that members or validators have made final.
+    pub final_sat: u64,
+    /// While it was never funded: why a branch can open earlier than its terms suggest.
+    pub warnings: Vec<String>,
+}
+
+/// Returns why branches of a contract that is funded now can open earlier than their terms suggest.
+pub fn early_warnings(contract: &Contract) -> Vec<String> {
+    contract
+        .branches()
+        .iter()
+        .filter_map(|it| it.early_warning(now_unix()))
+        .collect()
+}
+
+/// Returns the status of a contract. The final height was fetched before the state, so that it is on the same chain.
+pub fn status_body(
+    file: &ContractFile,
+    state: &ContractState,
+    final_height: Option<u32>,
+) -> Result<FullContractStatus, Failure> {
+    let mut body = FullContractStatus {
+        status: status(file, state)?,
+        unconfirmed_sat: 0,
+        confirmed_sat: 0,
+        final_sat: 0,
+        warnings: Vec::new(),
+    };
+    for coin in &state.coins {
+        let part = match coin.height {
+            None => &mut body.unconfirmed_sat,
+            height if height <= final_height => &mut body.final_sat,
+            Some(_) => &mut body.confirmed_sat,
+        };
+        *part += coin.amount().to_sat();
+    }
+    if state.coins.is_empty() && state.spent.is_empty() {
+        body.warnings = early_warnings(&file.contract);
+    }
+    Ok(body)
+}
+
+fn status(file: &ContractFile, state: &ContractState) -> Result<ContractStatus, Failure> {
     let branches = file.contract.branches().iter();
     let sum = state.coins.iter().map(|coin| coin.amount().to_sat()).sum();
     Ok(ContractStatus {

@@ -16,7 +16,11 @@ const MAX_PAGES: usize = 10_000;
 
 /// Transactions with the heights of their blocks; `None` in the mempool.
 #[derive(Debug, Default)]
-pub(crate) struct ScriptHistory(pub(crate) BTreeMap<Txid, (Transaction, Option<u32>)>);
+pub(crate) struct ScriptHistory(
+    pub(crate) BTreeMap<Txid, (Transaction, Option<u32>)>,
+    /// The times of those blocks by height, where the explorer has sent them.
+    pub(crate) BTreeMap<u32, u64>,
+);
 
 impl ScriptHistory {
     /// Returns all outputs, whichever script they pay.
@@ -62,6 +66,9 @@ impl Explorer {
             }
             for (transaction, anchor) in news.confirmed {
                 history.insert(transaction, Some(anchor.block_id.height));
+                history
+                    .1
+                    .insert(anchor.block_id.height, anchor.confirmation_time);
             }
             if history.0.len() > MAX_TRANSACTIONS {
                 break;

@@ -7,11 +7,12 @@
 use serde_json::json;
 use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
 
-use super::statement::StatementRow;
-use crate::hot::Labels;
+use super::{books::Statement, statement::StatementRow};
+use crate::{hot::Labels, store::accounts::name};
 
 const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label\r\n";
 const RECIPIENT_HEADER: &str = "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label\r\n";
+const STATEMENT_HEADER: &str = "date,kind,txid,vout,state,height,address,balance_change_sat,stake_change_sat,signed_sat,label\r\n";
 /// The characters that start a formula; the last four are the full-width forms of the first four.
 const FORMULA: [char; 11] = [
     '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
@@ -55,6 +56,27 @@ pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels) -> String {
         cells.map(Option::unwrap_or_default).join(",") + "\r\n"
     });
     RECIPIENT_HEADER.to_owned() + &rows.collect::<String>()
+}
+
+/// Formats the rows of a statement as CSV.
+pub fn statement(statement: &Statement) -> String {
+    let rows = statement.rows.iter().map(|row| {
+        let cells = [
+            Some(row.date.clone()),
+            Some(name(row.kind)),
+            Some(row.txid.to_string()),
+            row.vout.map(|it| it.to_string()),
+            Some(name(row.state)),
+            row.height.map(|it| it.to_string()),
+            row.address.clone(),
+            Some(row.balance_change_sat.to_string()),
+            Some(row.stake_change_sat.to_string()),
+            row.signed_sat.map(|it| it.to_string()),
+            row.label.as_deref().map(cell),
+        ];
+        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+    });
+    STATEMENT_HEADER.to_owned() + &rows.collect::<String>()
 }
 
 /// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.

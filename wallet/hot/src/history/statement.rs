@@ -42,23 +42,28 @@ pub fn rows<'a>(
     let mut rows = Vec::new();
     for recipient in &payment.recipients {
         let address = recipient.address.as_deref();
-        let is_own = address
+        let own = address
             .and_then(|it| parse_address(it).ok())
-            .is_some_and(|it| wallet.is_own(&it));
+            .filter(|it| wallet.is_own(it));
+        let is_own = own.is_some();
+        // Only a cancellation or a child lists change as its recipient.
+        let is_unexplained = is_payer
+            && payment.label.is_none()
+            && own.is_some_and(|it| wallet.is_change(&it.script_pubkey()));
         let amount = recipient.amount_sat.to_sat().cast_signed();
         let amounts = [is_payer.then_some(-amount), is_own.then_some(amount)];
-        rows.extend(
-            amounts
-                .into_iter()
-                .flatten()
-                .map(|amount_sat| StatementRow {
-                    vout: Some(recipient.vout),
-                    address,
-                    label: recipient.label.as_deref(),
-                    amount_sat,
-                    ..blank
-                }),
-        );
+        rows.extend(amounts.into_iter().flatten().map(|amount_sat| {
+            StatementRow {
+                vout: Some(recipient.vout),
+                address,
+                label: recipient
+                    .label
+                    .as_deref()
+                    .or(is_unexplained.then_some("internal transfer")),
+                amount_sat,
+                ..blank
+            }
+        }));
     }
     let fee_sat = entry.fee_sat.filter(|_| is_payer);
     // What inputs of others, of stake or of contracts have contributed.

@@ -19,7 +19,7 @@ pub use self::index::AccountIndex;
 use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::Explorer,
-    responses::{amount, count},
+    responses::{amount, count, txid_hex},
     store::accounts::{AccountFilter, AccountStore, Entry, Kind},
 };
 
@@ -119,11 +119,24 @@ impl<'a> Accounts<'a> {
                 deposit.confirmations = confirmations(wallet, height);
                 deposit.is_final = Some(height) <= self.final_height;
             }
-            Some(deposit)
+            deposit.immature = wallet.is_immature(outpoint);
+            Some((deposit, wallet.find_progress(outpoint.txid)?))
         });
-        let Some(mut deposit) = found.await? else {
+        let Some((mut deposit, progress)) = found.await? else {
             return Ok(None);
         };
+        deposit.first_seen_at = progress.time;
+        deposit.payment_id = Some(txid_hex(outpoint.txid));
+        if !progress.conflicts.is_empty() {
+            let locked = self.hot.lock_about(&txids).await?;
+            let wallet = &locked.state.wallet;
+            let first = self.hot.payment_id(wallet, outpoint.txid).await?;
+            deposit.payment_id = Some(txid_hex(first));
+            deposit.first_seen_at = wallet
+                .find_progress(first)
+                .and_then(|it| it.time)
+                .or(progress.time);
+        }
         deposit.label = self.hot.label(&deposit.address).await?;
         Ok(Some(deposit))
     }

@@ -35,6 +35,8 @@ pub struct Order {
     pub request: Request,
     /// Whether it is paid although an unexplained spend may have paid it.
     pub ignores_restore: bool,
+    /// Whether it raises a fee that no caller has asked for, so that the limits of tokens apply.
+    pub is_automatic: bool,
     pub(super) fee_from_amount: bool,
     /// The key under which the response to a PSBT or a batch is stored with it.
     pub response_key: Option<RequestKey>,
@@ -65,6 +67,7 @@ impl Order {
         Self {
             request: Request::new(None, purpose),
             ignores_restore: false,
+            is_automatic: false,
             fee_from_amount: false,
             response_key: None,
             notes: Vec::new(),
@@ -108,7 +111,8 @@ pub struct Preview {
     pub review: Review,
     /// Later payments that are cancelled with the one whose place it takes, parents before children.
     pub cancelled: Vec<Txid>,
-    request: Request,
+    pub(super) request: Request,
+    pub(super) is_automatic: bool,
     response_key: Option<RequestKey>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
@@ -161,7 +165,15 @@ impl Ready<'_> {
             turn,
         } = self;
         let fee_sat = preview.review.fee_sat;
+        let shares = wallet
+            .payouts()
+            .charge(&locked.state.wallet, &preview)
+            .await?;
         let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
+        wallet
+            .store
+            .link_child(transaction.compute_txid(), &shares)
+            .await?;
         let mut stored = wallet
             .store_signed(
                 locked,
@@ -313,6 +325,11 @@ impl HotWallet {
             return Err(psbt::PsbtError::Refused(refused).into());
         }
         locked.state.wallet.check_psbt_size(review.psbt())?;
+        let shares = self
+            .payouts()
+            .charge(&locked.state.wallet, &preview)
+            .await?;
+        self.store.link_child(review.txid, &shares).await?;
         let wallet = locked.edit();
         wallet.reveal_outputs(&review.psbt().unsigned_tx);
         let coins = review.inputs.iter().map(|input| input.outpoint);
@@ -433,6 +450,7 @@ impl HotWallet {
             None => None,
         };
         Ok(Preview {
+            is_automatic: order.is_automatic,
             payment_id,
             review,
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),

@@ -1,14 +1,17 @@
 //! The payout queue (ADR 21): requests are stored (`intake`), paid together by an ordinary order (`batch`), and then have the
 //! state of that payment (`status`).
 
+mod approval;
 mod batch;
+mod fees;
 mod intake;
 mod reconcile;
 mod rescue;
 mod selection;
 mod status;
+mod surplus;
 
-use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState};
+use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutSettings, PayoutState};
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::{FeeRate, Txid},
@@ -20,12 +23,14 @@ use tokio::sync::Mutex;
 pub use self::{
     batch::Batch,
     rescue::{Remedy, Rescue},
+    surplus::Surplus,
 };
 use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::{Explorer, ExplorerError},
+    request::TOKEN,
     responses::txid_hex,
-    store::{MAX_QUEUED_PAYOUTS, PayoutRow},
+    store::{MAX_QUEUED_PAYOUTS, PayoutRow, approvals::MAX_TOKEN_PAYOUTS},
 };
 
 /// The largest metadata of a payout, in bytes of JSON.
@@ -44,7 +49,9 @@ pub enum PayoutError {
     #[error("the metadata of a payout has at most {MAX_METADATA_BYTES} bytes of JSON")]
     Metadata,
     /// The queue has [`MAX_QUEUED_PAYOUTS`].
-    #[error("the payout queue is full ({MAX_QUEUED_PAYOUTS} payouts); retry after its next batch")]
+    #[error(
+        "the payout queue is full ({MAX_QUEUED_PAYOUTS} payouts, or {MAX_TOKEN_PAYOUTS} of a limited token); retry after its next batch"
+    )]
     QueueFull,
     /// The coins that could pay a batch are at the end of long unconfirmed chains.
     #[error(
@@ -73,6 +80,15 @@ pub enum PayoutError {
         "transaction {0} replaced the batch and pays some of its recipients; when it is deep enough, queue the others again"
     )]
     PartlyPaid(Txid),
+    /// A payout that was to be approved or rejected needs no decision.
+    #[error("payout {0} is not held; it may have been decided or cancelled, or have expired")]
+    NotHeld(i64),
+    /// A fee would take this payout beyond a limit of its token.
+    #[error("nothing was signed, because payout {0} needs approval: {1}")]
+    OverLimit(i64, String),
+    /// A limited token was to cancel the payout of another caller.
+    #[error("payout {0} was not requested by this token; a limited token cancels only its own")]
+    Foreign(i64),
     /// The queue comes from a backup.
     #[error(
         "the wallet was restored from a backup, and lacks later payouts and cancellations; repeat those requests, then run \
@@ -115,6 +131,9 @@ impl PayoutError {
             Self::Batched(_) => (Exit::Refused, "payout-batched"),
             Self::NotFailed(_) => (Exit::Refused, "payout-not-failed"),
             Self::PartlyPaid(_) => (Exit::Refused, "payout-partly-paid"),
+            Self::NotHeld(_) => (Exit::Refused, "payout-not-held"),
+            Self::OverLimit(..) => (Exit::Refused, "payout-over-limit"),
+            Self::Foreign(_) => (Exit::Refused, "insufficient-scope"),
             Self::Restored => (Exit::Refused, "payouts-restored"),
             Self::NotRestored => (Exit::Refused, "not-restored"),
             Self::AddressesRestored => (Exit::Refused, "addresses-restored"),
@@ -171,6 +190,7 @@ impl Payouts<'_> {
         let unexplained = self.review_holds().await?;
         let mut queue = self.queue().await?;
         queue.unexplained_spends = unexplained.into_iter().map(txid_hex).collect();
+        queue.shortfall_sat = self.shortfall(&queue, explorer).await?;
         if queue.error.is_none() {
             queue.error = self
                 .hot
@@ -239,6 +259,11 @@ impl Payouts<'_> {
             return Err(ExplorerError::Offline.into());
         }
         let row = self.recovered_row(id).await?;
+        let is_foreign = TOKEN
+            .try_with(|it| it.limits.is_some() && row.request.token.as_ref() != Some(&it.name));
+        if is_foreign.unwrap_or(false) {
+            return Err(PayoutError::Foreign(id).into());
+        }
         self.hot
             .store
             .cancel_request(&row.request, i64::MAX)
@@ -269,6 +294,21 @@ impl Payouts<'_> {
             .pop()
             .ok_or(PayoutError::NotFound(id))?)
     }
+}
+
+/// Returns the fee rate of a queue's new transactions.
+async fn capped_fee_rate(
+    settings: PayoutSettings,
+    explorer: Option<&Explorer>,
+) -> Result<FeeRate, HotError> {
+    let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
+    Ok(
+        match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
+            (Some(rate), _) => rate.min(cap),
+            (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
+            (None, None) => FeeRate::BROADCAST_MIN,
+        },
+    )
 }
 
 fn configured_fee_rate(sat_vb: Option<f64>) -> Result<Option<FeeRate>, PayoutError> {

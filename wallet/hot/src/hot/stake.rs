@@ -4,6 +4,7 @@ mod find;
 
 use synod_wallet_core::{psbt::Overrides, wallet::StakePlan};
 
+pub(super) use self::find::SLASH_TAG;
 pub use self::find::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat};
 use super::Order;
 use crate::request::Purpose;

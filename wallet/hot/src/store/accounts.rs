@@ -31,6 +31,8 @@ pub(crate) struct Snapshot {
     pub(crate) state: Option<String>,
     pub(crate) txid: Option<String>,
     pub(crate) reference: Option<String>,
+    /// Whether a payout is held, or a deposit immature.
+    pub(crate) is_waiting: bool,
 }
 
 /// An object in the index.
@@ -185,7 +187,7 @@ impl AccountStore<'_> {
         is_unchanged: bool,
     ) -> Result<Vec<Entry>, StoreError> {
         let query = "SELECT * FROM account_entries AS entry INDEXED BY open_account_entries WHERE is_open AND position > ? \
-             AND NOT (state IS 'queued' AND (SELECT stage FROM payouts WHERE id = CAST(entry.id AS INTEGER)) IS 'queued') \
+             AND NOT (state IS 'queued' AND (SELECT stage FROM payouts WHERE id = CAST(entry.id AS INTEGER) AND (hold IS NOT NULL) = is_waiting) IS 'queued') \
              AND NOT (? AND coalesce(state, '') IN ('draft', 'pending', 'suspended')) ORDER BY position LIMIT ?";
         let rows = sqlx::query(query)
             .bind(after)
@@ -293,7 +295,7 @@ async fn revise(
     revision: &Revision,
     now: i64,
 ) -> Result<(), StoreError> {
-    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_open = ? WHERE position = ? AND is_open";
+    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_waiting = ?, is_open = ? WHERE position = ? AND is_open";
     let append = "UPDATE account_events SET superseded_at = ? WHERE entry = ? AND superseded_at IS NULL; \
          INSERT INTO account_events (entry, body) VALUES (?, ?)";
     let Revision {
@@ -303,6 +305,7 @@ async fn revise(
         .bind(&snapshot.state)
         .bind(&snapshot.txid)
         .bind(&snapshot.reference)
+        .bind(snapshot.is_waiting)
         .bind(revision.is_open)
         .bind(position)
         .execute(&mut *connection)
@@ -347,6 +350,7 @@ fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
             state: row.try_get("state")?,
             txid: row.try_get("txid")?,
             reference: row.try_get("reference")?,
+            is_waiting: row.try_get("is_waiting")?,
         },
     })
 }

@@ -23,7 +23,8 @@ use super::{
 /// before the first sync joins the batch that has paid it.
 const COPY_SPENDS: &str = "
     INSERT OR IGNORE INTO main.requests
-        SELECT -request, key, kind, details, fingerprint, fee_rate, label, metadata, token, instruction, is_psbt, is_single, is_undone, requested_at
+        SELECT -request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee,
+            instruction, is_psbt, is_single, is_undone, requested_at
         FROM origin.requests AS old WHERE NOT EXISTS (SELECT 1 FROM main.requests WHERE key = old.key) AND request IN (
             SELECT request FROM origin.payments WHERE id IN (SELECT value ->> 0 FROM json_each(?1, '$.payments'))
             UNION SELECT value FROM json_each(?1, '$.spends')
@@ -37,7 +38,7 @@ const COPY_SPENDS: &str = "
     INSERT OR IGNORE INTO main.payment_list (txid, draft)
         SELECT txid, draft FROM origin.payment_list WHERE draft IS NOT NULL AND txid IN (SELECT txid FROM main.payments);
     INSERT OR IGNORE INTO main.payouts
-        SELECT id, -request, address, amount_sat, created_at, stage, batch, attempt, error
+        SELECT id, -request, address, amount_sat, created_at, stage, batch, attempt, error, limited_by, limits, charged_sat, charged_at, hold, decision
         FROM origin.payouts WHERE -request IN (SELECT request FROM main.requests);
     UPDATE main.payouts AS own SET stage = 'batched', batch = old.batch, attempt = old.attempt
         FROM (SELECT * FROM origin.payouts JOIN origin.requests USING (request)) AS old JOIN main.requests AS again USING (key, details)

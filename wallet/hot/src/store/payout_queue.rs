@@ -13,7 +13,7 @@ use synod_wallet_core::bitcoin::Amount;
 
 use super::{
     Store, StoreError,
-    row::{signed, unsigned},
+    row::{self, signed, unsigned},
 };
 
 const TABLE: &str = "payout_queue";
@@ -24,12 +24,13 @@ const UNECONOMICAL: &str = "the fee would exceed 10 % of its batch; it waits for
 impl Store {
     pub(crate) async fn payout_queue(&self) -> Result<PayoutQueue, StoreError> {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
-        let query = "SELECT * FROM payout_queue, (SELECT is_reconciling AS is_restored FROM restore), \
-             (SELECT count(*) AS queued, count(error) AS set_aside, \
+        let query = "SELECT *, (SELECT sweep FROM surplus_sweep) AS sweep, (SELECT error FROM surplus_sweep) AS sweep_error \
+            FROM payout_queue, (SELECT is_reconciling AS is_restored FROM restore), \
+             (SELECT count(*) AS queued, count(error) FILTER (WHERE hold IS NULL) AS set_aside, nullif(count(hold), 0) AS held, \
              count(*) FILTER (WHERE NOT is_held) AS payable, \
-             count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(created_at), 0) AS oldest, \
+             count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(created_at) FILTER (WHERE hold IS NULL), 0) AS oldest, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat \
-             FROM (SELECT *, error IS NOT NULL AND (SELECT instruction != 'pay' FROM requests WHERE request = payouts.request) AS is_held \
+             FROM (SELECT *, hold IS NOT NULL OR error IS NOT NULL AND (SELECT instruction != 'pay' FROM requests WHERE request = payouts.request) AS is_held \
              FROM payouts WHERE stage = 'queued'))";
         let row = sqlx::query(query)
             .bind(UNECONOMICAL)
@@ -42,13 +43,18 @@ impl Store {
             serde_json::from_str(row.try_get("settings")?).map_err(|_| broken("settings"))?;
         queue.restored = row.try_get("is_restored")?;
         queue.queued = row.try_get("queued")?;
+        queue.held = row.try_get("held")?;
+        queue.sweep = row::json(TABLE, "sweep", &row)?;
+        queue.error = row.try_get("sweep_error")?;
         if queue.queued == 0 {
             return Ok(queue);
         }
         queue.queued_sat =
             AmountSat::new(number("queued_sat")?).map_err(|_| broken("queued_sat"))?;
         queue.set_aside = row.try_get("set_aside")?;
-        queue.error = row.try_get("error")?;
+        if queue.held != Some(queue.queued) {
+            queue.error = row.try_get::<Option<_>, _>("error")?.or(queue.error);
+        }
         // Counting from the last batch keeps a payout that cannot be funded from making all later ones due at once.
         let mut due_at = number("oldest")?.max(number("batched_at")?);
         if row.try_get::<u32, _>("economical")? < queue.settings.batch_size {
@@ -85,7 +91,7 @@ impl Store {
         payable: RangeInclusive<Amount>,
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET error = CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
-             WHERE stage = 'queued' AND error IS NOT CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
+             WHERE stage = 'queued' AND hold IS NULL AND error IS NOT CASE WHEN amount_sat > ?1 THEN ?2 WHEN amount_sat < ?3 THEN ?4 END \
              AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
         sqlx::query(update)
             .bind(signed(TABLE, "amount_sat", payable.end().to_sat())?)

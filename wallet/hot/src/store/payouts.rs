@@ -7,14 +7,14 @@ use sqlx::{
     query::Query,
     sqlite::{SqliteArguments, SqliteRow},
 };
-use synod_api::wallet::PayoutState;
+use synod_api::wallet::{PayoutDecision, PayoutHold, PayoutState, TokenLimits};
 use synod_wallet_core::bitcoin::{Address, Amount, Txid, address::NetworkUnchecked, hashes::Hash};
 
 use super::{
-    Batch, NewPayment, PaymentRow, Store, StoreError, payments, requests,
-    row::{signed, unsigned},
+    Batch, NewPayment, PaymentRow, Store, StoreError, approvals, payments, requests,
+    row::{json, signed, unsigned},
 };
-use crate::request::{Purpose, Request, lost_spend::Wanted};
+use crate::request::{Purpose, Request, TOKEN, lost_spend::Wanted};
 
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
@@ -76,6 +76,10 @@ pub(crate) struct PayoutRow {
     pub(crate) attempt: Option<i64>,
     /// The earlier payouts of its batch with the same address and amount.
     pub(crate) duplicates: usize,
+    /// The limits of its token. The addresses are not stored.
+    pub(crate) limits: Option<TokenLimits>,
+    pub(crate) hold: Option<PayoutHold>,
+    pub(crate) decision: Option<PayoutDecision>,
 }
 
 /// The result of queueing a payout.
@@ -107,6 +111,9 @@ impl PayoutRow {
             error: None,
             attempt: None,
             duplicates: 0,
+            limits: TOKEN.try_with(|it| it.limits.clone()).ok().flatten(),
+            hold: None,
+            decision: None,
         }
     }
 
@@ -121,7 +128,7 @@ impl Store {
         &self,
         payouts: Vec<PayoutRow>,
     ) -> Result<Vec<Admission>, StoreError> {
-        let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued'), is_reconciling FROM restore";
+        let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued' AND hold IS NULL), is_reconciling FROM restore";
         self.write_unversioned(async |connection| {
             let (mut queued, is_restored): (u32, bool) =
                 sqlx::query_as(status).fetch_one(&mut *connection).await?;
@@ -172,7 +179,7 @@ impl Store {
         limit: u32,
     ) -> Result<Vec<PayoutRow>, StoreError> {
         let query = sqlx::query(select!(
-            "WHERE stage = 'queued' AND instruction = 'pay' AND id > ? AND amount_sat BETWEEN ? AND ? ORDER BY id LIMIT ?"
+            "WHERE stage = 'queued' AND hold IS NULL AND instruction = 'pay' AND id > ? AND amount_sat BETWEEN ? AND ? ORDER BY id LIMIT ?"
         ))
         .bind(after)
         .bind(signed(TABLE, "amount_sat", amounts.start().to_sat())?)
@@ -260,7 +267,7 @@ pub(super) async fn assign(
         return Ok(());
     };
     let update = "UPDATE payouts SET stage = 'batched', batch = coalesce(batch, ?1), attempt = ?1 \
-         WHERE id IN (SELECT value FROM json_each(?2)) AND attempt IS ?3 \
+         WHERE id IN (SELECT value FROM json_each(?2)) AND attempt IS ?3 AND (hold IS NULL OR stage = 'batched') \
          AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
     let previous = batch.earlier.last().map(|(number, _)| *number);
     let updated = sqlx::query(update)
@@ -298,7 +305,7 @@ async fn admit(
         let query = sqlx::query(select!("WHERE request = ?")).bind(stored.number);
         return read(&query.fetch_one(connection).await?).map(Some);
     }
-    if *queued >= MAX_QUEUED_PAYOUTS {
+    if *queued >= MAX_QUEUED_PAYOUTS || approvals::is_full(connection, &payout).await? {
         return Ok(None);
     }
     let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), \
@@ -313,7 +320,8 @@ async fn admit(
         .push_bind(signed(TABLE, "created_at", payout.created_at)?)
         .push_unseparated(" RETURNING id");
     payout.id = batch.fetch_number(connection).await?;
-    *queued += 1;
+    payout.hold = approvals::apply_limits(connection, &payout).await?;
+    *queued += u32::from(payout.hold.is_none());
     Ok(Some(payout))
 }
 
@@ -334,6 +342,9 @@ fn read(row: &SqliteRow) -> Result<PayoutRow, StoreError> {
         is_cancelled: row.try_get::<&str, _>("stage")? == "cancelled",
         error: row.try_get("error")?,
         attempt: row.try_get("attempt")?,
+        limits: json(TABLE, "limits", row)?,
+        hold: json(TABLE, "hold", row)?,
+        decision: json(TABLE, "decision", row)?,
         duplicates: unsigned(TABLE, "duplicates", row.try_get("duplicates")?)?,
     })
 }

@@ -34,6 +34,15 @@ impl Store {
         .await
     }
 
+    /// Returns whether any recipient or payout has a label.
+    pub(crate) async fn has_recipient_labels(&self) -> Result<bool, StoreError> {
+        let query = "SELECT EXISTS (SELECT 1 FROM recipient_labels) \
+            OR EXISTS (SELECT 1 FROM payouts CROSS JOIN requests USING (request) WHERE label IS NOT NULL)";
+        Ok(sqlx::query_scalar(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
+    }
+
     /// Returns the recipients of a payment that has labels for them, or of a batch of payouts.
     pub(crate) async fn recipient_labels(
         &self,

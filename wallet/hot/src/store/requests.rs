@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
+use synod_api::wallet::TokenName;
 use synod_wallet_core::bitcoin::FeeRate;
 
 use super::{
@@ -56,10 +57,10 @@ pub(super) async fn find(
 /// Adds the statement that inserts a request, or gives the one with this number the options of its retry.
 pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request) {
     let purpose = json!(request.purpose);
-    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, is_psbt, is_single) VALUES (";
+    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single) VALUES (";
     let update = ") ON CONFLICT DO UPDATE SET fingerprint = excluded.fingerprint, fee_rate = excluded.fee_rate, \
          label = coalesce(excluded.label, label), metadata = coalesce(nullif(excluded.metadata, '{}'), metadata), \
-         is_psbt = is_psbt AND excluded.is_psbt, is_single = excluded.is_single";
+         is_psbt = is_psbt AND excluded.is_psbt, is_single = excluded.is_single, raises_fee = excluded.raises_fee";
     batch
         .add(insert)
         .separated(", ")
@@ -71,7 +72,9 @@ pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request) {
         .push_bind(request.fee_rate.map(|it| it.to_sat_per_kwu().cast_signed()))
         .push_bind(&request.label)
         .push_bind(json!(request.metadata).to_string())
-        .push_bind(&request.token)
+        .push_bind(request.token.as_ref().map(|it| &it.id))
+        .push_bind(request.token.as_ref().and_then(|it| it.label.as_ref()))
+        .push_bind(request.raises_fee)
         .push_bind(request.is_psbt)
         .push_bind(request.is_single)
         .push_unseparated(update);
@@ -83,6 +86,8 @@ pub(super) fn read(row: &SqliteRow) -> Result<Request, StoreError> {
     let purpose = serde_json::from_value(json!({"kind": kind, "details": details}));
     let is_undone: bool = row.try_get("is_undone")?;
     let fee_rate: Option<u64> = row.try_get("fee_rate")?;
+    let (token, token_label): (Option<String>, _) =
+        (row.try_get("token")?, row.try_get("token_label")?);
     Ok(Request {
         number: row.try_get("request")?,
         key: if is_undone { None } else { row.try_get("key")? },
@@ -94,7 +99,8 @@ pub(super) fn read(row: &SqliteRow) -> Result<Request, StoreError> {
         fee_rate: fee_rate.map(FeeRate::from_sat_per_kwu),
         label: row.try_get("label")?,
         metadata: row::json(TABLE, "metadata", row)?,
-        token: row.try_get("token")?,
+        token: token.map(|id| TokenName::new(id, token_label)),
+        raises_fee: row.try_get("raises_fee")?,
         instruction: variant(TABLE, "instruction", row)?,
         is_psbt: row.try_get("is_psbt")?,
         is_single: row.try_get("is_single")?,

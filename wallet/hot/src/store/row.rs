@@ -39,13 +39,14 @@ pub(super) fn txid_list(txids: &[Txid]) -> String {
     serde_json::Value::from_iter(keys).to_string()
 }
 
-/// Parses a column with JSON.
+/// Parses a column with JSON; NULL reads as `null`.
 pub(super) fn json<T: DeserializeOwned>(
     table: &'static str,
     what: &'static str,
     row: &SqliteRow,
 ) -> Result<T, StoreError> {
-    serde_json::from_str(row.try_get(what)?).map_err(|_| StoreError::Broken { table, what })
+    let text: Option<&str> = row.try_get(what)?;
+    serde_json::from_str(text.unwrap_or("null")).map_err(|_| StoreError::Broken { table, what })
 }
 
 /// Parses a column with the name of a variant.

@@ -1,9 +1,12 @@
 //! `POST /v1/contracts/status`.
 
 use axum::extract::State;
-use synod_api::wallet::{ContractStatus, LookUpContract};
+use synod_api::wallet::LookUpContract;
 use synod_service::{ApiError, Json};
-use synod_wallet_hot::{contract::status_body, failure::explorer_failure};
+use synod_wallet_hot::{
+    contract::{FullContractStatus, status_body},
+    failure::explorer_failure,
+};
 
 use crate::{
     AppState,
@@ -23,18 +26,19 @@ use crate::{
     security(("bearer" = [])),
     request_body = LookUpContract,
     responses(
-        (status = 200, description = "The contract's status.", body = ContractStatus),
+        (status = 200, description = "The contract's status.", body = FullContractStatus),
         WalletProblem,
     ),
 )]
 pub(crate) async fn status(
     State(state): State<AppState>,
     Json(body): Json<LookUpContract>,
-) -> Result<Json<ContractStatus>, ApiError> {
+) -> Result<Json<FullContractStatus>, ApiError> {
     let file = read_contract(&body.contract)?;
     state.wallets.record_contract(&file).await;
+    let final_height = state.wallets.explorer().final_height().await;
     let found = state.wallets.explorer().contract(&file.contract).await;
     let found = found.map_err(|e| refusal(&explorer_failure(&e)))?;
-    let status = status_body(&file, &found).map_err(|e| refusal(&e))?;
+    let status = status_body(&file, &found, final_height).map_err(|e| refusal(&e))?;
     Ok(Json(status))
 }

@@ -31,6 +31,8 @@ pub(crate) struct ExportQuery {
     since: Option<String>,
     /// End date, inclusive: a day, month or year counts to its end.
     until: Option<String>,
+    /// Exports the rows of `GET /v1/wallets/{name}/history/statement` instead.
+    statement: Option<bool>,
 }
 
 /// Export a wallet's transactions as CSV
@@ -63,18 +65,23 @@ pub(crate) async fn export(
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
-    let mut entries = selection.read(hot).await.map_err(of_hot)?;
-    hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
-    let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
+    let table = if query.statement == Some(true) {
+        csv::statement(&hot.statement(&selection, explorer).await.map_err(of_hot)?)
+    } else {
+        let mut entries = selection.read(hot).await.map_err(of_hot)?;
+        hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
+        let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
+        csv::text(&entries, &labels)
+    };
     let file = format!("attachment; filename=\"{}.csv\"", wallet.hot().name());
     let head = [
         (CONTENT_TYPE, "text/csv; charset=utf-8"),
         (CONTENT_DISPOSITION, &file),
     ];
-    Ok((head, csv::file(&csv::text(&entries, &labels))).into_response())
+    Ok((head, csv::file(&table)).into_response())
 }
 
-fn date(text: Option<&str>) -> Result<Option<RangeInclusive<u64>>, ApiError> {
+pub(super) fn date(text: Option<&str>) -> Result<Option<RangeInclusive<u64>>, ApiError> {
     let date = text.map(parse_date).transpose();
     date.map_err(|how| HistoryProblem::BadDate.error(format!("Invalid date: {how}.")))
 }

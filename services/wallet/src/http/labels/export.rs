@@ -30,6 +30,6 @@ pub(crate) async fn export(
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let labels = wallet.hot().export_labels().await.map_err(of_hot)?;
+    let labels = wallet.hot().export_with_payees().await.map_err(of_hot)?;
     Ok(([(CONTENT_TYPE, "application/jsonl")], write(&labels)).into_response())
 }

@@ -57,6 +57,9 @@ pub(crate) struct CreatePayment {
     /// withdrawal as `cancelled`, which any read of deposits, withdrawals or account events can cause.
     #[serde(default)]
     retry: Option<bool>,
+    /// Has the service raise its fee like that of a batch, if the payout queue has a `max_fee_rate_sat_vb`.
+    #[serde(default)]
+    raise_fee: bool,
 }
 
 impl CreatePayment {
@@ -77,6 +80,7 @@ impl CreatePayment {
         Ok(Request {
             metadata: self.metadata.clone(),
             fee_rate: given_fee_rate(self.fee_rate_sat_vb)?,
+            raises_fee: self.raise_fee,
             is_single: self.retry == Some(false),
             ..request
         })

@@ -6,8 +6,12 @@ use serde_json::json;
 use synod_wallet_core::{
     amount::format_btc,
     contract::{ContractCoin, ContractFile},
+    text::counted,
 };
-use synod_wallet_hot::{contract::status_body, explorer::ContractState};
+use synod_wallet_hot::{
+    contract::{FullContractStatus, status_body},
+    explorer::ContractState,
+};
 use synod_wallet_offline::{
     commands::contract::{account, open_contract},
     exit::Failure,
@@ -19,6 +23,7 @@ use super::{super::explorer_failure, HotSession, need_explorer};
 pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure> {
     need_explorer(hot)?;
     let file = open_contract(&hot.session, file)?;
+    let final_height = hot.explorer.final_height().await;
     let state = hot.explorer.contract(&file.contract).await;
     let state = state.map_err(|error| explorer_failure(&error))?;
     // The contract file is enough; a wallet is only needed to mark its own keys.
@@ -26,16 +31,22 @@ pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure>
     let keys = file.contract.keys().iter();
     let own = keys.filter(|(_, key)| account.as_ref().is_some_and(|it| it.has(key)));
     let own: Vec<&String> = own.map(|(name, _)| name).collect();
-    let mut data = json!(status_body(&file, &state)?);
+    let body = status_body(&file, &state, final_height)?;
+    let mut data = json!(body);
     data["own_keys"] = json!(own);
-    Ok(Output::new(data, text(&file, &state, &own)))
+    Ok(Output::new(data, text(&file, &state, &body, &own)).warn_all(body.warnings))
 }
 
 fn total(coins: &[ContractCoin]) -> u64 {
     coins.iter().map(|coin| coin.amount().to_sat()).sum()
 }
 
-fn text(file: &ContractFile, state: &ContractState, own: &[&String]) -> String {
+fn text(
+    file: &ContractFile,
+    state: &ContractState,
+    body: &FullContractStatus,
+    own: &[&String],
+) -> String {
     let kind = file
         .template
         .map_or("contract".to_owned(), |it| it.to_string());
@@ -48,6 +59,27 @@ fn text(file: &ContractFile, state: &ContractState, own: &[&String]) -> String {
         "holds {amount} in {count} {coins}; the chain is at block {}",
         state.clock.height
     );
+    let newest = state
+        .coins
+        .iter()
+        .filter_map(|it| it.height)
+        .max()
+        .unwrap_or(0);
+    let depth = state.clock.height.saturating_sub(newest) as usize + 1;
+    let parts = [
+        (
+            body.unconfirmed_sat,
+            "unconfirmed: the sender can still take it back".to_owned(),
+        ),
+        (
+            body.confirmed_sat,
+            format!("confirmed, not final ({})", counted(depth, "confirmation")),
+        ),
+        (body.final_sat, "final".to_owned()),
+    ];
+    for (sat, certainty) in parts.iter().filter(|it| it.0 > 0) {
+        let _ = writeln!(text, "  {} {certainty}", format_btc(*sat));
+    }
     for branch in file.contract.branches() {
         let waits = state
             .coins

@@ -221,12 +221,13 @@ impl Update<'_> {
             return Ok(None);
         };
         // Correctness: if the wallet has changed since the mark was stored, it could change back unnoticed.
-        let is_closed = self.stage(outpoint.txid) == Some(deposit.state);
-        let snapshot = snapshot(
+        let is_closed = self.stage(outpoint.txid) == Some(deposit.state) && !deposit.immature;
+        let mut snapshot = snapshot(
             deposit.state,
             Some(txid_hex(outpoint.txid)),
             Some(deposit.address.clone()),
         );
+        snapshot.is_waiting = deposit.immature;
         Ok(revision(entry, snapshot, is_closed, |event| {
             event.deposit = Some(deposit);
         }))
@@ -253,7 +254,8 @@ impl Update<'_> {
         let (state, txid) = (payout.state, payout.txid);
         let is_closed = state == PayoutState::Cancelled
             || (state == PayoutState::Confirmed && self.is_in_block(txid).await?);
-        let snapshot = snapshot(state, txid, payout.request_id.clone());
+        let mut snapshot = snapshot(state, txid, payout.request_id.clone());
+        snapshot.is_waiting = payout.hold.is_some();
         Ok(revision(entry, snapshot, is_closed, |event| {
             event.payout = Some(payout);
         }))
@@ -276,6 +278,7 @@ fn snapshot(state: impl Serialize, txid: Option<HashHex>, reference: Option<Stri
         state: Some(name(state)),
         txid: txid.map(|txid| txid.to_string()),
         reference,
+        is_waiting: false,
     }
 }
 

@@ -37,6 +37,7 @@ impl<'a> Accounts<'a> {
             withdrawal.txid = current(&attempts).map(|it| txid_hex(it.txid));
             (withdrawal.state, _) = self.report(&request, &mut attempts).await?.names();
             withdrawal.metadata = request.metadata;
+            withdrawal.requested_by = request.token;
             let txids = Vec::from_iter(attempts.iter().map(|attempt| attempt.txid));
             for txid in &txids {
                 // Unlike that of a payment, it never comes from a recipient's address, which may be another customer's.

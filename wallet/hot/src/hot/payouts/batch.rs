@@ -5,13 +5,13 @@ use std::collections::HashSet;
 use futures_util::future::BoxFuture;
 use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
-    bitcoin::{Amount, FeeRate, Transaction, Txid},
+    bitcoin::{Amount, Transaction, Txid},
     psbt::Overrides,
     wallet::{Funding, Payment, Recipient},
 };
 use tokio::sync::MutexGuard;
 
-use super::{PayoutError, configured_fee_rate, rescue::Rescue, selection::Selector};
+use super::{PayoutError, capped_fee_rate, rescue::Rescue, selection::Selector};
 use crate::{
     explorer::Explorer,
     hot::{
@@ -45,12 +45,12 @@ impl<'w> Payouts<'w> {
         Box::pin(async move {
             let batching = self.shared.batching.lock().await;
             self.review_holds().await?;
-            let oldest = self
-                .hot
-                .store
-                .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
-                .await?;
-            if oldest.is_empty() {
+            let oldest = || {
+                self.hot
+                    .store
+                    .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
+            };
+            if oldest().await?.is_empty() {
                 let held = self.hot.store.held_payouts(false).await?;
                 if !held.is_empty() {
                     self.check_reconciled().await?;
@@ -62,15 +62,27 @@ impl<'w> Payouts<'w> {
             let terms = self.batch_terms(explorer, settings, funding).await?;
             // Without the turn, the change of a payment in flight would be missing from the budget.
             let _turn = self.hot.begin_spend(explorer).await?;
-            let mut selector = Selector::new(self.hot, terms, settings.batch_size).await?;
-            let payouts = selector.select().await?.unwrap_or(oldest);
-            Ok(Some(Batch::new(
-                batching,
-                &selector.terms,
-                &payouts,
-                Vec::new(),
-                Vec::new(),
-            )))
+            // Each further round has fewer payouts to select from.
+            loop {
+                let mut selector =
+                    Selector::new(self.hot, terms.clone(), settings.batch_size).await?;
+                let payouts = match selector.select().await? {
+                    Some(payouts) => payouts,
+                    None => oldest().await?,
+                };
+                if payouts.is_empty() {
+                    return Ok(None);
+                }
+                if !self.hold_costly(&selector.terms, &payouts).await? {
+                    return Ok(Some(Batch::new(
+                        batching,
+                        &selector.terms,
+                        &payouts,
+                        Vec::new(),
+                        Vec::new(),
+                    )));
+                }
+            }
         })
     }
 
@@ -169,12 +181,7 @@ impl<'w> Payouts<'w> {
         funding: Funding,
     ) -> Result<Payment, HotError> {
         self.check_reconciled().await?;
-        let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
-        let fee_rate = match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
-            (Some(rate), _) => rate.min(cap),
-            (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
-            (None, None) => FeeRate::BROADCAST_MIN,
-        };
+        let fee_rate = capped_fee_rate(settings, explorer).await?;
         self.hot.fetch_funding_ancestors(explorer, &funding).await?;
         Ok(Payment {
             recipients: Vec::new(),

@@ -13,7 +13,7 @@ use super::{Payouts, configured_fee_rate};
 use crate::{
     explorer::Explorer,
     hot::{AmendRequest, Amendment, HotError, HotWallet, attempts::current},
-    request::state::State,
+    request::{Request, state::State},
     store::{EndReason, accounts::AccountStore},
 };
 
@@ -90,6 +90,49 @@ impl<'w> Rescue<'w> {
         }
     }
 
+    /// Returns the unconfirmed payments that have opted into fee raising.
+    pub async fn payments(self) -> Result<Vec<Txid>, HotError> {
+        let mut found = Vec::new();
+        if self.fee_rate.is_none() || self.hot.store.restore().await?.is_reconciling {
+            return Ok(found);
+        }
+        let locked = self.hot.lock_recent().await?;
+        let wallet = &locked.state.wallet;
+        let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
+        for txid in unconfirmed {
+            if self.request(wallet, txid).await?.raises_fee {
+                found.push(txid);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the ways to raise the fee of such a payment. It is never rebuilt, because its caller decides on retries.
+    pub async fn payment_remedies(self, txid: Txid) -> Result<Vec<Remedy>, HotError> {
+        match self.fee_rate {
+            Some(rate) => {
+                Self {
+                    retries: false,
+                    ..self
+                }
+                .raise(txid, rate)
+                .await
+            }
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Returns the request that a transaction is an attempt of.
+    async fn request(self, wallet: &Wallet, txid: Txid) -> Result<Request, HotError> {
+        let first = self.hot.payment_id(wallet, txid).await?;
+        Ok(self
+            .hot
+            .newest_row(first)
+            .await?
+            .map(|it| it.request)
+            .unwrap_or_default())
+    }
+
     async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
         let locked = self.hot.lock_about(&[batch]).await?;
         let wallet = &locked.state.wallet;
@@ -99,13 +142,8 @@ impl<'w> Rescue<'w> {
         // Other payments that spend a batch's change are never replaced or abandoned.
         let mut replaceable = Vec::new();
         for &txid in &chain {
-            if is_child(wallet, txid)
-                || self
-                    .hot
-                    .payouts()
-                    .is_batch(self.hot.payment_id(wallet, txid).await?)
-                    .await?
-            {
+            let request = self.request(wallet, txid).await?;
+            if txid == batch || is_child(wallet, txid) || request.purpose.batch().is_some() {
                 replaceable.push(txid);
             }
         }

@@ -9,7 +9,7 @@ use synod_wallet_core::{
     wallet::Location,
 };
 
-use super::PayoutError;
+use super::{PayoutError, fees::share};
 use crate::{
     explorer::Explorer,
     hot::{
@@ -34,6 +34,8 @@ pub(super) struct BatchStatus {
     pub(super) attempts: Vec<Attempt>,
     paid: Option<Paid>,
     tip: u32,
+    /// The fees of the current attempt and its children, and the outputs that share them.
+    fees: Option<(u64, Vec<u32>)>,
 }
 
 impl<'w> Payouts<'w> {
@@ -194,11 +196,21 @@ impl<'w> Payouts<'w> {
             let wallet = &locked.state.wallet;
             let attempts = self.hot.attempts_of(wallet, &newest.request).await?;
             let (paid, tip) = (self.hot.paid(wallet, &attempts).await?, wallet.height());
+            let mut fees = None;
+            if let Some(shown) = current(&attempts)
+                && let Some(fee) = wallet.progress(shown.txid, &shown.transaction).fee_sat
+            {
+                let (_, recipients) = wallet.recipients(&shown.transaction, None);
+                let outputs = recipients.iter().map(|it| it.0).collect();
+                drop(locked);
+                fees = Some((fee + self.children_fee(shown.txid).await?, outputs));
+            }
             Ok(BatchStatus {
                 newest,
                 attempts,
                 paid,
                 tip,
+                fees,
             })
         })
     }
@@ -232,6 +244,10 @@ fn payout_body(
         payout.payment_id = Some(txid_hex(batch.newest.lineage()[0].1));
         payout.txid = Some(txid_hex(shown.txid));
         payout.vout = find_output(&row, &shown.transaction.output);
+        payout.fee_share_sat = batch.fees.as_ref().and_then(|(fee, outputs)| {
+            let position = outputs.binary_search(&payout.vout?).ok()?;
+            amount(share(*fee, position, outputs.len())).ok()
+        });
         if let Some(Location::Block(height)) = shown.facts.location {
             payout.confirmations = batch.tip.saturating_sub(height) + 1;
             payout.is_final = Some(height) <= final_height;
@@ -248,8 +264,14 @@ fn payout_body(
                 .and_then(|it| Some(it.unsent.as_ref()?.to_string())),
         };
     } else if state == State::Queued {
-        payout.error = row.error;
+        let held = row
+            .hold
+            .as_ref()
+            .map(|it| format!("held for approval, because {}", it.reason));
+        payout.error = held.or(row.error);
     }
+    payout.hold = row.hold.filter(|_| batch.is_none());
+    (payout.requested_by, payout.decision) = (row.request.token, row.decision);
     (_, payout.state) = state.names();
     payout.id = row.id;
     payout.request_id = row.request.key;

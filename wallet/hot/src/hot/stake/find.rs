@@ -22,7 +22,7 @@ use crate::{
 /// Most transactions that are looked at.
 pub const MAX_STAKE_TRANSACTIONS: usize = 10_000;
 /// The last witness item of a slashing.
-const SLASH_TAG: &[u8] = &[2];
+pub(in crate::hot) const SLASH_TAG: &[u8] = &[2];
 /// The magic and version of a seal.
 const SEAL_START: &[u8] = b"SEAL\x01";
 /// The position of the key in a seal, in bytes.

@@ -1,15 +1,16 @@
 //! `contract compile`: compiles a template, policy or miniscript into a contract file.
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, path::PathBuf, time::UNIX_EPOCH};
 
 use clap::{ArgGroup, Args};
 use synod_wallet_core::{
     bdk_wallet::miniscript::DefiniteDescriptorKey,
-    bitcoin::hashes::sha256,
+    bitcoin::{hashes::sha256, relative::LockTime},
     contract::{
-        ContractError, ContractFile, MAX_CONTRACT_TEXT_BYTES, Template, TemplateValues, compile,
-        parse_delay, parse_key, parse_name,
+        ContractError, ContractFile, MAX_CONTRACT_TEXT_BYTES, Template, TemplateValues, Timelock,
+        compile, parse_delay, parse_key, parse_name,
     },
+    dates::utc,
     extended_key::main_network_note,
     text::compact,
 };
@@ -41,6 +42,9 @@ pub struct CompileArgs {
         requires = "template"
     )]
     pub delay: Option<String>,
+    /// Time at which that key can spend, instead of a delay: 2030-01-31T12:00 (UTC), or from now, such as 48h
+    #[arg(long, value_name = "TIME", requires = "template", conflicts_with = "delay", value_parser = parse_deadline)]
+    pub deadline: Option<String>,
     /// The SHA256 of the secret of a swap, as `contract secret` prints it
     #[arg(long, value_name = "HEX", requires = "template")]
     pub hash: Option<String>,
@@ -104,7 +108,7 @@ pub(super) fn run(session: &Session, args: &CompileArgs) -> Result<Output, Failu
         template: args.template,
         text,
         keys,
-        delay: args.delay.clone(),
+        delay: args.delay.clone().or(args.deadline.clone()),
         hash: args.hash.clone(),
     })?;
     let output = written(args, &file)?.warn_all(note);
@@ -161,6 +165,19 @@ pub fn add_key(
     }
     keys.insert(name, key);
     Ok(())
+}
+
+/// Returns the date that a deadline means. A duration is rounded up as a delay is.
+fn parse_deadline(text: &str) -> Result<String, &'static str> {
+    let expected =
+        "expected a time before 2038, such as 2030-01-31T12:00 (UTC), or a duration such as 48h";
+    let Timelock::Delay(delay) = parse_delay(text).map_err(|_| expected)? else {
+        return Ok(text.to_owned());
+    };
+    match (LockTime::from(delay), UNIX_EPOCH.elapsed()) {
+        (LockTime::Time(time), Ok(now)) => Ok(utc(now.as_secs() + u64::from(time.value()) * 512)),
+        _ => Err(expected),
+    }
 }
 
 fn hash(text: &str) -> Result<sha256::Hash, ContractError> {

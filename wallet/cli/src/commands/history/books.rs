@@ -1,0 +1,75 @@
+//! `history --statement`.
+
+use std::collections::HashSet;
+
+use serde_json::json;
+use synod_wallet_core::amount::format_btc;
+use synod_wallet_hot::history::{
+    books::{Statement, StatementTotals},
+    csv,
+};
+use synod_wallet_offline::{
+    commands::label::shown,
+    exit::Failure,
+    output::{Output, table},
+};
+
+use super::{HistoryArgs, table::SHORT_TXID_CHARS, write};
+
+const HEADER: [&str; 7] = [
+    "DATE", "KIND", "TXID", "BALANCE", "STAKE", "STATE", "DETAILS",
+];
+
+pub(super) fn output(statement: &Statement, args: &HistoryArgs) -> Result<Output, Failure> {
+    let text = if args.csv {
+        csv::statement(statement)
+    } else {
+        text(statement)
+    };
+    let Some(path) = &args.output else {
+        return Ok(Output::new(statement, text));
+    };
+    let txids: HashSet<_> = statement.rows.iter().map(|it| it.txid).collect();
+    write(path, &text, txids.len(), args.force)
+}
+
+fn text(statement: &Statement) -> String {
+    let rows = statement.rows.iter().map(|row| {
+        let [kind, state] = [json!(row.kind), json!(row.state)]
+            .map(|it| it.as_str().unwrap_or_default().to_owned());
+        let [balance, stake] = [row.balance_change_sat, row.stake_change_sat]
+            .map(|it| if it == 0 { String::new() } else { signed(it) });
+        let details = [
+            row.signed_sat.map(format_btc),
+            row.label.as_deref().map(shown).or(row.address.clone()),
+        ];
+        let details = Vec::from_iter(details.into_iter().flatten()).join("  ");
+        [
+            row.date.clone(),
+            kind,
+            row.txid.to_string()[..SHORT_TXID_CHARS].to_owned(),
+            balance,
+            stake,
+            state,
+            details,
+        ]
+    });
+    let totals = |it: StatementTotals| {
+        format!(
+            "balance {}, stake {}",
+            signed(it.balance_sat),
+            signed(it.stake_sat)
+        )
+    };
+    let rows = table([HEADER.map(str::to_owned)].into_iter().chain(rows));
+    format!(
+        "{rows}\nopening {}\nclosing {}",
+        totals(statement.opening),
+        totals(statement.closing)
+    )
+}
+
+fn signed(sat: i64) -> String {
+    let sign = if sat < 0 { '-' } else { '+' };
+    format!("{sign}{}", format_btc(sat.unsigned_abs()))
+}

@@ -1,0 +1,213 @@
+//! `treasury`: tokens, approvals and the sweep. These are requests to a wallet service, so an approver needs no wallet files.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use synod_api::{
+    AmountSat, ClientError,
+    client::WalletClient,
+    wallet::{CreateWalletToken, Payout, SurplusSweep, TokenLimits, TokenScope, WalletToken},
+};
+use synod_wallet_core::{amount::parse_amount, dates::utc, text::displayable};
+use synod_wallet_offline::{
+    exit::{Exit, Failure},
+    output::Output,
+    password,
+};
+
+use super::{
+    payout::{format_payout, format_queue},
+    tx::parse_state,
+};
+
+/// Options of `treasury`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct TreasuryArgs {
+    /// URL of the wallet service
+    #[arg(
+        long,
+        value_name = "URL",
+        global = true,
+        env = "SYNOD_URL_WALLET",
+        default_value = "http://127.0.0.1:9333"
+    )]
+    service: String,
+    /// Private file with the bearer token [default: the token in $SYNOD_TOKEN]
+    #[arg(long, value_name = "FILE", global = true)]
+    token_file: Option<PathBuf>,
+    #[command(subcommand)]
+    command: TreasuryCommand,
+}
+
+#[derive(Debug, Clone, Subcommand)]
+enum TreasuryCommand {
+    /// Create a token for the wallet, and print its secret
+    Grant(GrantArgs),
+    /// List the wallet's tokens
+    Tokens,
+    /// Revoke a token; if it has limits, its queued payouts are held
+    Revoke {
+        /// The token's id
+        id: String,
+    },
+    /// List the payouts that wait for approval
+    Held,
+    /// Approve a payout
+    Approve {
+        /// The payout's id
+        id: i64,
+    },
+    /// Reject a held payout
+    Reject {
+        /// The payout's id
+        id: i64,
+    },
+    /// Have the service move the surplus to a watch-only wallet
+    Sweep {
+        /// The watch-only wallet, in the same service
+        #[arg(long, value_name = "NAME", required_unless_present = "off")]
+        to: Option<String>,
+        /// What the wallet keeps beyond its queued payouts
+        #[arg(long, value_name = "AMOUNT", value_parser = amount, required_unless_present = "off")]
+        above: Option<AmountSat>,
+        /// Keep the surplus
+        #[arg(long, conflicts_with_all = ["to", "above"])]
+        off: bool,
+    },
+}
+
+#[derive(Debug, Clone, Args)]
+struct GrantArgs {
+    /// read, receive, spend or approve
+    #[arg(value_parser = parse_state::<TokenScope>)]
+    scope: TokenScope,
+    /// Who holds it
+    #[arg(long, value_name = "TEXT")]
+    label: Option<String>,
+    /// The most that one payout may cost, with fees
+    #[arg(long, value_name = "AMOUNT", value_parser = amount)]
+    per_payment: Option<AmountSat>,
+    /// The most that its payouts may cost in any 24 hours, with fees
+    #[arg(long, value_name = "AMOUNT", value_parser = amount)]
+    per_day: Option<AmountSat>,
+    /// Hold payouts to any other address; can be repeated
+    #[arg(long, value_name = "ADDRESS")]
+    address: Option<Vec<String>>,
+    /// Time after which a held payout is cancelled [default: 24h]
+    #[arg(long, value_name = "TIME", value_parser = synod_service::seconds_in(1..=u32::MAX))]
+    hold: Option<u32>,
+}
+
+pub(crate) async fn run(wallet: Option<&str>, args: TreasuryArgs) -> Result<Output, Failure> {
+    let usage = |message| Failure::new(Exit::Usage, "usage", message);
+    let name = wallet.ok_or_else(|| usage("name the service's wallet with --wallet"))?;
+    let token = match &args.token_file {
+        Some(file) => password::from_file(file)?,
+        None => std::env::var("SYNOD_TOKEN")
+            .map_err(|_| usage("no token; pass --token-file, or set SYNOD_TOKEN"))?
+            .into(),
+    };
+    let client = WalletClient::new(&args.service).and_then(|it| it.with_token(token.trim()));
+    let client = client.map_err(|error| failure(&error))?;
+    send(&client, name, args.command)
+        .await
+        .map_err(|error| failure(&error))
+}
+
+async fn send(
+    client: &WalletClient,
+    name: &str,
+    command: TreasuryCommand,
+) -> Result<Output, ClientError> {
+    let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
+    Ok(match command {
+        TreasuryCommand::Grant(args) => {
+            let token = client.create_token(name, &args.request()).await?;
+            Output::new(&token, token.token.clone().unwrap_or_default())
+        }
+        TreasuryCommand::Tokens => list(&client.tokens(name).await?.items, format_token),
+        TreasuryCommand::Revoke { id } => {
+            client.revoke_token(name, &id).await?;
+            Output::new(json!({"id": id}), format!("Revoked token {id}"))
+        }
+        TreasuryCommand::Held => list(&held(client, name).await?, format_payout),
+        TreasuryCommand::Approve { id } => show(client.approve_payout(name, id).await?),
+        TreasuryCommand::Reject { id } => show(client.reject_payout(name, id).await?),
+        TreasuryCommand::Sweep { to, above, .. } => {
+            let sweep = to.zip(above).map(|given| {
+                let mut sweep = SurplusSweep::default();
+                (sweep.to, sweep.above_sat) = given;
+                sweep
+            });
+            let queue = client.set_surplus_sweep(name, sweep.as_ref()).await?;
+            Output::new(&queue, format_queue(&queue))
+        }
+    })
+}
+
+impl GrantArgs {
+    fn request(self) -> CreateWalletToken {
+        let (mut token, mut limits) = (CreateWalletToken::new(self.scope), TokenLimits::default());
+        (limits.per_payment_sat, limits.per_day_sat) = (self.per_payment, self.per_day);
+        (limits.addresses, limits.hold_s) = (self.address, self.hold);
+        token.limits = (limits != TokenLimits::default()).then_some(limits);
+        token.label = self.label;
+        token
+    }
+}
+
+async fn held(client: &WalletClient, name: &str) -> Result<Vec<Payout>, ClientError> {
+    let (mut held, mut cursor) = (Vec::new(), None::<String>);
+    loop {
+        let mut query = vec![("state", "queued")];
+        query.extend(cursor.as_deref().map(|it| ("cursor", it)));
+        let page = client.payouts(name, &query).await?;
+        held.extend(page.items.into_iter().filter(|it| it.hold.is_some()));
+        cursor = page.next_cursor;
+        if cursor.is_none() {
+            return Ok(held);
+        }
+    }
+}
+
+fn list<T: serde::Serialize>(items: &[T], format: fn(&T) -> String) -> Output {
+    Output::new(items, Vec::from_iter(items.iter().map(format)).join("\n"))
+}
+
+fn format_token(token: &WalletToken) -> String {
+    let limits = token.limits.clone().unwrap_or_default();
+    let mut fields = vec![
+        token.id.clone(),
+        utc(token.created_at),
+        token.scope.to_string(),
+    ];
+    fields.extend(token.label.as_deref().map(displayable));
+    fields.extend(limits.per_payment_sat.map(|it| format!("{it} per payment")));
+    fields.extend(limits.per_day_sat.map(|it| format!("{it} per day")));
+    fields.extend(
+        limits
+            .addresses
+            .map(|it| format!("only to [{}]", it.join(", "))),
+    );
+    fields.join("  ")
+}
+
+fn amount(text: &str) -> Result<AmountSat, String> {
+    let amount = parse_amount(text).map_err(|error| error.to_string())?;
+    AmountSat::new(amount.to_sat()).map_err(|error| error.to_string())
+}
+
+fn failure(error: &ClientError) -> Failure {
+    let exit = match error.status() {
+        _ if error.is_transient() => Exit::Unreachable,
+        Some(404) => Exit::NotFound,
+        Some(401 | 403 | 409) => Exit::Refused,
+        _ => Exit::InvalidData,
+    };
+    Failure::new(
+        exit,
+        error.code().unwrap_or("wallet-service"),
+        format!("wallet service: {error}"),
+    )
+}

@@ -1,0 +1,46 @@
+//! Deciding on the payouts that exceed the limits of their tokens (ADR 33).
+
+use synod_api::wallet::{Payout, PayoutDecision};
+
+use super::{PayoutError, Payouts};
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, now_unix},
+    request::{Instruction, TOKEN},
+};
+
+/// # Errors
+/// When the database fails.
+impl Payouts<'_> {
+    /// Exempts a payout from its token's limits, or cancels a held one. This succeeds without effect if the payout already is
+    /// in that state, and fails if it cannot get there.
+    pub async fn decide(
+        self,
+        id: i64,
+        approved: bool,
+        explorer: &Explorer,
+    ) -> Result<Payout, HotError> {
+        let mut decision = PayoutDecision::default();
+        (decision.approved, decision.decided_at) = (approved, now_unix());
+        decision.decided_by = TOKEN.try_with(|it| it.name.clone()).ok();
+        self.hot.store.decide(id, &decision).await?;
+        let row = self.row(id).await?;
+        let is_ending = row.request.instruction == Instruction::Cancel
+            || row.decision.is_some_and(|it| !it.approved);
+        match (approved, is_ending) {
+            (true, false) if row.hold.is_none() => self.find(id, Some(explorer)).await,
+            (false, true) => self.cancel(id, Some(explorer)).await,
+            _ => Err(PayoutError::NotHeld(id).into()),
+        }
+    }
+
+    /// Returns the held payouts that are due to be cancelled. Sync first: a restored copy lacks later approvals.
+    pub async fn ended_holds(self) -> Result<Vec<i64>, HotError> {
+        Ok(self.hot.store.ended_holds().await?)
+    }
+
+    /// Holds the queued payouts of a limited token that is being revoked.
+    pub async fn hold_token(self, id: &str) -> Result<(), HotError> {
+        Ok(self.hot.store.hold_token(id).await?)
+    }
+}

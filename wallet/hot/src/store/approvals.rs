@@ -1,0 +1,258 @@
+//! The limits of tokens, the holds that they cause, and the fees that count toward them (ADR 33).
+
+use std::collections::HashMap;
+
+use serde_json::json;
+use sqlx::{Row as _, SqliteConnection};
+use synod_api::wallet::{PayoutDecision, PayoutHold, TokenLimits};
+use synod_wallet_core::bitcoin::Txid;
+
+use super::{PayoutRow, Store, StoreError, row};
+
+/// The most queued payouts of one limited token, so that it cannot fill the queue.
+pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
+/// The period of a daily limit, and the default duration of a hold, in seconds.
+const DAY: u32 = 24 * 3600;
+const REVOKED: &str = "its token was revoked";
+
+/// Each payout's share of the fee of a new transaction, in satoshis.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Charge {
+    /// Of a batch, which excludes its earlier attempts.
+    Attempt(u64),
+    /// Of what a child or a replacement adds.
+    Raise(u64),
+}
+
+impl Store {
+    /// Counts a fee toward the limits of some payouts. If that takes any beyond a limit, nothing is counted, the queued ones
+    /// among those are held, and the first is returned with its reason.
+    pub(crate) async fn charge(
+        &self,
+        ids: &[i64],
+        charge: Charge,
+    ) -> Result<Option<(i64, String)>, StoreError> {
+        let query = "SELECT * FROM payouts WHERE id IN (SELECT value FROM json_each(?)) \
+            AND limited_by IS NOT NULL AND decision IS NULL ORDER BY id";
+        let update = "UPDATE payouts SET charged_sat = value ->> 1, charged_at = unixepoch() FROM json_each(?) WHERE payouts.id = value ->> 0";
+        self.write_unversioned(async |connection| {
+            let rows = sqlx::query(query)
+                .bind(json!(ids).to_string())
+                .fetch_all(&mut *connection)
+                .await?;
+            let (mut used, mut fees, mut refusal) = (HashMap::new(), Vec::new(), None);
+            for row in rows {
+                let (id, token): (i64, String) = (row.try_get("id")?, row.try_get("limited_by")?);
+                let fee = match (charge, row.try_get::<u64, _>("charged_sat")?) {
+                    (Charge::Attempt(share), _) if row.try_get::<&str, _>("stage")? == "queued" => {
+                        share
+                    }
+                    (Charge::Attempt(share), earlier) => share.max(earlier),
+                    (Charge::Raise(share), earlier) => share + earlier,
+                };
+                let mut total = match used.get(&token) {
+                    Some(total) => *total,
+                    None => signed_today(connection, &token, ids).await?,
+                };
+                let cost = row.try_get::<u64, _>("amount_sat")? + fee;
+                if let Some(reason) = excess(&row::json("payouts", "limits", &row)?, cost, total) {
+                    let reason = format!("with {fee} sat of fees {reason}");
+                    hold(connection, id, &reason).await?;
+                    refusal.get_or_insert((id, reason));
+                } else {
+                    total += cost;
+                    fees.push((id, fee));
+                }
+                used.insert(token, total);
+            }
+            if refusal.is_none() && !fees.is_empty() {
+                sqlx::query(update)
+                    .bind(json!(fees).to_string())
+                    .execute(connection)
+                    .await?;
+            }
+            Ok(refusal)
+        })
+        .await
+    }
+
+    /// Holds what a limited token has queued, also if it was approved, and all that it still queues.
+    pub(crate) async fn hold_token(&self, token: &str) -> Result<(), StoreError> {
+        let statements = "INSERT OR IGNORE INTO revoked_tokens VALUES (?1); \
+            SELECT id FROM payouts WHERE limited_by = ?1 AND stage = 'queued'";
+        self.write_unversioned(async |connection| {
+            let ids: Vec<i64> = sqlx::query_scalar(statements)
+                .bind(token)
+                .fetch_all(&mut *connection)
+                .await?;
+            for id in ids {
+                hold(connection, id, REVOKED).await?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Records the first decision on a limited payout, unless it has expired or is to be cancelled. Only a held one can be rejected.
+    pub(crate) async fn decide(
+        &self,
+        id: i64,
+        decision: &PayoutDecision,
+    ) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET decision = ?2, hold = iif(?3, NULL, hold) \
+            WHERE id = ?1 AND limited_by IS NOT NULL AND decision IS NULL \
+            AND iif(hold IS NULL OR stage = 'batched', ?3, hold ->> 'expires_at' > unixepoch()) \
+            AND (SELECT instruction FROM requests WHERE request = payouts.request) != 'cancel'";
+        sqlx::query(update)
+            .bind(id)
+            .bind(json!(decision).to_string())
+            .bind(decision.approved)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the held payouts that have expired or were rejected, and are yet to be cancelled.
+    pub(crate) async fn ended_holds(&self) -> Result<Vec<i64>, StoreError> {
+        let query = "SELECT id FROM payouts CROSS JOIN requests USING (request) WHERE stage = 'queued' AND hold IS NOT NULL \
+            AND instruction != 'cancel' AND (decision IS NOT NULL OR hold ->> 'expires_at' <= unixepoch())";
+        Ok(sqlx::query_scalar(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?)
+    }
+
+    /// Records what a child pays for each of some batches.
+    pub(crate) async fn link_child(
+        &self,
+        child: Txid,
+        shares: &[(Txid, u64)],
+    ) -> Result<(), StoreError> {
+        for (parent, fee_sat) in shares {
+            sqlx::query("REPLACE INTO fee_children (parent, child, fee_sat) VALUES (?, ?, ?)")
+                .bind(&parent[..])
+                .bind(&child[..])
+                .bind(fee_sat.cast_signed())
+                .execute(&mut *self.connection().await?)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the children that were built for a batch, each with what it pays for that batch.
+    pub(crate) async fn fee_children(
+        &self,
+        parent: Txid,
+    ) -> Result<HashMap<Txid, u64>, StoreError> {
+        let query = sqlx::query_as("SELECT child, fee_sat FROM fee_children WHERE parent = ?")
+            .bind(&parent[..]);
+        let rows: Vec<(Vec<u8>, u64)> = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter()
+            .map(|(child, fee)| Ok((row::hash("fee_children", "child", child)?, *fee)))
+            .collect()
+    }
+}
+
+/// Returns whether the token of a new payout has [`MAX_TOKEN_PAYOUTS`].
+pub(super) async fn is_full(
+    connection: &mut SqliteConnection,
+    payout: &PayoutRow,
+) -> Result<bool, StoreError> {
+    let (Some(_), Some(token)) = (&payout.limits, &payout.request.token) else {
+        return Ok(false);
+    };
+    let query = sqlx::query_scalar(
+        "SELECT count(*) >= ? FROM payouts WHERE limited_by = ? AND stage = 'queued'",
+    );
+    Ok(query
+        .bind(MAX_TOKEN_PAYOUTS)
+        .bind(&token.id)
+        .fetch_one(connection)
+        .await?)
+}
+
+/// Applies its token's limits to a payout, in the transaction that has inserted it. Its fee is not known yet.
+pub(super) async fn apply_limits(
+    connection: &mut SqliteConnection,
+    payout: &PayoutRow,
+) -> Result<Option<PayoutHold>, StoreError> {
+    let (Some(mut limits), Some(token)) = (payout.limits.clone(), &payout.request.token) else {
+        return Ok(None);
+    };
+    let query = "SELECT CAST(total(amount_sat) AS INTEGER), ?1 IN revoked_tokens FROM payouts \
+        WHERE limited_by = ?1 AND stage = 'queued' AND hold IS NULL AND decision IS NULL";
+    let (queued, is_revoked): (u64, bool) = sqlx::query_as(query)
+        .bind(&token.id)
+        .fetch_one(&mut *connection)
+        .await?;
+    let used = queued + signed_today(connection, &token.id, &[]).await?;
+    let reason = match limits.addresses.take() {
+        _ if is_revoked => Some(REVOKED.to_owned()),
+        Some(allowed) if !allowed.contains(&payout.address.to_string()) => {
+            Some("its token may not pay this address".to_owned())
+        }
+        _ => excess(&limits, payout.amount.to_sat(), used),
+    };
+    sqlx::query(
+        "UPDATE payouts SET limited_by = ?, limits = ?, charged_at = unixepoch() WHERE id = ?",
+    )
+    .bind(&token.id)
+    .bind(json!(limits).to_string())
+    .bind(payout.id)
+    .execute(&mut *connection)
+    .await?;
+    match reason {
+        Some(reason) => hold(connection, payout.id, &reason).await,
+        None => Ok(None),
+    }
+}
+
+/// Returns the cost of a token's payouts, except some, for which anything was signed without approval in the last 24 hours.
+async fn signed_today(
+    connection: &mut SqliteConnection,
+    token: &str,
+    except: &[i64],
+) -> Result<u64, StoreError> {
+    let query = "SELECT CAST(total(amount_sat + charged_sat) AS INTEGER) FROM payouts WHERE limited_by = ? AND stage = 'batched' \
+        AND charged_at >= unixepoch() - ? AND decision IS NULL AND id NOT IN (SELECT value FROM json_each(?))";
+    Ok(sqlx::query_scalar(query)
+        .bind(token)
+        .bind(DAY)
+        .bind(json!(except).to_string())
+        .fetch_one(connection)
+        .await?)
+}
+
+/// Describes the limit that a cost exceeds.
+fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<String> {
+    if let Some(limit) = limits.per_payment_sat.filter(|it| cost > it.to_sat()) {
+        return Some(format!(
+            "it exceeds its token's limit of {limit} per payment"
+        ));
+    }
+    let limit = limits
+        .per_day_sat
+        .filter(|it| used.saturating_add(cost) > it.to_sat())?;
+    Some(format!(
+        "it exceeds its token's limit of {limit} per 24 hours, of which {used} sat are used"
+    ))
+}
+
+/// Holds a payout if it is queued. One that is held keeps its expiry, and a rejection.
+async fn hold(
+    connection: &mut SqliteConnection,
+    id: i64,
+    reason: &str,
+) -> Result<Option<PayoutHold>, StoreError> {
+    let update = "UPDATE payouts SET decision = iif(hold IS NULL, NULL, decision), hold = json_object('reason', ?, \
+        'expires_at', coalesce(hold ->> 'expires_at', unixepoch() + coalesce(limits ->> 'hold_s', ?))) \
+        WHERE id = ? AND stage = 'queued' RETURNING hold";
+    let rows = sqlx::query(update)
+        .bind(reason)
+        .bind(DAY)
+        .bind(id)
+        .fetch_all(connection)
+        .await?;
+    rows.first()
+        .map(|it| row::json("payouts", "hold", it))
+        .transpose()
+}

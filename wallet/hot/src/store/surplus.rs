@@ -1,0 +1,49 @@
+//! Where the surplus goes, and what the queue needs.
+
+use serde_json::json;
+use synod_api::wallet::SurplusSweep;
+
+use super::{Store, StoreError};
+
+impl Store {
+    /// Stores a sweep with the checksum of its target, or removes it.
+    pub(crate) async fn set_sweep(
+        &self,
+        sweep: Option<(&SurplusSweep, &str)>,
+    ) -> Result<(), StoreError> {
+        let Some((sweep, checksum)) = sweep else {
+            return self.execute("DELETE FROM surplus_sweep").await;
+        };
+        sqlx::query("REPLACE INTO surplus_sweep (id, sweep, checksum) VALUES (1, ?, ?)")
+            .bind(json!(sweep).to_string())
+            .bind(checksum)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    pub(crate) async fn is_sweep_target(&self, checksum: &str) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar("SELECT ? IN (SELECT checksum FROM surplus_sweep)");
+        Ok(query
+            .bind(checksum)
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
+    }
+
+    pub(crate) async fn set_sweep_error(&self, error: Option<&str>) -> Result<(), StoreError> {
+        sqlx::query("UPDATE surplus_sweep SET error = ?1 WHERE error IS NOT ?1")
+            .bind(error)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the number and the sum of the queued payouts that are not held.
+    pub(crate) async fn payable(&self) -> Result<(u64, u64), StoreError> {
+        let query = "SELECT count(*), CAST(min(total(amount_sat), 21e14) AS INTEGER) FROM payouts CROSS JOIN requests USING (request) \
+            WHERE stage = 'queued' AND hold IS NULL AND instruction = 'pay'";
+        Ok(sqlx::query_as(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
+    }
+}
