@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Literal
 from synod_client import Wallet
 
 if TYPE_CHECKING:
-    from synod_client.types import ContractFileBody
+    from synod_client.types import ContractFileBody, Deposit
 
 CONFIRMATIONS = 2
+ORDER_VALID_S = 3600
+DUST_SAT = 546
 VAULT_DELAY_S = 24 * 3600
 MAX_WEBHOOK_AGE_S = 300
 
@@ -22,29 +24,45 @@ MAX_WEBHOOK_AGE_S = 300
 class Order:
     address: str
     price_sat: int
+    expires_at: int
 
 
 class Shop:
     def __init__(self, wallet: Wallet):
         self.wallet = wallet
 
-    def order(self, price_sat: int) -> Order:
-        return Order(self.wallet.new_address(), price_sat)
+    def order(self, price_sat: int, valid_s: int = ORDER_VALID_S) -> Order:
+        return Order(self.wallet.new_address(), price_sat, int(time.time()) + valid_s)
 
     def status(self, order: Order) -> Literal["unpaid", "pending", "paid"]:
-        """An order is paid when enough of its payments are final or have enough confirmations."""
-        seen = settled = 0
-        for payment in self.wallet.payments(order.address):
-            amount = sum(it["amount_sat"] for it in payment["recipients"] if it.get("address") == order.address)
-            if payment["state"] in ("pending", "confirmed"):
-                seen += amount
-            if payment["final"] or payment["confirmations"] >= CONFIRMATIONS:
-                settled += amount
-        return "paid" if settled >= order.price_sat else "pending" if seen >= order.price_sat else "unpaid"
+        """An order is paid when enough of the deposits that were first seen in time are settled, and were not refunded."""
+        deposits, (_, refunded) = self._deposits(order), self._refunds(order)
 
-    def refund(self, order: Order, address: str) -> str:
-        """Pays the price back; only once, however often it is called."""
-        return self.wallet.pay(address, order.price_sat, label="refund", idempotency_key=f"refund-{order.address}")
+        def is_covered(counted: list[Deposit]) -> bool:
+            timely = [it for it in counted if (it.get("first_seen_at") or 0) <= order.expires_at]
+            return min(total(timely), total(counted) - refunded) >= order.price_sat
+
+        return "paid" if is_covered(settled(deposits)) else "pending" if is_covered(deposits) else "unpaid"
+
+    def refund(self, order: Order, address: str, *, keep_sat: int = 0) -> str | None:
+        """Pays back what has settled and was not refunded yet, however often it is called. To return an excess, keep the price."""
+        count, refunded = self._refunds(order)
+        owed = total(settled(self._deposits(order))) - refunded - keep_sat
+        if owed < DUST_SAT:
+            return None
+        return self.wallet.pay(address, owed, label="refund", idempotency_key=f"refund-{order.address}-{count}")
+
+    def _deposits(self, order: Order) -> list[Deposit]:
+        """A fee bump drops a deposit and makes another, with the time of the first."""
+        return [it for it in self.wallet.deposits(order.address) if it["state"] != "dropped"]
+
+    def _refunds(self, order: Order) -> tuple[int, int]:
+        """Returns the number of an order's refunds, and the sum of those that can confirm."""
+        count = amount_sat = 0
+        while found := self.wallet.withdrawals(request_id=f"refund-{order.address}-{count}"):
+            count += 1
+            amount_sat += sum(it["amount_sat"] for it in found if it["state"] != "cancelled")
+        return count, amount_sat
 
     def save(self, amount_sat: int, recovery_key: str) -> ContractFileBody:
         """Moves coins into a vault, which the shop's own key opens only after a delay."""
@@ -55,6 +73,14 @@ class Shop:
 
     def withdraw(self, vault: ContractFileBody) -> str:
         return self.wallet.spend_contract(vault, self.wallet.new_address(), branch="hot")["txid"]
+
+
+def settled(deposits: list[Deposit]) -> list[Deposit]:
+    return [it for it in deposits if (it["final"] or it["confirmations"] >= CONFIRMATIONS) and not it.get("immature")]
+
+
+def total(deposits: list[Deposit]) -> int:
+    return sum(it["amount_sat"] for it in deposits)
 
 
 def is_authentic(secret: str, headers: dict[str, str], body: bytes) -> bool:

@@ -91,12 +91,35 @@ def test_a_fee_spike_delays_a_payment_until_its_fee_is_raised(network, shop, cus
 
 def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, customer):
     order, address = shop.order(PRICE), customer.new_address()
+    customer.pay(order.address, PRICE)
+    network.mine(2)
     network.set_fees(40)
     txid = shop.refund(order, address)
-    assert shop.refund(order, address) == txid
+    assert shop.refund(order, address) is None
     [refund] = customer.payments(address)
-    assert refund["amount_sat"] == PRICE
+    assert (refund["txid"], refund["amount_sat"]) == (txid, PRICE)
     assert refund["fee_sat"] / refund["vsize"] == pytest.approx(40, rel=0.02)
+
+
+@pytest.mark.parametrize("shared_network", ["pow"], indirect=True)
+def test_partial_excess_late_and_bumped_payments_are_refunded_as_they_arrived(network, shop, customer):
+    def refunded(order, keep_sat=0):
+        txid = shop.refund(order, customer.new_address(), keep_sat=keep_sat)
+        return txid and customer.payment(txid)["amount_sat"]
+
+    unpaid, partial, excess, bumped, mined = (shop.order(PRICE) for _ in range(5))
+    late = shop.order(PRICE, valid_s=-1)
+    for order, amount_sat in (partial, 20_000), (excess, PRICE + 7000), (late, PRICE), (bumped, PRICE):
+        txid = customer.pay(order.address, amount_sat)
+        assert refunded(order) is None
+    customer.bump(txid, fee_rate=20)
+    network.mine(2, to=mined.address)
+    assert refunded(excess, keep_sat=PRICE) == 7000
+    assert [shop.status(it) for it in (partial, excess, late, bumped, mined)] == ["unpaid", "paid", "unpaid", "paid", "pending"]
+    assert [refunded(it) for it in (unpaid, partial, excess, late, bumped, mined)] == [None, 20_000, PRICE, PRICE, PRICE, None]
+    customer.pay(partial.address, 30_000)
+    network.mine(2)
+    assert (shop.status(partial), refunded(partial)) == ("unpaid", 30_000)
 
 
 def test_the_vault_opens_only_after_its_delay(network, shop, customer):

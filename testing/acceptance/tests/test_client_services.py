@@ -22,8 +22,8 @@ def run(*command, cwd):
 
 def test_the_example_shop_passes_under_every_engine():
     output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", cwd=ROOT / "examples" / "shop")
-    # Nine tests under six engines, and three under three.
-    assert "63 passed" in output
+    # Nine tests under six engines, three under three, and one under pow.
+    assert "64 passed" in output
 
 
 @pytest.mark.skipif(shutil.which("npm") is None, reason="Node.js is not installed")
