@@ -276,3 +276,29 @@ def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(sh
     for name in "watched", "imported":
         body = {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}
         assert shop.service.call("POST", f"/v1/wallets/{name}/psbts", body, "new")
+
+
+def limited(shop, **limits):
+    return Wallet(shop.program.url, shop.wallet.call("POST", "/tokens", {"scope": "spend", "limits": limits})["token"], "shop")
+
+
+def test_a_daily_limit_counts_from_the_signature(shop):
+    def fits_after(hours):
+        with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite", timeout=60)) as database, database:
+            database.execute("UPDATE payouts SET charged_at = charged_at - ?", [hours * 3600])
+        return "hold" not in token.create_payout(shop.payee, 60_000)
+
+    token = limited(shop, per_day_sat=100_000)
+    assert [fits_after(0), fits_after(48)] == [True, False]
+    shop.wallet.flush_payouts()
+    assert [fits_after(23), fits_after(2)] == [False, True]
+
+
+def test_a_payout_whose_approval_a_restore_has_lost_is_not_reported_as_cancelled(shop):
+    payout = limited(shop, per_day_sat=1).create_payout(shop.payee, 60_000)["id"]
+    with shop.forgotten():
+        shop.wallet.call("POST", f"/payouts/{payout}/approve")
+        shop.wallet.flush_payouts()
+    assert refusal(shop.wallet.call, "POST", f"/payouts/{payout}/reject") == "payment-restored"
+    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert (shop.wallet.payout(payout)["state"], shop.paid()) == ("confirmed", [60_000])

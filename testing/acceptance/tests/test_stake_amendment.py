@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 import pytest
+from books import check_statement
 from edited_spec import network_with
 from network import PATIENCE_S, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
 
@@ -41,9 +42,9 @@ class Stakers:
     def unbond(self, wallet):
         self.send(wallet, "unbond", delegate=self.key["key"])
 
-    def status(self, wallet):
+    def status(self, wallet, route="stake"):
         service = self.network.endpoints["wallet"]
-        return get(f"{service['url']}/v1/wallets/{wallet}/stake", headers=bearer(service["token"])).json
+        return get(f"{service['url']}/v1/wallets/{wallet}/{route}", headers=bearer(service["token"])).json
 
     def listed(self):
         rows = get(f"{self.network.pages}/v1/validators").json["validators"]
@@ -143,6 +144,10 @@ def check_amended_rules(stakers, engine, wallets):
     stakers.mine(3)
     liable = ["bob", "stays", "moved"] if engine == "pos" else ["bob"]
     assert {name: stakers.status(name)["slashed_sat"] for name in wallets} == {name: COIN if name in liable else 0 for name in wallets}
+    for name in wallets:
+        statement = stakers.status(name, "history/statement")
+        check_statement(statement, stakers.status(name, "balance"), stakers.network.api)
+        assert sum(it["stake_change_sat"] for it in statement["rows"] if it["kind"] == "slashing") == -COIN * (name in liable)
 
 
 def test_synod_up_and_the_wallet_explain_rules_version_1(tmp_path):

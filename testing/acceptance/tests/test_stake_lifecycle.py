@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from books import check_statement
 from network import PATIENCE_S, Network, Person, bearer, get, post, program
 
 COIN = 100_000_000
@@ -196,6 +197,11 @@ def collect(chain, staker):
         staker.stake("withdraw")
         status = staker.status()
         assert status["rewards_sat"] == 0 < status["earned_sat"]
+    if staker.is_rest:
+        books = [chain.curl(f"wallets/{staker.name}/{it}") for it in ("history/statement", "balance")]
+    else:
+        books = [staker.json("history", "--statement"), staker.json("balance")]
+    assert check_statement(*books, chain.api) >= {"deposit", "bond", "fee", "reward", "redelegation", "unbond", "release"}
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import time
 
 import pytest
 
@@ -22,6 +23,11 @@ def refund(reader, party, file, expected):
     run(reader, party, f"synod-wallet contract spend {file} --to $(synod-wallet address new) --branch sender", expected)
 
 
+def pass_hours(reader, hours):
+    """The median time past follows the clock six blocks later."""
+    run(reader, None, f"synod time advance {hours}h && synod mine 6")
+
+
 def balances(reader):
     return [json.loads(run(reader, party, "synod-wallet balance --json"))["data"]["total_sat"] for party in ("alice", "bob")]
 
@@ -31,6 +37,7 @@ def funded(tmp_path):
     reader = Reader(tmp_path)
     try:
         run(reader, None, "synod up --detach --test --nodes 1")
+        run(reader, None, f"synod time set {int(time.time()) + 600}")
         for command in COMMANDS[:FIRST_CLAIM]:
             # This network mines only on request.
             run(reader, command.machine, command.text.replace(" --wait", " && synod mine"))
@@ -41,11 +48,12 @@ def funded(tmp_path):
 
 
 def test_bob_has_time_to_claim_even_if_alice_claims_late(funded):
-    run(funded, None, "synod mine 142")
+    run(funded, None, "synod mine 290")
+    pass_hours(funded, 23)
     refund(funded, "bob", "to-alice.json", 5)
     claim, *rest = COMMANDS[FIRST_CLAIM:]
     run(funded, claim.machine, claim.text)
-    run(funded, None, "synod mine 100")
+    pass_hours(funded, 20)
     refund(funded, "alice", "to-bob.json", 5)
     for command in rest:
         run(funded, command.machine, command.text)
@@ -53,9 +61,9 @@ def test_bob_has_time_to_claim_even_if_alice_claims_late(funded):
 
 
 def test_without_a_claim_bob_gets_his_refund_before_alice(funded):
-    run(funded, None, "synod mine 144")
+    pass_hours(funded, 25)
     refund(funded, "alice", "to-bob.json", 5)
     refund(funded, "bob", "to-alice.json", 0)
-    run(funded, None, "synod mine 144")
+    pass_hours(funded, 25)
     refund(funded, "alice", "to-bob.json", 0)
     assert balances(funded) == pytest.approx([50_000_000, 50_000_000], abs=10_000)
