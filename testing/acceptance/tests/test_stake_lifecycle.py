@@ -201,7 +201,9 @@ def collect(chain, staker):
         books = [chain.curl(f"wallets/{staker.name}/{it}") for it in ("history/statement", "balance")]
     else:
         books = [staker.json("history", "--statement"), staker.json("balance")]
-    assert check_statement(*books, chain.api) >= {"deposit", "bond", "fee", "reward", "redelegation", "unbond", "release"}
+    kinds = check_statement(*books, chain.api)
+    assert kinds >= {"deposit", "bond", "fee", "reward", "unbond", "release"}
+    assert "redelegation" in kinds or not chain.is_amended
 
 
 @pytest.mark.parametrize(

@@ -86,20 +86,27 @@ impl Statement {
     pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection) -> Self {
         let (mut statement, period) = (Self::default(), selection.period());
         rows.retain(|it| it.time <= *period.end());
-        rows.sort_by_key(|it| (it.time, it.height.unwrap_or(u32::MAX)));
+        // The times of blocks can be ahead of the wallet's clock.
+        rows.sort_by_key(|it| (it.height.unwrap_or(u32::MAX), it.time));
         for row in rows {
-            statement.closing.balance_sat += row.balance_change_sat;
-            statement.closing.stake_sat += row.stake_change_sat;
+            statement.closing.apply(&row);
             if period.contains(&row.time) {
                 statement.rows.push(row);
             } else {
-                statement.opening = statement.closing;
+                statement.opening.apply(&row);
             }
         }
         if selection.order == Order::Newest {
             statement.rows.reverse();
         }
         statement
+    }
+}
+
+impl StatementTotals {
+    fn apply(&mut self, row: &StatementEntry) {
+        self.balance_sat += row.balance_change_sat;
+        self.stake_sat += row.stake_change_sat;
     }
 }
 
