@@ -176,6 +176,13 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
     suite "restores of a wallet's files" env SYNOD_EXCHANGE_VOLUMES=1 SYNOD_EXCHANGE_SECONDS=60 testing/acceptance/run.sh tests/test_exchange_accounts.py
     suite "recovery procedures" env SYNOD_RECOVERIES=1 testing/acceptance/run.sh tests/test_replace_machine.py tests/test_recovery_procedures.py -n 2
     suite "outages of machines" env SYNOD_OUTAGE_SECONDS=20 testing/acceptance/run.sh tests/test_machines.py -s
+    suite "dead peers" env SYNOD_DEAD_PEERS=1 testing/acceptance/run.sh tests/test_peer_discovery.py -k dead
+    if ulimit -Sn 16500 2>/dev/null; then
+        suite "many open pages" env SYNOD_OPEN_PAGES=2000 testing/acceptance/run.sh tests/test_http_settings.py -k open_pages
+    else
+        skip "many open pages" "the hard limit of open files is below 16,500"
+    fi
+    suite "a large sweep" env SYNOD_SWEEP_COINS=12000 testing/acceptance/run.sh tests/test_treasury.py -k sweep
     suite "a long sync" env SYNOD_SYNC_BLOCKS=20000 testing/acceptance/run.sh tests/test_standalone_nodes.py -k in_proportion
     suite "a large backup" env SYNOD_BACKUP_CUSTOMERS=100000 testing/acceptance/run.sh tests/test_large_backup.py
     check "fuzzer" "${fuzzer[@]}" 10
