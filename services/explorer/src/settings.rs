@@ -103,7 +103,8 @@ struct Settings {
     data: PathBuf,
     /// A PostgreSQL connection string for the index, such as `postgres://user@host/name`.
     database: Option<String>,
-    /// The base URL of the node to follow, or several in the order of preference, separated by commas.
+    /// The base URL of the node to follow, or several in the order of preference: a list, or with commas.
+    #[serde(deserialize_with = "synod_service::upstreams::deserialize_urls")]
     node: String,
     /// A file with the token of the first node, for the list of its peers.
     node_token_file: Option<PathBuf>,

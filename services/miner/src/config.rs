@@ -106,7 +106,8 @@ pub fn all_processors() -> u16 {
 pub struct Settings {
     /// The address to listen on.
     pub listen: SocketAddr,
-    /// The node's base URL, or several in the order of preference, separated by commas.
+    /// The node's base URL, or several in the order of preference: a list, or with commas.
+    #[serde(deserialize_with = "synod_service::upstreams::deserialize_urls")]
     pub node: String,
     /// The payout address.
     pub payout: String,

@@ -22,7 +22,8 @@ pub struct Settings {
     pub dir: Option<PathBuf>,
     /// The directory of the token file; the wallet directory by default.
     pub data: Option<PathBuf>,
-    /// The URL of the explorer's Esplora API, or several in the order of preference, separated by commas.
+    /// The URL of the explorer's Esplora API, or several in the order of preference: a list, or with commas.
+    #[serde(deserialize_with = "synod_service::upstreams::deserialize_urls")]
     pub explorer: Option<String>,
     /// A table of the wallets that are unlocked at the start: `NAME = "PASSWORD_FILE"`.
     pub unlock: BTreeMap<String, PathBuf>,

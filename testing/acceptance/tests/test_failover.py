@@ -54,10 +54,10 @@ class Site:
     def wallet(self, *explorers):
         """Returns a service with the unlocked wallet `shop`, and an address of that."""
         urls = ",".join(f"{it.url}/api" for it in explorers)
-        service = self.start("wallet", "serve", "--dir", self.folder / "wallets", "--explorer", urls, "--sync-interval", "1")
+        service = self.start("wallet", "serve", "--dir", self.folder / "wallets", "--explorer", urls)
         secret = {"passphrase": "a long passphrase"}
         assert service.post("/v1/wallets", {"name": "shop", **secret}).status == 201
-        assert service.post("/v1/wallets/shop/unlock", {**secret, "seconds": 900}).status == 200
+        assert service.post("/v1/wallets/shop/unlock", secret).status == 200
         return service, service.post("/v1/wallets/shop/addresses", {}).json["address"]
 
 
@@ -81,7 +81,9 @@ def test_a_payment_confirms_without_the_preferred_node_and_explorer(site, loss):
     second = site.node("--peer", first.url)
     explorers = [site.explorer(first, second) for _ in range(2)]
     wallet, address = site.wallet(*explorers)
-    miner = site.start("miner", "--node", f"{first.url},{second.url}", "--policy", "manual", "--payout", SOMEBODY)
+    settings = site.folder / "miner.toml"
+    settings.write_text(f'node = ["{first.url}", "{second.url}"]')
+    miner = site.start("miner", "--config", settings, "--policy", "manual", "--payout", SOMEBODY)
     mine(first, 1, address)
     mine(first, 100)
     wait_for("the blocks", lambda: second.get("/v1/chain").json["height"] == 101)
@@ -95,7 +97,8 @@ def test_a_payment_confirms_without_the_preferred_node_and_explorer(site, loss):
     wait_for("the miner", lambda: miner.get("/v1/status").json["node"] == second.url)
     assert miner.post("/v1/mine", {"blocks": 1}).status == 200
     wait_for("the confirmation", lambda: explorers[1].get(f"/api/tx/{txid}/status").json["confirmed"])
-    assert f'synod_upstream_usable{{upstream="{explorers[0].url}",preference="1"}} 0' in wallet.get("/metrics").text
+    unusable = f'synod_upstream_usable{{upstream="{explorers[0].url}",preference="1"}} 0'
+    wait_for("the gauge", lambda: unusable in wallet.get("/metrics").text)
 
 
 def test_a_node_of_another_chain_is_not_followed_and_a_wallet_reports_the_outage(site):

@@ -13,6 +13,7 @@ use futures_util::future::join_all;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::{MetricType, gauge::ConstGauge};
+use serde::{Deserialize, Deserializer};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -52,6 +53,25 @@ pub fn split_urls(list: &str) -> Vec<&str> {
         urls.push(last);
     }
     urls
+}
+
+/// Reads a setting that is a URL or a list of them, as the text that [`split_urls`] takes.
+///
+/// # Errors
+/// It has another type.
+pub fn deserialize_urls<'de, D: Deserializer<'de>, T: From<String>>(
+    from: D,
+) -> Result<T, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a URL or a list of URLs")]
+    enum Urls {
+        Text(String),
+        List(Vec<String>),
+    }
+    Ok(T::from(match Urls::deserialize(from)? {
+        Urls::Text(text) => text,
+        Urls::List(list) => list.join(","),
+    }))
 }
 
 /// Upstreams in the order of preference. Clones share their state; probing begins with the first request and ends with
@@ -219,7 +239,7 @@ impl<C: Upstream> Upstreams<C> {
 async fn probe<C: Upstream>(shared: Weak<Shared<C>>) {
     while let Some(pool) = shared.upgrade().map(Upstreams) {
         let (clients, interval) = (pool.all(), pool.0.interval);
-        let pause = sleep(interval);
+        let (sent_at, pause) = (Instant::now(), sleep(interval));
         if clients.len() > 1 {
             let probes: Vec<_> = clients
                 .iter()
@@ -228,7 +248,7 @@ async fn probe<C: Upstream>(shared: Weak<Shared<C>>) {
             let results = join_all(probes).await.into_iter();
             let results =
                 results.map(|it| it.unwrap_or_else(|_| Err("the request timed out".to_owned())));
-            pool.update(&clients, |it| it.record_probes(results, Instant::now()));
+            pool.update(&clients, |it| it.record_probes(results, sent_at));
         }
         pool.0.is_probed.send_replace(true);
         drop(pool);

@@ -243,9 +243,11 @@ fn redirect_of(response: &reqwest::Response) -> Option<Url> {
 fn status_error(url: &str, status: u16, body: &str) -> ExplorerError {
     match status {
         400 | 422 => ExplorerError::Rejected(displayable(body)),
+        // The error page of a proxy.
+        _ if body.starts_with('<') => status_error(url, status, ""),
         _ => ExplorerError::Unreachable {
             url: url.to_owned(),
-            reason: displayable(&format!("status {status} {body}")),
+            reason: displayable(format!("status {status} {body}").trim_end()),
         },
     }
 }

@@ -83,6 +83,8 @@ struct Member {
     failure: Option<(String, Instant)>,
     avoidance: Option<Backoff>,
     clean_probes: u32,
+    /// When a request last succeeded.
+    served_at: Option<Instant>,
 }
 
 impl Member {
@@ -126,10 +128,10 @@ impl Ranking {
     pub(super) fn record_probes(
         &mut self,
         results: impl IntoIterator<Item = Result<Sample, String>>,
-        now: Instant,
+        sent_at: Instant,
     ) {
         for (member, result) in self.members.iter_mut().zip(results) {
-            member.failure.take_if(|(_, until)| *until <= now);
+            member.failure.take_if(|(_, until)| *until <= sent_at);
             match result {
                 Ok(sample) => {
                     if member.first_chain_id.is_none() {
@@ -138,6 +140,8 @@ impl Ranking {
                     let previous = member.last().unwrap_or(&sample).clone();
                     (member.samples, member.outage) = (Some((previous, sample)), None);
                 }
+                // It is only slow.
+                Err(_) if member.served_at > Some(sent_at) => {}
                 // The probes will also show when this is over.
                 Err(reason) => {
                     (member.outage, member.failure, member.avoidance) = (Some(reason), None, None);
@@ -158,7 +162,10 @@ impl Ranking {
     pub(super) fn record_request(&mut self, index: usize, failure: Option<String>, now: Instant) {
         let member = &mut self.members[index];
         match failure {
-            None => (member.failure, member.avoidance) = (None, None),
+            None => {
+                (member.failure, member.avoidance) = (None, None);
+                member.served_at = Some(now);
+            }
             // Concurrent requests fail together, and count once.
             Some(_) if member.failure.is_some() => {}
             Some(reason) => {
@@ -332,6 +339,16 @@ mod tests {
             ranking.record_probes([Ok(on("b", 9)), own.clone(), own], Instant::now());
             ranking.choose(true);
             assert_eq!(ranking.current, 1);
+        }
+    }
+
+    #[test]
+    fn an_upstream_that_serves_a_request_while_its_probe_times_out_stays_in_use() {
+        let (mut ranking, now) = (Ranking::new(2, None), Instant::now());
+        ranking.record_request(0, None, now + MIN_AVOIDED);
+        for (sent_at, switches) in [(now, false), (now + MAX_AVOIDED, true)] {
+            ranking.record_probes([Err(String::new()), Ok(at(0, 1))], sent_at);
+            assert_eq!(ranking.choose(true), switches);
         }
     }
 
