@@ -73,7 +73,7 @@ def rules():
 def test_every_alert_fires_when_it_should():
     run("promtool", "check", "config", "prometheus.yml", cwd=PROMETHEUS)
     run("promtool", "test", "rules", "alerts.test.yml", cwd=PROMETHEUS)
-    tested = re.findall(r'alertname="(\w+)"', (PROMETHEUS / "alerts.test.yml").read_text())
+    tested = re.findall(r'alertname(?:="|: )(\w+)', (PROMETHEUS / "alerts.test.yml").read_text())
     assert set(tested) == {rule["alert"] for rule in rules()}
 
 

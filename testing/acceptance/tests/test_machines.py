@@ -3,10 +3,12 @@
 One short case runs by default. SYNOD_OUTAGE_SECONDS=20 runs all, with outages of at least that length, and `-s` shows the figures.
 Most alerts are pending for a minute before they fire."""
 
+import base64
 import collections
 import concurrent.futures
 import contextlib
 import itertools
+import json
 import os
 import re
 import shutil
@@ -26,6 +28,7 @@ SERVICES = [*((host, 8330) for host in HOSTS), ("one", 8332), ("two", 8332), ("t
 # BIP173's example address, and an output that pays it.
 PAYEE = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 OUTPUT = re.compile(b"(.{8})" + re.escape(bytes.fromhex("160014751e76e8199196d454941c45d1b3a323f1433bd6")), re.S)
+BLOCKS = "127.0.0.1:9330/v1/blocks"
 MAX_UNCONFIRMED = 10
 PAYMENT_INTERVAL_S = 0.5
 AS_SYNOD = "cd /var/lib/synod; runuser -u synod --"
@@ -95,12 +98,12 @@ class Shop:
 
     def audit(self):
         """Compares the orders with a node's blocks and the wallet's records."""
-        paid = collections.Counter()
         tip = max(height(self.lan, host) for host in HOSTS)
         wait_for("one chain", lambda: len({self.lan.node(host, f"/blocks/at/{tip}").json["hash"] for host in HOSTS}) == 1)
-        for number in range(self.first_height, tip + 1):
-            block = self.lan.node("three", f"/blocks/at/{number}").json["hash"]
-            paid.update(int.from_bytes(it, "little") for it in OUTPUT.findall(self.lan.node("three", f"/blocks/{block}/raw").body))
+        headers = self.lan.run("three", rf"curl -fsS -w '\n' '{BLOCKS}/at/[{self.first_height}-{tip}]'").splitlines()
+        urls = " ".join(f"{BLOCKS}/{json.loads(it)['hash']}/raw" for it in headers)
+        blocks = base64.b64decode(self.lan.run("three", f"curl -fsS --fail-early {urls} | base64"))
+        paid = collections.Counter(int.from_bytes(it, "little") for it in OUTPUT.findall(blocks))
         [listed] = wait_for("the withdrawals", lambda: [self.call("/withdrawals?state=cancelled").json["items"]])
         cancelled = {int(it["request_id"]) for it in listed} | self.refused.keys()
         return {
@@ -225,10 +228,13 @@ def test_everything_is_restored_on_new_machines(tmp_path):
         shop = Shop(lan)
         # Against the guide's advice: in this order, index and wallet have blocks that the restored chain lacks.
         with shop.paying():
-            for section in ("Back up the nodes and the settings", "Back up the wallet and the index"):
-                lan.follow(section)
-                for _ in range(5):
-                    shop.wait_for_new_payments()
+            lan.follow("Back up the nodes and the settings")
+            # A wallet takes the loss of up to 100 blocks for a reorganization.
+            goal = height(lan, "three") + 125
+            while height(lan, "three") < goal:
+                shop.wait_for_new_payments()
+            lan.follow("Back up the wallet and the index")
+            shop.wait_for_new_payments()
         for host in HOSTS:
             shutil.copytree(lan.path(host, "/var/backups/synod"), tmp_path / host)
 
