@@ -79,7 +79,7 @@ def test_every_alert_fires_when_it_should():
 
 def test_the_alerts_name_only_metrics_that_services_export(tmp_path):
     exported = set()
-    for engine, *more in (["raft"], ["pos", "--nodes", "1", "--validators", "1"]):
+    for engine, *more in (["raft"], ["pos", "--nodes", "2", "--validators", "1"]):
         (tmp_path / engine).mkdir()
         network = Network(tmp_path / engine, "--engine", engine, *more)
         try:
