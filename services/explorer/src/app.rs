@@ -299,7 +299,6 @@ impl ServerContext {
 
     fn main_app(&self, explorer: &Explorer) -> App {
         let routes = main_routes().with_state(explorer.clone());
-        let streams = main_streams().with_state(explorer.clone());
         // Documented under `/api` already.
         let (shared, _) = esplora::shared_routes().split_for_parts();
         let undocumented = Router::new()
@@ -311,7 +310,8 @@ impl ServerContext {
         self.app(Document::openapi())
             .idempotency_keys(&self.config.handle.idempotency_keys)
             .routes(routes)
-            .streams(streams)
+            .long_polls(main_long_polls().with_state(explorer.clone()))
+            .streams(native::records::streams().with_state(explorer.clone()))
             .pages(undocumented)
             .visitor_streams(visitors::streams().with_state(explorer.clone()))
             .routes_of(
@@ -329,11 +329,11 @@ impl ServerContext {
         let routes = esplora::routes()
             .nest("/v1", v1::wallet_routes())
             .merge(native::wallet_routes());
-        let streams = esplora::streams().merge(native::records::streams());
         let fallback = Router::new().route("/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
             .routes(routes.with_state(explorer.clone()))
-            .streams(streams.with_state(explorer.clone()))
+            .long_polls(esplora::streams().with_state(explorer.clone()))
+            .streams(native::records::streams().with_state(explorer.clone()))
             .pages(fallback)
     }
 }
@@ -345,17 +345,18 @@ fn main_routes() -> OpenApiRouter<Explorer> {
         .merge(native::routes())
 }
 
-fn main_streams() -> OpenApiRouter<Explorer> {
-    OpenApiRouter::new()
-        .nest("/api", esplora::streams())
-        .merge(native::records::streams())
+fn main_long_polls() -> OpenApiRouter<Explorer> {
+    OpenApiRouter::new().nest("/api", esplora::streams())
 }
 
 /// Returns the OpenAPI document of the main listener.
 #[must_use]
 pub fn openapi() -> utoipa::openapi::OpenApi {
     let (_, routes) = main_routes().split_for_parts();
-    let (_, streams) = main_streams().merge(visitors::streams()).split_for_parts();
+    let (_, streams) = main_long_polls()
+        .merge(native::records::streams())
+        .merge(visitors::streams())
+        .split_for_parts();
     let mut document = Document::openapi();
     document.merge(routes);
     document.merge(streams);

@@ -85,15 +85,13 @@ impl ProtectionPaths {
         let mut name = data.file_name().unwrap_or_default().to_owned();
         name.push(".high-water");
         let beside = data.with_file_name(name);
-        let is_inside =
-            !beside.exists() && synod_service::atomic_file::private::is_creation_denied(&beside);
+        let inside = data.join("high-water");
+        let is_inside = !beside.exists()
+            && (inside.exists()
+                || synod_service::atomic_file::private::is_creation_denied(&beside));
         Self {
             database: data.join("protection.sqlite"),
-            high_water: if is_inside {
-                data.join("high-water")
-            } else {
-                beside
-            },
+            high_water: if is_inside { inside } else { beside },
         }
     }
 

@@ -4,7 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use synod_service::{ApiError, Check, Shutdown};
 use synod_wallet_core::wallet::WalletError;
-use synod_wallet_hot::{explorer::Explorer, store::Work};
+use synod_wallet_hot::{
+    explorer::{Explorer, ExplorerError},
+    store::Work,
+};
 
 use super::{OpenWallet, Wallets};
 
@@ -75,9 +78,17 @@ pub(super) async fn sync_all(
     let mut shown: Option<String> = None;
     sync.pass();
     while !shutdown.is_stopping() {
+        let condition = async {
+            let (state, problem) = explorer.condition(shown.as_deref(), wait).await?;
+            if state.is_none() {
+                // A plain Esplora server has not been asked anything yet.
+                explorer.height().await?;
+            }
+            Ok::<_, ExplorerError>((state, problem))
+        };
         let condition = tokio::select! {
             () = shutdown.stopping() => return,
-            condition = explorer.condition(shown.as_deref(), wait) => condition,
+            condition = condition => condition,
         };
         // After a problem the next request does not wait, so that its end is noticed.
         shown = match condition {

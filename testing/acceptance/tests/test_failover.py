@@ -113,6 +113,32 @@ def test_a_node_of_another_chain_is_not_followed_and_a_wallet_reports_the_outage
     wallet.assert_fails("explorer", "the explorer is unreachable")
 
 
+def test_an_explorer_keeps_mined_blocks_that_its_next_node_lacks(site):
+    first, empty = site.node(), site.node()
+    mine(first, 3)
+    explorer = site.explorer(first, empty)
+    wait_for("the index", lambda: explorer.get("/api/blocks/tip/height").text == "3")
+    first.process.kill()
+    explorer.assert_fails("index", "--reindex")
+    assert explorer.get("/api/blocks/tip/height").text == "3"
+
+
+def test_a_wallet_pays_while_the_explorer_has_no_stream_to_spare(site):
+    node = site.node()
+    explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", "--node", node.url, "--limit", "streams=0")
+    explorer.wait_ready()
+    wallet, address = site.wallet(explorer)
+    mine(node, 101, address)
+    wait_for("the index", lambda: explorer.get("/api/blocks/tip/height").text == "101")
+    assert explorer.get("/api/state?wait_ms=1").status == 503
+    assert pay(wallet).status == 201
+
+
+def test_a_wallet_is_not_ready_with_a_server_that_is_no_explorer(site):
+    wallet = site.start("wallet", "serve", "--dir", site.folder / "wallets", "--explorer", site.node().url)
+    wallet.assert_fails("explorer", "the explorer is unreachable")
+
+
 def test_a_wallet_names_the_rescan_when_the_network_has_lost_its_blocks(site):
     node = site.node()
     wallet, address = site.wallet(site.explorer(node))

@@ -27,6 +27,7 @@ pub struct App {
     /// The routes of each class; the first class is the default.
     classes: Vec<(RouteClass, Router)>,
     streams: Router,
+    long_polls: Router,
     visitor_streams: Router,
     transfers: Router,
     access: AccessPolicy,
@@ -51,6 +52,7 @@ impl App {
                 Router::new(),
             )],
             streams: Router::new(),
+            long_polls: Router::new(),
             visitor_streams: Router::new(),
             transfers: Router::new(),
             access: AccessPolicy::default(),
@@ -99,6 +101,16 @@ impl App {
         let (router, document) = routes.split_for_parts();
         self.document.merge(document);
         self.streams = self.streams.merge(router);
+        self
+    }
+
+    /// Adds routes that count as streams if the query has `wait_ms`, and otherwise as requests. So waiting clients do not
+    /// block those that read.
+    #[must_use]
+    pub fn long_polls(mut self, routes: OpenApiRouter) -> Self {
+        let (router, document) = routes.split_for_parts();
+        self.document.merge(document);
+        self.long_polls = self.long_polls.merge(router);
         self
     }
 
@@ -191,8 +203,12 @@ impl App {
                 rate.as_ref(),
             )
         };
-        let mut router = streams("streams", self.limits.max_streams)
+        let waiting = streams("streams", self.limits.max_streams);
+        let reading = Gate::for_requests(self.classes[0].0, &self.limits, rate.as_ref());
+        let mut router = waiting
+            .clone()
             .wrap(self.streams)
+            .merge(waiting.wrap_long_polls(reading, self.long_polls))
             .merge(streams("visitors", self.limits.max_visitors()).wrap(self.visitor_streams));
         let class = RouteClass {
             name: "transfers",

@@ -102,7 +102,10 @@ impl Token {
     pub fn load_or_create(path: &Path) -> Result<Self, TokenError> {
         let (token, file) = (Self::load_or_generate(path)?, path.to_owned());
         let stored = Reloadable::new(move || {
-            let own = Self::load(&file)?.ok_or_else(|| TokenError::Malformed(file.clone()))?;
+            let own = Self::load(&file)?.ok_or_else(|| TokenError::Io {
+                path: file.clone(),
+                error: io::ErrorKind::NotFound.into(),
+            })?;
             let all = std::iter::once(own).chain(Self::load(&shared_file(&file))?);
             Ok::<_, TokenError>(all.map(|it| it.secret).collect())
         })?;

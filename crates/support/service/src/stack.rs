@@ -270,6 +270,19 @@ impl Gate {
         counted.map_err(|wait| too_many("This address has exceeded the rate limit.", wait))
     }
 
+    /// Applies this gate to requests that may wait, and `reading` to the others.
+    pub(crate) fn wrap_long_polls(self, reading: Self, router: Router) -> Router {
+        if !router.has_routes() {
+            return router;
+        }
+        router.route_layer(middleware::from_fn(move |request: Request, next| {
+            let query = axum::extract::Query::<Vec<(String, String)>>::try_from_uri(request.uri());
+            let waits = query.is_ok_and(|it| it.iter().any(|(name, _)| name == "wait_ms"));
+            let gate = if waits { &self } else { &reading };
+            enforce_limits(State(gate.clone()), request, next)
+        }))
+    }
+
     pub(crate) fn wrap(self, router: Router) -> Router {
         if router.has_routes() {
             router.route_layer(middleware::from_fn_with_state(self, enforce_limits))

@@ -104,7 +104,7 @@ impl<C: Upstream> Upstreams<C> {
         Self(Arc::new(Shared {
             current: watch::Sender::new(clients[0].clone()),
             state: Mutex::new(State {
-                ranking: Ranking::new(clients.len(), None),
+                ranking: Ranking::new(clients.len(), None, C::MAY_GO_BACK),
                 clients: clients.into(),
             }),
             interval,
@@ -125,12 +125,16 @@ impl<C: Upstream> Upstreams<C> {
     /// There is no client.
     pub fn replace(&self, clients: &[C]) {
         let mut state = self.lock();
-        state.ranking = Ranking::new(clients.len(), state.ranking.expected_chain.take());
+        state.ranking = Ranking::new(
+            clients.len(),
+            state.ranking.expected_chain.take(),
+            C::MAY_GO_BACK,
+        );
         state.clients = clients.into();
         self.0.current.send_replace(clients[0].clone());
     }
 
-    /// Names the chain that upstreams must serve. Otherwise it is the one that most of them reported first.
+    /// Names the chain that upstreams must serve. Otherwise it is the one that most of those reported that responded first.
     pub fn expect_chain(&self, chain_id: String) {
         self.update(&self.all(), |it| it.expected_chain = Some(chain_id));
     }
@@ -224,7 +228,7 @@ impl<C: Upstream> Upstreams<C> {
                 None => tracing::info!(upstream = client.name(), "an upstream is usable again"),
             }
         }
-        if ranking.choose(C::MAY_GO_BACK) {
+        if ranking.choose() {
             let client = &clients[ranking.current];
             tracing::info!(upstream = client.name(), "switching to another upstream");
             self.0.current.send_replace(client.clone());

@@ -24,7 +24,7 @@ impl Nodes {
 }
 
 impl Upstream for NodeClient {
-    // Explorers keep their final blocks, and validators have slashing protection.
+    // Explorers keep the blocks that such a node lacks, and validators have slashing protection.
     const MAY_GO_BACK: bool = true;
 
     fn name(&self) -> String {

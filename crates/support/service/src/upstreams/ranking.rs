@@ -74,7 +74,6 @@ impl Defect {
 
 #[derive(Debug, Default)]
 struct Member {
-    first_chain_id: Option<String>,
     /// The last two responses.
     samples: Option<(Sample, Sample)>,
     /// Why the last probe failed.
@@ -110,16 +109,21 @@ impl Member {
 pub(super) struct Ranking {
     members: Vec<Member>,
     pub(super) expected_chain: Option<String>,
+    /// The chain to serve if none is expected.
+    adopted_chain: Option<String>,
+    may_go_back: bool,
     pub(super) current: usize,
     /// The position of the current upstream when it last passed a probe.
     reached: Position,
 }
 
 impl Ranking {
-    pub(super) fn new(count: usize, expected_chain: Option<String>) -> Self {
+    pub(super) fn new(count: usize, expected_chain: Option<String>, may_go_back: bool) -> Self {
         Self {
             members: (0..count).map(|_| Member::default()).collect(),
             expected_chain,
+            adopted_chain: None,
+            may_go_back,
             current: 0,
             reached: Position::default(),
         }
@@ -134,9 +138,6 @@ impl Ranking {
             member.failure.take_if(|(_, until)| *until <= sent_at);
             match result {
                 Ok(sample) => {
-                    if member.first_chain_id.is_none() {
-                        member.first_chain_id.clone_from(&sample.chain_id);
-                    }
                     let previous = member.last().unwrap_or(&sample).clone();
                     (member.samples, member.outage) = (Some((previous, sample)), None);
                 }
@@ -148,6 +149,7 @@ impl Ranking {
                 }
             }
         }
+        self.adopt_chain();
         let defects = self.defects();
         match (&defects[self.current], self.members[self.current].last()) {
             (Some(Defect::OtherChain { .. }), _) => self.reached = Position::default(),
@@ -176,24 +178,23 @@ impl Ranking {
         }
     }
 
-    fn chain_id(&self) -> Option<&String> {
+    /// Keeps a chain for as long as it is the last that some upstream reported; otherwise takes the most common one.
+    fn adopt_chain(&mut self) {
         let reported = || {
             self.members
                 .iter()
-                .filter_map(|it| it.first_chain_id.as_ref())
+                .filter_map(|it| it.last()?.chain_id.as_ref())
         };
-        // Of equal maxima the last is returned.
-        let most_common = || {
-            reported()
-                .rev()
-                .max_by_key(|id| reported().filter(|it| it == id).count())
-        };
-        self.expected_chain.as_ref().or_else(most_common)
+        if !reported().any(|id| Some(id) == self.adopted_chain.as_ref()) {
+            let count = |id: &&String| reported().filter(|it| it == id).count();
+            // Of equal maxima the last is returned.
+            self.adopted_chain = reported().rev().max_by_key(count).cloned();
+        }
     }
 
     /// Compares each upstream with what another has had in two probes, so that a block in transit is no defect.
     pub(super) fn defects(&self) -> Vec<Option<Defect>> {
-        let chain_id = self.chain_id();
+        let chain_id = self.expected_chain.as_ref().or(self.adopted_chain.as_ref());
         let sound = || {
             let members = self
                 .members
@@ -204,6 +205,8 @@ impl Ranking {
         let best = sound()
             .map(|(then, now)| then.position.min(now.position))
             .max();
+        let has_failed = self.members[self.current].fault(chain_id).is_some();
+        let best = best.max((has_failed && !self.may_go_back).then_some(self.reached));
         let is_any_connected = sound().any(|(then, now)| !then.is_isolated && !now.is_isolated);
         let compare = |sample: &Sample| {
             if Some(sample.position) < best {
@@ -217,14 +220,14 @@ impl Ranking {
     }
 
     /// Moves to a better upstream; returns whether there is one.
-    pub(super) fn choose(&mut self, may_go_back: bool) -> bool {
+    pub(super) fn choose(&mut self) -> bool {
         let defects = self.defects();
         let rank = |index: &usize| Defect::rank(defects[*index].as_ref());
         let is_better = |index: &usize| {
             let member = &self.members[*index];
             let has_caught_up = member.last().is_some_and(|it| it.position >= self.reached);
             if rank(index) < rank(&self.current) {
-                return has_caught_up || may_go_back;
+                return has_caught_up || self.may_go_back;
             }
             *index < self.current
                 && rank(index) == 0
@@ -260,7 +263,7 @@ mod tests {
     }
 
     fn defects(previous: [Sample; 2], current: [Sample; 2]) -> Vec<Option<Defect>> {
-        let mut ranking = Ranking::new(2, None);
+        let mut ranking = Ranking::new(2, None, true);
         for samples in [previous, current] {
             ranking.record_probes(samples.map(Ok), Instant::now());
         }
@@ -269,11 +272,11 @@ mod tests {
 
     /// Returns the upstream in use after each round. A round has the heights, with 0 for an upstream that is down.
     fn choices(may_go_back: bool, rounds: &[[u32; 2]]) -> Vec<usize> {
-        let mut ranking = Ranking::new(2, None);
+        let mut ranking = Ranking::new(2, None, may_go_back);
         let result = |height| (height > 0).then(|| at(0, height)).ok_or_else(String::new);
         let choose = |heights: &[u32; 2]| {
             ranking.record_probes(heights.map(result), Instant::now());
-            ranking.choose(may_go_back);
+            ranking.choose();
             ranking.current
         };
         rounds.iter().map(choose).collect()
@@ -334,27 +337,41 @@ mod tests {
 
     #[test]
     fn another_chain_is_not_used_even_if_it_is_first_longer_and_the_last_one_up() {
-        let mut ranking = Ranking::new(3, None);
+        let mut ranking = Ranking::new(3, None, true);
         for own in [Ok(on("a", 5)), Err(String::new())] {
             ranking.record_probes([Ok(on("b", 9)), own.clone(), own], Instant::now());
-            ranking.choose(true);
+            ranking.choose();
             assert_eq!(ranking.current, 1);
         }
     }
 
     #[test]
     fn an_upstream_that_serves_a_request_while_its_probe_times_out_stays_in_use() {
-        let (mut ranking, now) = (Ranking::new(2, None), Instant::now());
+        let (mut ranking, now) = (Ranking::new(2, None, true), Instant::now());
         ranking.record_request(0, None, now + MIN_AVOIDED);
         for (sent_at, switches) in [(now, false), (now + MAX_AVOIDED, true)] {
             ranking.record_probes([Err(String::new()), Ok(at(0, 1))], sent_at);
-            assert_eq!(ranking.choose(true), switches);
+            assert_eq!(ranking.choose(), switches);
+        }
+    }
+
+    #[test]
+    fn a_preferred_upstream_that_appears_on_another_chain_is_used_only_once_it_is_repaired() {
+        let mut ranking = Ranking::new(2, None, true);
+        for (results, current) in [
+            ([Err(String::new()), Ok(on("a", 5))], 1),
+            ([Ok(on("b", 9)), Ok(on("a", 5))], 1),
+            ([Ok(on("a", 5)), Err(String::new())], 0),
+        ] {
+            ranking.record_probes(results, Instant::now());
+            ranking.choose();
+            assert_eq!(ranking.current, current);
         }
     }
 
     #[test]
     fn an_upstream_that_fails_only_requests_is_avoided_for_longer_each_time() {
-        let (mut ranking, now) = (Ranking::new(2, None), Instant::now());
+        let (mut ranking, now) = (Ranking::new(2, None, true), Instant::now());
         for expected in [None, Some(Defect::Failing(String::new()))] {
             ranking.record_request(0, Some(String::new()), now);
             ranking.record_probes([Ok(at(0, 1)), Ok(at(0, 1))], now + MIN_AVOIDED);

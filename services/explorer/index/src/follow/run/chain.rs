@@ -81,7 +81,11 @@ impl Follower {
         }
         // Another explorer's node is ahead of ours, or stays on the branch that was first.
         let is_overtaken = indexer.is_shared() && chain.work <= indexer.work();
-        if !is_overtaken {
+        // After a failover the node may lag the last one. Sealed branches do not compete by their length.
+        let is_lagging = node.pool.all().len() > 1
+            && chain.work < indexer.work()
+            && (chain.status.is_mined() || fork_height == chain.tip.height);
+        if !is_overtaken && !is_lagging {
             if finality::may_disconnect(indexer, node, &self.shared, chain, fork_height).await? {
                 return Ok(false);
             }
