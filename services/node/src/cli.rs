@@ -31,15 +31,14 @@ pub fn command() -> clap::Command {
     })
 }
 
-/// Sets an option apart that only a running node uses. It is still accepted, so that all commands can share their options.
+/// Hides an option that only a running node uses. It is still accepted, so that all commands can share their options.
 fn hide_if_for_serving(arg: clap::Arg) -> clap::Arg {
     let prefixes = [
         "listen", "peer", "tls-", "announce", "allow", "dev", "trust-", "limit",
     ];
     let name = arg.get_long().unwrap_or_default();
     if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
-        arg.hide_short_help(true)
-            .help_heading("Accepted, but used only by a running node")
+        arg.hide(true)
     } else {
         arg
     }

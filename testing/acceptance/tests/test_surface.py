@@ -8,11 +8,12 @@ import concurrent.futures
 import functools
 import json
 import re
+import subprocess
 
 import pytest
 
 import released
-from network import ROOT
+from network import PATIENCE_S, ROOT, program
 from programs import has_option, help_of
 
 # Parts of a schema that stand for the same place in a document as the schema itself.
@@ -65,13 +66,19 @@ def is_offered_by_route(kind, words):
     return has_body_field(document, good, *name)
 
 
+def create_network_accepts(option):
+    """Its help omits the options of a running node. Without its required arguments the command creates nothing."""
+    done = subprocess.run([program("synod-node"), "create-network", option], capture_output=True, text=True, timeout=PATIENCE_S)
+    return re.match("error: (a value is required|the following required arguments)", done.stderr) is not None
+
+
 def is_offered_by_command(kind, words):
     if kind == "command":
         return bool(help_of(" ".join(words)))
     *command, name = words
     command = " ".join(command)
     if kind == "option":
-        return has_option(command, name)
+        return has_option(command, name) or (command == "synod-node create-network" and create_network_accepts(name))
     name = re.escape(name)
     patterns = {
         "variable": rf"\[env: {name}=",
@@ -98,11 +105,17 @@ def test_everything_that_a_release_offered_is_still_offered(release):
     assert not gone, "\n".join(["gone:", *gone])
 
 
+def test_create_network_lists_no_options_of_a_running_node():
+    for option in "--tls-cert", "--listen", "--peer", "--dev":
+        assert has_option("synod-node run", option) and not has_option("synod-node create-network", option)
+
+
 @pytest.mark.parametrize(
     "offered,invented",
     [
         ("command synod up", "command synod invented"),
         ("option synod up --nodes", "option synod up --node"),
+        ("option synod-node create-network --tls-ca", "option synod-node create-network --tls"),
         ("variable synod up SYNOD_LOG", "variable synod up SYNOD"),
         ("value synod up regtest", "value synod up mainnet"),
         ("route node GET /v1/blocks/at/{}", "route node POST /v1/blocks/at/{}"),
