@@ -121,7 +121,7 @@ pub enum Finding {
     ConflictsWithSigned(Txid),
     /// Another transaction that pays the same recipients the same amounts was signed before.
     #[error(
-        "transaction {0} makes the same payment from other coins and was signed before: this one can pay a second time"
+        "transaction {0} makes the same payment from other coins and was signed before: both may be mined"
     )]
     SamePaymentSigned(Txid),
     /// An input has a key of this wallet in a script that cannot be explained.

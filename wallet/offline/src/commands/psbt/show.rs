@@ -7,7 +7,7 @@ use std::{
 
 use synod_wallet_core::{
     amount::{format_btc, format_rate},
-    psbt::{InputView, OutputView, Review, Role, Severity},
+    psbt::{Finding, InputView, OutputView, Review, Role, Severity},
     text::grouped,
 };
 
@@ -63,7 +63,11 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
             Severity::Warning => "WARNING",
             Severity::Refusal => "REFUSED",
         };
-        let _ = writeln!(text, "{kind}      {finding}");
+        let effect = match finding {
+            Finding::SamePaymentSigned(_) if is_terminal => ", which pays twice",
+            _ => "",
+        };
+        let _ = writeln!(text, "{kind}      {finding}{effect}");
     }
     text.truncate(text.trim_end().len());
     if is_terminal {
