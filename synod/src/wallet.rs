@@ -34,12 +34,13 @@ pub(crate) fn reword(text: &str) -> String {
 
 impl From<resolve::Failure> for Failure {
     fn from(failure: resolve::Failure) -> Self {
-        let code = match failure.code() {
+        let (exit, code) = match failure.code() {
             // The code that the network's services have for it.
-            "address-invalid" => "bad-address",
-            code => code,
+            "address-invalid" => (Exit::Refused, "bad-address"),
+            code @ "txid-ambiguous" => (Exit::Usage, code),
+            code => (Exit::Refused, code),
         };
-        let own = Self::new(Exit::Refused, code, failure.message());
+        let own = Self::new(exit, code, failure.message());
         failure
             .hint_text()
             .map(reword)

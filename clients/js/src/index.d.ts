@@ -150,6 +150,8 @@ export class Network {
     confirmations?: number;
     final?: boolean;
     timeoutMs?: number;
+    /** Also accept a fee bump of the transaction. */
+    followBumps?: boolean;
   }): Promise<Reached>;
   /** Replaces the last blocks by a branch with more work. */
   reorg(wanted: { depth: number; drop?: string[]; keepMempool?: boolean }): Promise<ReplacedBlocks>;

@@ -189,9 +189,10 @@ class Network {
 
   /** Waits for a height, a transaction or finality; with none of them until all have the same tip. */
   async wait(options = {}) {
-    const { height, txid, confirmations, final, timeoutMs } = checkOptions(options, 'height', 'txid', 'confirmations', 'final', 'timeoutMs');
+    const known = ['height', 'txid', 'confirmations', 'final', 'timeoutMs', 'followBumps'];
+    const { height, txid, confirmations, final, timeoutMs, followBumps } = checkOptions(options, ...known);
     const body = { height, txid, confirmations, final, timeout_ms: timeoutMs };
-    return this.#control.request('POST', 'wait', body);
+    return this.#control.request('POST', followBumps ? 'wait?follow_bumps=true' : 'wait', body);
   }
 
   /** Replaces the last blocks by a branch with more work. */

@@ -175,8 +175,13 @@ class Network:
         confirmations: Optional[int] = None,
         final: bool = False,
         timeout_s: float = 600,
+        *,
+        follow_bumps: bool = False,
     ) -> Reached:
-        """Waits for a height, a transaction (or its fee bump) or finality; with none of them until all have the same tip."""
+        """Waits for a height, a transaction or finality; with none of them until all have the same tip.
+
+        With `follow_bumps`, a fee bump of the transaction counts too.
+        """
         body = {
             "height": height,
             "txid": txid,
@@ -184,7 +189,7 @@ class Network:
             "final": final,
             "timeout_ms": int(timeout_s * 1000),
         }
-        return read(Reached, self._control.request("POST", "wait", body))
+        return read(Reached, self._control.request("POST", "wait?follow_bumps=true" if follow_bumps else "wait", body))
 
     def reorg(self, depth: int, drop: Iterable[str] = (), keep_mempool: bool = False) -> ReplacedBlocks:
         """Replaces the last blocks by a branch with more work."""

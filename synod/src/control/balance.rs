@@ -5,13 +5,13 @@ use std::ffi::OsString;
 use clap::Args;
 use serde::Deserialize;
 use serde_json::json;
-use synod_wallet::resolve::is_name;
+use synod_wallet::resolve::{Wallets, is_name};
 use synod_wallet_core::amount::format_btc;
 use synod_wallet_core::payment_text::{AddressError, parse_address};
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
 /// Arguments of `synod balance`.
@@ -35,11 +35,12 @@ fn parse_owner(text: &str) -> Result<String, AddressError> {
 impl BalanceArgs {
     /// Returns the arguments of `synod wallet` that show the balance, if a wallet is named.
     pub(crate) fn wallet_command(&self) -> Option<Vec<OsString>> {
-        if !is_name(&self.owner) {
+        let data = self.network.data_directory().ok();
+        if !is_name(&self.owner) || !Wallets::exists(data.as_deref(), &self.owner) {
             return None;
         }
         let mut words = vec!["balance".into(), OsString::from(&self.owner)];
-        if let Ok(data) = self.network.data_directory() {
+        if let Some(data) = data {
             words.extend(["--data".into(), data.into()]);
         }
         words.extend(self.network.json.then(|| "--json".into()));
@@ -72,8 +73,13 @@ impl Sums {
 /// Shows the confirmed balance of an address, and how the mempool changes it.
 ///
 /// # Errors
-/// No network runs, or its explorer does not respond.
+/// The name is unknown, no network runs, or its explorer does not respond.
 pub async fn run(args: &BalanceArgs) -> Result<CommandOutput, Failure> {
+    if is_name(&args.owner) {
+        let message = format!("'{}' is not an address or the name of a wallet", args.owner);
+        return Err(Failure::new(Exit::Usage, "usage", message)
+            .hint("`synod wallet list --all` shows the wallets"));
+    }
     let mut network = RunningNetwork::find(&args.network).await?;
     let path = format!("/api/address/{}", args.owner);
     let stats: AddressStats = match network.services.read_explorer(&path).await {

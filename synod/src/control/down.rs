@@ -51,7 +51,8 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
         stopped => stopped?.into_data(),
     };
     let (place, mut warning) = (data.display(), None);
-    let mut text = format!("deleted the network in {place}");
+    let text = format!("deleted the network in {place}");
+    let mut shown = text.clone();
     if !delete_killed(&data)? {
         let _lock = lock(&data, args.timeout).await?;
         if erases {
@@ -60,14 +61,16 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
             let aside = move_aside(&data)?;
             report["moved_to"] = json!(aside);
             let aside = aside.display();
-            text = format!("moved the network in {place} to {aside}");
+            shown = format!("moved the network in {place} to {aside}");
             warning = Some(format!(
                 "the network is outside the working directory, so its files were kept in {aside}; with that as --data, `synod up` starts it and `synod down --delete` erases it"
             ));
         }
     }
     report["deleted"] = true.into();
-    Ok(CommandOutput::new(report, text).warn(warning))
+    Ok(CommandOutput::new(report, text)
+        .on_terminal(|_| shown)
+        .warn(warning))
 }
 
 /// Returns whether the user certainly means this network, or loses nothing durable with it.

@@ -13,8 +13,9 @@ use synod_explorer::ExplorerHandle;
 use synod_wallet_core::amount::format_btc;
 use tokio::time::{sleep, timeout};
 
+use super::condition::Condition;
 use super::network::RunningNetwork;
-use super::{NetworkArgs, quorum, resolve, step, wait};
+use super::{NetworkArgs, quorum, resolve, step};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -65,22 +66,25 @@ impl FaucetArgs {
 
     /// Returns the address and the amount.
     async fn payment(&self) -> Result<(String, TypedAmount), Failure> {
-        let recipient = match self.explorer {
-            Some(_) => self.address.clone(),
-            None => resolve::address(&self.network, &self.address).await?,
-        };
-        let payment = PaymentText::parse(&recipient).map_err(|error| usage(&error.to_string()))?;
+        let payment =
+            PaymentText::parse(&self.address).map_err(|error| usage(&error.to_string()))?;
         let linked = || payment.amount.map(TypedAmount::from);
         let typed = self.amount.clone().or_else(linked).ok_or_else(|| {
             usage("no amount was given").hint("give one after the address, such as 0.5btc")
         })?;
-        if recipient != self.address && typed.note.is_some() {
+        let recipient = match self.explorer {
+            None if payment.address == self.address => {
+                resolve::address(&self.network, &self.address).await?
+            }
+            _ => payment.address.clone(),
+        };
+        if recipient != payment.address && typed.note.is_some() {
             return Err(usage("the amount has no unit").hint(format!(
                 "add btc or sat, as in `synod faucet {} 0.5btc`",
                 self.address
             )));
         }
-        Ok((payment.address, typed))
+        Ok((recipient, typed))
     }
 }
 
@@ -275,10 +279,11 @@ async fn confirmed_on_network(
     txid: HashHex,
     limit: Duration,
 ) -> Result<(), Failure> {
-    let waiting = quorum::require(
-        network.services.clone(),
-        wait::for_payment(network, txid, 1, limit),
-    );
+    let confirmed = Condition::Transaction {
+        txid,
+        confirmations: 1,
+    };
+    let waiting = quorum::require(network.services.clone(), confirmed.wait(network, limit));
     waiting.await.map(drop)
 }
 

@@ -11,7 +11,6 @@ use tokio::time::sleep;
 use super::NetworkArgs;
 use super::network::{RunningNetwork, Services};
 use super::read::{items, text};
-use super::tx::UNKNOWN_TRANSACTION;
 use crate::failure::{Exit, Failure};
 use crate::wallet::reword;
 
@@ -35,6 +34,14 @@ pub(super) async fn address(args: &NetworkArgs, recipient: &str) -> Result<Strin
     Ok(address.to_string())
 }
 
+/// As [`address`], but leaves an unknown name to the service, which has its own error for it.
+pub(super) async fn known_address(args: &NetworkArgs, recipient: &str) -> Result<String, Failure> {
+    match address(args, recipient).await {
+        Err(failure) if failure.code() == "bad-address" => Ok(recipient.to_owned()),
+        outcome => outcome,
+    }
+}
+
 /// Completes a txid from the chain and the mempool, or else from the wallets, which also know replaced ones.
 pub(super) async fn txid(args: &NetworkArgs, prefix: &TxidPrefix) -> Result<HashHex, Failure> {
     if let Some(txid) = prefix.whole() {
@@ -48,8 +55,8 @@ pub(super) async fn txid(args: &NetworkArgs, prefix: &TxidPrefix) -> Result<Hash
     }
     found.map(to_hash).ok_or_else(|| {
         Failure::new(
-            Exit::Refused,
-            UNKNOWN_TRANSACTION,
+            Exit::Usage,
+            "usage",
             format!("no transaction begins with {prefix}"),
         )
         .hint("`synod mempool`, `synod block` and `synod wallet history` list transactions")

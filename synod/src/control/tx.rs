@@ -27,7 +27,7 @@ pub enum TxCommand {
     Show(TxArgs),
     /// Replace a payment of the faucet or the wallet service by a conflicting one, with a reorganization if it is confirmed.
     DoubleSpend {
-        /// The address that gets the coins [default: the wallet that paid].
+        /// The address or wallet that gets the coins [default: the wallet that paid].
         #[arg(long, value_name = "ADDRESS")]
         to: Option<String>,
         /// The payment.
@@ -66,7 +66,11 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
                 .await?
                 .services
                 .control()?;
-            let how = DoubleSpend { to: to.clone() };
+            let to = match to {
+                Some(to) => Some(resolve::known_address(&target.network, to).await?),
+                None => None,
+            };
+            let how = DoubleSpend { to };
             let spent = control
                 .double_spend_with_report(target.txid().await?, &how)
                 .await;

@@ -1,5 +1,6 @@
 //! `synod wait`: waits until a condition holds on the whole network.
 
+use std::io::{IsTerminal as _, stderr};
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -22,6 +23,9 @@ pub struct WaitArgs {
     /// How many confirmations the transaction needs; 0 waits until it is in every mempool.
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["height", "synced", "is_final"])]
     pub(crate) conf: u32,
+    /// Also accept a fee bump that replaces the transaction.
+    #[arg(long, conflicts_with_all = ["height", "synced", "is_final"])]
+    pub(crate) follow_bumps: bool,
     /// The timeout, such as 90s or 10m.
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_duration)]
     pub(crate) timeout: Duration,
@@ -36,7 +40,7 @@ pub(crate) struct WaitTarget {
     /// A chain of at least this height.
     #[arg(long, value_name = "H")]
     pub(crate) height: Option<u32>,
-    /// Confirmations of this transaction, or of its fee bump.
+    /// Confirmations of this transaction.
     #[arg(long, value_name = "TXID")]
     pub(crate) tx: Option<TxidPrefix>,
     /// The same tip everywhere.
@@ -69,7 +73,11 @@ pub async fn run(args: &WaitArgs) -> Result<CommandOutput, Failure> {
         WaitTarget { tx: Some(txid), .. } => {
             let txid = resolve::txid(&args.network, txid).await?;
             let left = args.timeout.saturating_sub(started.elapsed());
-            return for_payment(&mut network, txid, args.conf, left).await;
+            return if args.follow_bumps {
+                for_payment(&mut network, txid, args.conf, left).await
+            } else {
+                for_transaction(&mut network, txid, args.conf, left).await
+            };
         }
         WaitTarget { is_final: true, .. } => final_tip(&network.services).await?,
         _ => Condition::Synced,
@@ -78,8 +86,32 @@ pub async fn run(args: &WaitArgs) -> Result<CommandOutput, Failure> {
     condition.wait(&mut network, left).await
 }
 
+/// Waits for the confirmations of exactly this transaction. A terminal gets a note when its fee is bumped.
+async fn for_transaction(
+    network: &mut RunningNetwork,
+    txid: HashHex,
+    confirmations: u32,
+    limit: Duration,
+) -> Result<CommandOutput, Failure> {
+    let (args, services) = (network.args.clone(), network.services.clone());
+    let condition = Condition::Transaction {
+        txid,
+        confirmations,
+    };
+    let mut reached = Box::pin(condition.wait(network, limit));
+    if args.is_typed && stderr().is_terminal() {
+        tokio::select! {
+            outcome = &mut reached => return outcome,
+            next = Box::pin(resolve::next_attempt(services, txid, true)) => {
+                args.note(&format!("it was replaced by {next}; add --follow-bumps to wait for that"));
+            }
+        }
+    }
+    reached.await
+}
+
 /// Waits for the confirmations of a transaction, or of the fee bump that takes its place.
-pub(super) async fn for_payment(
+async fn for_payment(
     network: &mut RunningNetwork,
     requested: HashHex,
     confirmations: u32,

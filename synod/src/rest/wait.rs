@@ -6,8 +6,8 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use synod_api::HashHex;
 use synod_api::control::WaitFor;
-use synod_service::{ApiError, Json};
-use utoipa::ToSchema;
+use synod_service::{ApiError, Json, Query};
+use utoipa::{IntoParams, ToSchema};
 
 use super::problems::{ControlProblem, body};
 use super::state::ControlState;
@@ -40,17 +40,28 @@ pub(super) struct Reached {
     left_out: Vec<String>,
 }
 
+/// How a transaction is waited for.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct WaitOptions {
+    /// Also accept a fee bump of `txid` that the wallet service knows; the response then has its txid.
+    #[serde(default)]
+    follow_bumps: bool,
+}
+
 /// Waits for the whole network.
 #[utoipa::path(
     post, path = "/control/v1/wait", tag = "network", operation_id = "waitForNetwork",
     summary = "Wait for the whole network",
     description = "Responds when the explorer and all nodes have reached the requested state, except those in `left_out`.",
     security(("bearer" = [])),
+    params(WaitOptions),
     request_body = WaitFor,
     responses((status = 200, description = "What was reached", body = Reached), ControlProblem)
 )]
 pub(super) async fn wait(
     State(state): State<ControlState>,
+    Query(options): Query<WaitOptions>,
     Json(request): Json<WaitFor>,
 ) -> Result<Json<Reached>, ApiError> {
     let named = [
@@ -71,6 +82,7 @@ pub(super) async fn wait(
             is_final: request.is_final,
         },
         conf: request.confirmations.unwrap_or(1),
+        follow_bumps: options.follow_bumps,
         timeout: request.timeout_ms.map_or(TIMEOUT, Duration::from_millis),
         network: state.network(),
     };

@@ -76,7 +76,12 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
         let _ = writeln!(out, "  {name:<widest$}  {url:<url_width$}  {what}");
     }
     let data = args.data.display();
-    let flag = data_flag(args);
+    // Scripts read this table, so the path is not quoted.
+    let flag = if args.data.as_os_str() == DEFAULT_DATA {
+        String::new()
+    } else {
+        format!(" --data {data}")
+    };
     let _ = writeln!(out, "\n  operate        {link}");
     let _ = writeln!(out, "  data, tokens   {data}/{ENDPOINTS_FILE}");
     let _ = writeln!(out, "  coins          synod faucet ADDRESS 0.5btc{flag}");
@@ -90,7 +95,7 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
             node.data
         );
     }
-    let _ = writeln!(out, "  stop           {}\n", how_to_stop(args));
+    let _ = writeln!(out, "  stop           {}\n", how_to_stop(args, &flag));
     out
 }
 
@@ -110,7 +115,7 @@ pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
         ("wallet API", format!("{}/docs", ends.wallet.url)),
         ("API token", format!("eval \"$(synod env{flag})\"")),
         ("services", format!("synod status{flag}")),
-        ("stop", how_to_stop(args)),
+        ("stop", how_to_stop(args, &flag)),
     ];
     let rows = rows
         .map(|(name, value)| format!("  {name:<12}{value}\n"))
@@ -131,8 +136,7 @@ fn headline(all: &AllEndpoints) -> String {
     }
 }
 
-fn how_to_stop(args: &UpArgs) -> String {
-    let flag = data_flag(args);
+fn how_to_stop(args: &UpArgs, flag: &str) -> String {
     let stop = if args.in_background {
         format!("synod down{flag}")
     } else {

@@ -105,7 +105,7 @@ def test_a_name_means_the_own_wallet_before_the_networks_and_never_an_address(us
     user.run(paid, code=5)
     balance = json.loads(user.run("balance bob --json"))
     assert balance["data"]["total_sat"] == 0 and "two wallets" in balance["warnings"][0]
-    assert [it["name"] for it in user.data("wallet list")] == ["bob", "alice", "carol"]
+    assert [it["name"] for it in user.data("wallet list --all")] == ["bob", "alice", "carol"]
     with pytest.raises(synod_client.ControlError, match="synod wallet serve"):
         user.kit.wallet("dave").balance()
 
@@ -123,12 +123,52 @@ def test_a_wait_follows_fee_bumps_but_no_cancellation(user):
         first = user.run(f"{wallet} send {SOMEBODY} 0.1btc")
         second = user.run(f"{wallet} bump {first[:8]}")
         user.run("mine")
-        assert user.data(f"wait --tx {first[:8]}")["txid"] == user.data(f"wallet tx wait {first[:8]}")["txid"] == second
-    assert user.kit.wait(txid=first).txid == second
+        assert user.data(f"wait --tx {first[:8]} --follow-bumps")["txid"] == user.data(f"wallet tx wait {first[:8]}")["txid"] == second
+    assert user.kit.wait(txid=first, follow_bumps=True).txid == second
+    user.run(f"wait --tx {first} --timeout 1s", code=8)
+    with pytest.raises(synod_client.ControlError, match="time limit"):
+        user.kit.wait(txid=first, timeout_s=1)
     cancelled = user.run("wallet -w alice send bob 0.2btc")
     user.run(f"wallet -w alice cancel {cancelled[:8]}")
     user.run("mine")
-    user.run(f"wait --tx {cancelled} --timeout 1s", code=8)
+    user.run(f"wait --tx {cancelled} --follow-bumps --timeout 1s", code=8)
+
+
+def test_a_script_lists_the_networks_wallets_only_on_request(user):
+    assert user.data("wallet list") == [] and user.run("wallet list").startswith("No wallets")
+    assert "alice" in user.run("wallet list --all") and "alice" in user.on_terminal("wallet list")
+    assert json.loads(user.on_terminal("wallet list --json"))["data"] == []
+
+
+def test_a_word_or_digits_that_match_nothing_are_a_usage_error(user):
+    wallet = [f"wallet -w alice {it}" for it in ("tx status", "tx wait", "tx drop", "cancel", "payout queue --dismiss")]
+    for command in "balance", "balance --data nowhere", "wait --tx", "tx drop", "reorg --depth 1 --drop", *wallet:
+        user.run(f"{command} abcdef12", code=2)
+    user.run("wallet -w alice tx show abcdef12", code=3)
+    user.run("wallet -w alice send --to word:x", code=2)
+    for command in "balance", "faucet":
+        assert json.loads(user.run(f"{command} word --json", code=None))["error"]["code"] == "usage"
+
+
+def test_short_txids_work_for_other_wallets_payments_and_for_payouts(user):
+    txid = user.run(f"faucet {SOMEBODY} 1btc")
+    assert user.data(f"wallet -w bob tx status {txid[:8]}")["txid"] == txid
+    user.run(f"tx double-spend {txid[:8]} --to bob")
+    assert user.data("balance bob")["total_sat"] > 0
+    user.run("wallet -w alice payout add --to bob:5000sat --request-id one")
+    batch = user.data("wallet -w alice payout flush")["txid"]
+    assert len(user.data(f"wallet -w alice payout list --payment-id {batch[:8]}")) == 1
+
+
+def test_a_pipe_gets_the_plain_text_of_up_and_down_and_a_hint_for_a_validators_name(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        assert "--data a b/net;" in user.run("up --detach --ports auto --nodes 1 --engine dpos --wallet bob --data 'a b/net'")
+        user.variables["SYNOD_DATA"] = "a b/net"
+        assert "stake validators" in user.run("wallet -w bob stake delegate 1btc --delegate validator-1", code=2)
+        assert user.run("down --delete") == "deleted the network in a b/net"
+    finally:
+        user.run("down --data 'a b/net'", code=None)
 
 
 def test_a_terminal_gets_a_next_step_a_narrow_review_and_links(user):

@@ -1,6 +1,6 @@
 //! The command tree of the hot wallet.
 
-use std::{ffi::OsString, path::PathBuf, process::ExitCode, time::Duration};
+use std::{ffi::OsString, io::IsTerminal as _, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use synod_wallet_offline::{
@@ -60,7 +60,11 @@ enum Command {
     /// Create a wallet from new or existing seed words, or a watch-only wallet
     Create(CreateArgs),
     /// List the wallets
-    List,
+    List {
+        /// Also list the local network's wallets; the default for text on a terminal
+        #[arg(long)]
+        all: bool,
+    },
     /// Show a wallet's descriptors and other public information
     Info(wallets::InfoArgs),
     /// Show an unused address, or generate, list and verify addresses
@@ -222,7 +226,7 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
     let is_about_directory = matches!(
         cli.command,
         Command::Create(_)
-            | Command::List
+            | Command::List { .. }
             | Command::Rename(_)
             | Command::Delete(_)
             | Command::Restore(_)
@@ -245,7 +249,7 @@ fn suggest_wallet(hot: &HotSession, failure: Failure) -> Failure {
         && let Some(name) = hot.network_names().first()
     {
         return failure.hint(format!(
-            "select a wallet of the network, as with -w {name}; `synod-wallet list` shows them"
+            "select a wallet of the network, as with -w {name}; `synod-wallet list --all` shows them"
         ));
     }
     failure
@@ -256,8 +260,12 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
         args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
     }
     let hot = session(&cli, invocation)?;
+    if let Command::List { all } = &mut cli.command {
+        *all |= !hot.as_json && std::io::stdout().is_terminal();
+    }
     let mut names = match &cli.command {
-        Command::List => Vec::from_iter(hot.network_names()),
+        Command::List { all: true } => Vec::from_iter(hot.network_names()),
+        Command::List { all: false } => Vec::new(),
         Command::Create(args) => vec![args.name.clone()],
         _ => Vec::from_iter(
             hot.session
@@ -318,7 +326,8 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, hot.local.clone()).await,
         Command::Sync(args) => money::sync(&hot, &args).await,
-        Command::List => wallets::list(&hot.session, &hot.network_wallets()),
+        Command::List { all: false } => wallets::list(&hot.session, &[]),
+        Command::List { all: true } => wallets::list(&hot.session, &hot.network_wallets()),
         Command::Info(args) => wallets::show(&hot.session, &args),
         Command::Message(command) => message::run(&hot.session, &command),
         Command::Signer(command) => signer::run(&command),

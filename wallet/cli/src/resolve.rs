@@ -28,9 +28,22 @@ impl Wallets {
     /// # Errors
     /// The data directory has no network.
     pub fn of_network(data: &Path) -> Result<Self, Failure> {
+        Self::new(Network::of_directory(data).map_err(|reason| no_network(&reason))?)
+    }
+
+    /// Returns whether the user or the network has a wallet of this name.
+    pub fn exists(data: Option<&Path>, name: &str) -> bool {
+        // The user's wallets exist without the network too.
+        let network = data.and_then(|it| Network::of_directory(it).ok());
+        network
+            .map_or_else(|| Network::select(None, None), Ok)
+            .and_then(Self::new)
+            .is_ok_and(|it| it.0.find_wallet(name).is_some())
+    }
+
+    fn new(network: Network) -> Result<Self, Failure> {
         let mut args = CommonArgs::default();
         args.home.dir = std::env::var_os("SYNOD_WALLET_DIR").map(Into::into);
-        let network = Network::of_directory(data).map_err(|reason| no_network(&reason))?;
         let invocation = Invocation::new("synod wallet", &args);
         HotSession::new(&args, network, EXPLORER_TIMEOUT, invocation).map(Self)
     }

@@ -3,9 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState, TokenName};
-use synod_wallet_core::{
-    bitcoin::Txid, dates::utc, labels::clean, text::displayable, wallet::Funding,
-};
+use synod_wallet_core::{dates::utc, labels::clean, text::displayable, wallet::Funding};
 use synod_wallet_hot::{
     failure::failure,
     hot::{Batch, HotWallet},
@@ -21,6 +19,7 @@ use super::{
     submit::{Submission, SubmitArgs},
     tx::parse_state,
 };
+use crate::resolve::TxidPrefix;
 
 /// The payout commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -80,7 +79,7 @@ pub(crate) struct ListArgs {
     request_id: Option<String>,
     /// Only the payouts of the batch with this stable id
     #[arg(long, value_name = "ID")]
-    payment_id: Option<Txid>,
+    payment_id: Option<TxidPrefix>,
     /// Maximum number of payouts
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
@@ -127,7 +126,7 @@ pub(crate) struct QueueArgs {
     reconciled: bool,
     /// Declare that an unexplained spend has paid no request, which releases those that it holds; can be repeated
     #[arg(long, value_name = "TXID")]
-    dismiss: Vec<Txid>,
+    dismiss: Vec<TxidPrefix>,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Output, Failure> {
@@ -205,7 +204,10 @@ async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Ou
     let mut filter = PayoutFilter {
         state: args.state,
         request_id: args.request_id,
-        payment_id: args.payment_id,
+        payment_id: match &args.payment_id {
+            Some(id) => Some(id.in_wallet(wallet).await?),
+            None => None,
+        },
         before: None,
     };
     let (mut payouts, limit) = (Vec::new(), usize::from(args.limit));
@@ -245,6 +247,10 @@ async fn pay(
 }
 
 async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {
+    let mut dismissed = Vec::new();
+    for prefix in &args.dismiss {
+        dismissed.push(prefix.in_wallet(wallet).await?);
+    }
     if *args != QueueArgs::default() {
         let mut settings = ConfigurePayouts::default();
         (settings.batch_size, settings.max_age_s) = (args.batch_size, args.max_age);
@@ -275,8 +281,8 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
         wallet.refresh(explorer).await.map_err(failure)?;
         hot.show_notices(wallet).await;
     }
-    for txid in &args.dismiss {
-        wallet.dismiss_spend(*txid).await.map_err(failure)?;
+    for txid in dismissed {
+        wallet.dismiss_spend(txid).await.map_err(failure)?;
     }
     if args.reconciled {
         if hot.network().is_none() && wallet.payouts().queue().await.map_err(failure)?.restored {

@@ -60,6 +60,8 @@ pub(super) async fn parse(hot: &HotSession, text: &str) -> Result<PaymentText, F
     if !is_name(name) {
         return Ok(PaymentText::parse(text)?);
     }
+    // As with an address, a malformed amount is reported first.
+    amount.map(parse_amount).transpose()?;
     let address = hot.address_of(name).await?;
     if let Some(warning) = hot.name_clash(name) {
         eprintln!("warning: {}", hot.invocation.complete_text(&warning));

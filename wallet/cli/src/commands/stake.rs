@@ -8,10 +8,10 @@ use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
     bitcoin::OutPoint,
-    stake::Registration,
+    stake::{Delegate, Registration},
 };
 use synod_wallet_hot::staking::{
-    Renewal, Selection, StakeRequest, Staking, parse_delegate, parse_registration,
+    self, Renewal, Selection, StakeRequest, Staking, parse_registration,
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -49,7 +49,7 @@ pub(crate) enum StakeCommand {
 /// The key that a bond registers.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct KeyArgs {
-    /// The sealing key, or its delegate hash as `stake validators` lists it
+    /// The sealing key, or its delegate hash
     #[arg(long, value_name = "HEX")]
     delegate: String,
     /// The anchor of the key's hash chain, as `synod-validator key new` prints it
@@ -107,7 +107,7 @@ pub(crate) struct BondArgs {
 pub(crate) struct DelegateArgs {
     /// Amount: 50000, 50000sat or 0.0005btc
     amount: String,
-    /// The sealing key, or its delegate hash
+    /// The sealing key, or its delegate hash as `stake validators` lists it
     #[arg(long, value_name = "HEX")]
     delegate: String,
     #[command(flatten)]
@@ -275,6 +275,13 @@ fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArg
             return Ok(None);
         }
     }))
+}
+
+/// Security: a validator chooses its own name, so a name does not select one.
+fn parse_delegate(text: &str) -> Result<Delegate, Failure> {
+    staking::parse_delegate(text).map_err(|it| {
+        it.hint("use a hash from the first column of `synod-wallet stake validators`")
+    })
 }
 
 fn selection(outputs: Vec<OutPoint>, delegate: Option<&str>) -> Result<Selection, Failure> {

@@ -12,8 +12,10 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use crate::commands::{HotSession, history::table::SHORT_TXID_CHARS};
 
+const LIST_THEM: &str = "`synod-wallet history` lists the transactions";
+
 /// A whole txid, or its beginning.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TxidPrefix(String);
 
 impl FromStr for TxidPrefix {
@@ -66,28 +68,44 @@ impl TxidPrefix {
         }
     }
 
-    /// Completes it from one wallet.
-    pub(crate) async fn in_wallet(&self, wallet: &HotWallet) -> Result<Txid, Failure> {
-        if let Some(txid) = self.whole() {
-            return Ok(txid);
+    /// Completes it from one wallet, if that has a match.
+    pub(crate) async fn find_in(&self, wallet: &HotWallet) -> Result<Option<Txid>, Failure> {
+        match self.whole() {
+            None => self.choose(self.matches(wallet).await.map_err(failure)?),
+            whole => Ok(whole),
         }
-        self.choose(self.matches(wallet).await.map_err(failure)?)?
-            .ok_or_else(|| self.not_found())
     }
 
-    /// Completes it from the selected wallet, or without a selection from any.
-    pub(crate) async fn in_any_wallet(&self, hot: &HotSession) -> Result<Txid, Failure> {
+    /// Completes it from one wallet.
+    pub(crate) async fn in_wallet(&self, wallet: &HotWallet) -> Result<Txid, Failure> {
+        self.find_in(wallet)
+            .await?
+            .ok_or_else(|| self.unmatched(" of this wallet"))
+    }
+
+    /// Completes it from the selected wallet, or without a selection from any, or else from the explorer.
+    pub(crate) async fn anywhere(&self, hot: &HotSession) -> Result<Txid, Failure> {
         if let Some(txid) = self.whole() {
             return Ok(txid);
         }
-        self.choose(self.search(hot).await)?
-            .ok_or_else(|| self.not_found())
+        let mut found = self.search(hot).await;
+        if found.is_empty()
+            && let Some(explorer) = hot.network()
+        {
+            found = explorer.search_txids(&self.0).await?;
+        }
+        self.choose(found)?.ok_or_else(|| self.unmatched(""))
     }
 
     pub(crate) fn not_found(&self) -> Failure {
         let message = format!("transaction {self} not found in this wallet on this network");
-        Failure::new(Exit::NotFound, "tx-unknown", message)
-            .hint("`synod-wallet history` lists the transactions")
+        Failure::new(Exit::NotFound, "tx-unknown", message).hint(LIST_THEM)
+    }
+
+    /// A truncated txid is a usage error: a script that reads "not found" may pay again.
+    fn unmatched(&self, scope: &str) -> Failure {
+        let message = format!("no transaction{scope} begins with {self}");
+        Failure::new(Exit::Usage, "usage", message).hint(LIST_THEM)
     }
 
     /// Looking up a transaction needs no wallet, so a damaged one is skipped.

@@ -55,6 +55,11 @@ impl HotSession {
         self.session.seeded.is_some() || self.session.home.dir() != self.own.home.dir()
     }
 
+    /// Returns the wallet that a name stands for.
+    pub(super) fn find_wallet(&self, name: &str) -> Option<Session> {
+        self.in_directory(name).or_else(|| self.in_network(name))
+    }
+
     /// Returns a warning if a wallet of the user hides one of the network.
     pub(crate) fn name_clash(&self, name: &str) -> Option<String> {
         let own = self.in_directory(name)?.public_wallet().ok()?;
@@ -69,10 +74,10 @@ impl HotSession {
     ///
     /// Correctness: it depends on no state, so a repeated request has the same recipient, also after a restore.
     pub(crate) async fn address_of(&self, name: &str) -> Result<Address, Failure> {
-        let Some(session) = self.in_directory(name).or_else(|| self.in_network(name)) else {
+        let Some(session) = self.find_wallet(name) else {
             let message = format!("'{name}' is not an address or the name of a wallet");
             return Err(Failure::new(Exit::InvalidData, "address-invalid", message)
-                .hint("`synod-wallet list` shows the wallets"));
+                .hint("`synod-wallet list --all` shows the wallets"));
         };
         let (public, directory) = (session.public_wallet()?, session.home.dir());
         let address = public.descriptors.address_at(KeychainKind::External, 0)?;
@@ -152,8 +157,8 @@ impl HotSession {
 
     /// An unknown name is left to the user's directory, which reports it.
     fn named(&self, name: &str) -> Session {
-        let found = self.in_directory(name).or_else(|| self.in_network(name));
-        found.unwrap_or_else(|| self.with_name(name))
+        self.find_wallet(name)
+            .unwrap_or_else(|| self.with_name(name))
     }
 
     fn with_name(&self, name: &str) -> Session {

@@ -1,4 +1,4 @@
-//! The explorer's record routes, which are beside its Esplora API.
+//! The explorer's record and search routes, which are beside its Esplora API.
 
 use std::time::Duration;
 
@@ -62,6 +62,20 @@ impl Explorer {
             .as_secs()
             .saturating_mul(500)
             .clamp(500, MAX_WAIT_MS)
+    }
+
+    /// Returns the txids that begin with some digits; none from a plain Esplora server, which has no search.
+    pub async fn search_txids(&self, prefix: &str) -> Result<Vec<Txid>, Failure> {
+        let response = self.get_native("search", json!({"q": prefix})).await?;
+        let found: Value = match response.status {
+            429 | 500.. => decode(&response)?,
+            _ => response.json().unwrap_or_default(),
+        };
+        let hits = found["items"].as_array().into_iter().flatten();
+        let hits = hits.filter(|hit| hit["kind"] == "transaction");
+        Ok(hits
+            .filter_map(|hit| hit["id"].as_str()?.parse().ok())
+            .collect())
     }
 
     /// Requests a path below `/v1`, with the fields of `query` that are set as its parameters.

@@ -28,7 +28,8 @@ pub(crate) struct ShowArgs {
 
 pub(super) async fn run(hot: &HotSession, args: &ShowArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
-    let txid = args.txid.in_wallet(&wallet).await?;
+    let found = args.txid.find_in(&wallet).await?;
+    let txid = found.ok_or_else(|| args.txid.not_found())?;
     let mut attempts = attempts::of(&wallet, txid).await.map_err(failure)?;
     let current = [State::Confirmed, State::Pending, State::Unsent]
         .iter()

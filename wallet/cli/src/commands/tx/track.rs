@@ -117,7 +117,7 @@ pub(crate) async fn other_attempt(hot: &HotSession, txid: Txid) -> Option<Txid> 
 }
 
 pub(super) async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output, Failure> {
-    let txid = args.txid.in_any_wallet(hot).await?;
+    let txid = args.txid.anywhere(hot).await?;
     let mut tracker = Tracker::new(hot, txid);
     let Some(status) = tracker.poll().await? else {
         let message = format!("transaction {txid} not found");
@@ -127,7 +127,7 @@ pub(super) async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output
 }
 
 pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
-    let txid = args.txid.in_any_wallet(hot).await?;
+    let txid = args.txid.anywhere(hot).await?;
     let mut tracker = Tracker::new(hot, txid);
     let reached = async {
         loop {
