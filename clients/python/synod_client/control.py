@@ -29,13 +29,13 @@ class Control:
         # Everything is on this machine, whatever proxy the environment names.
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-    def request(self, method: str, path: str, body: Any = None, more_s: float = 0) -> Any:
+    def request(self, method: str, path: str, body: Any = None, more_s: float = 0, *, query: str = "") -> Any:
         """Returns what the network answers; `more_s` is how long the work itself is meant to take.
 
         Raises ControlError when it refuses, and OSError when it is not there.
         """
         data = None if body is None else json.dumps(body).encode()
-        url = f"{self._root}/{urllib.parse.quote(path)}"
+        url = f"{self._root}/{urllib.parse.quote(path)}" + (f"?{query}" if query else "")
         message = urllib.request.Request(url, data, self._headers, method=method)
         try:
             with self._opener.open(message, timeout=PATIENCE_S + more_s) as answer:

@@ -189,7 +189,7 @@ class Network:
             "final": final,
             "timeout_ms": int(timeout_s * 1000),
         }
-        return read(Reached, self._control.request("POST", "wait?follow_bumps=true" if follow_bumps else "wait", body))
+        return read(Reached, self._control.request("POST", "wait", body, query="follow_bumps=true" if follow_bumps else ""))
 
     def reorg(self, depth: int, drop: Iterable[str] = (), keep_mempool: bool = False) -> ReplacedBlocks:
         """Replaces the last blocks by a branch with more work."""
