@@ -156,6 +156,10 @@ CREATE TABLE payouts (
     -- The fees that count toward those limits, and when the last was added.
     charged_sat INTEGER NOT NULL DEFAULT 0,
     charged_at INTEGER,
+    -- Its fees at the queue's maximum rate, which count instead while they are higher.
+    allowance_sat INTEGER NOT NULL DEFAULT 0,
+    -- Why the last retry or fee bump of its batch exceeded the limits.
+    refusal    TEXT,
     -- A `PayoutHold` and a `PayoutDecision`.
     hold       TEXT,
     decision   TEXT,
@@ -165,6 +169,7 @@ INSERT INTO payouts (id, request, address, amount_sat, created_at, stage, batch,
     SELECT id, number, address, amount_sat, created_at, stage, batch, attempt, error FROM old_payouts;
 CREATE INDEX payouts_by_stage ON payouts (stage);
 CREATE INDEX limited_payouts ON payouts (limited_by, stage, charged_at) WHERE limited_by IS NOT NULL;
+CREATE INDEX refused_payouts ON payouts (id) WHERE refusal IS NOT NULL;
 CREATE INDEX payouts_by_batch ON payouts (batch, address, amount_sat) WHERE batch IS NOT NULL;
 
 -- What a repeated contract spend or sweep gets again. The PSBT has no secrets.

@@ -165,10 +165,37 @@ def test_fees_are_raised_within_limits_and_for_payments_that_opt_in(network, hot
     # A pass raises batches before direct payments.
     wait_for("the child of the direct payment", children)
     assert hot.payout(payout["id"])["fee_share_sat"] == batch["fee_sat"]
+    assert f"until payout {payout['id']} is approved" in hot.payout_queue()["error"]
     decide(hot, "approve", payout)
-    hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 31})
+    assert "approved" not in str(hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 31})["error"])
     wait_for("the child of the batch", lambda: len(children()) == 2)
     assert hot.payout(payout["id"])["fee_share_sat"] == batch["fee_sat"] + children()[0]
+
+
+def test_a_limit_covers_what_a_later_batch_pays_for_its_ancestors(network, hot):
+    hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 50})
+    shop = grant(network, hot, per_day_sat=30_000)
+    for _ in range(5):
+        shop.create_payout(SOMEBODY, 1000)
+        hot.flush_payouts()
+    network.set_fees(50)
+    hot.create_payout(SOMEBODY, 1_000_000)
+    hot.flush_payouts()
+    assert 10_000 < cost(hot) - (1_000_000 + 141 * 50) <= 30_000
+
+
+def test_a_payout_at_its_limit_does_not_keep_others_below_the_cap(network, hot):
+    hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 30})
+    shop = grant(network, hot, per_payment_sat=50_000)
+    _, fitting = (shop.create_payout(SOMEBODY, it)["id"] for it in (49_800, 45_500))
+    other = hot.create_payout(SOMEBODY, 1_000_000)["id"]
+    batch = hot.flush_payouts()
+    assert batch["payouts"] == [fitting, other]
+    network.mine()
+    network.reorg(1, drop=[batch["payment"]["txid"]])
+    network.set_fees(40)
+    wait_for("the higher fee", lambda: hot.payout(other).get("fee_share_sat", 0) > 2500)
+    assert hot.payout(fitting)["fee_share_sat"] <= 4500
 
 
 def test_a_sweep_leaves_the_threshold_and_the_queue_and_respects_the_cap(network, hot):

@@ -1,6 +1,6 @@
 //! The coins that a wallet has beyond what it needs.
 
-use bdk_wallet::bitcoin::{Amount, FeeRate, OutPoint, ScriptBuf};
+use bdk_wallet::bitcoin::{Amount, FeeRate, OutPoint, ScriptBuf, Transaction};
 
 use super::{
     BuildError, Wallet,
@@ -32,6 +32,13 @@ impl Wallet {
         Ok(coins
             .filter_map(|it| it.output.value.checked_sub(input_fee))
             .sum())
+    }
+
+    /// Returns the size of a payment and a fee-raising child, both signed, in virtual bytes.
+    pub fn size_with_child(&self, payment: &Transaction) -> Result<u64, BuildError> {
+        let change = output(Amount::ZERO, ScriptBuf::from(vec![0; MAX_SCRIPT_BYTES]));
+        Ok(self.signed_size(payment.input.len(), &payment.output)?
+            + self.signed_size(1, &[change])?)
     }
 
     /// Returns the inputs and the amount, with its fee, of one payment that leaves an effective balance of at least `kept`.

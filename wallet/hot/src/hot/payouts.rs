@@ -201,6 +201,9 @@ impl Payouts<'_> {
                 .and_then(|it| it.error);
         }
         if queue.error.is_none() {
+            queue.error = self.batch_at_limit().await?;
+        }
+        if queue.error.is_none() {
             queue.error = self.batch_refusal().await?;
         }
         if let (None, Some(explorer)) = (&queue.error, explorer) {

@@ -15,9 +15,11 @@ pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
 const DAY: u32 = 24 * 3600;
 const REVOKED: &str = "its token was revoked";
 
-/// Each payout's share of the fee of a new transaction, in satoshis.
+/// A payout's share of the fee of a new transaction, in satoshis.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Charge {
+    /// Of the batch that it is selected for, and of that batch with a child at the queue's maximum fee rate.
+    Selection { share: u64, allowance: u64 },
     /// Of a batch, which excludes its earlier attempts.
     Attempt(u64),
     /// Of what a child or a replacement adds.
@@ -29,12 +31,13 @@ impl Store {
     /// among those are held, and the first is returned with its reason.
     pub(crate) async fn charge(
         &self,
-        ids: &[i64],
-        charge: Charge,
+        charges: &HashMap<i64, Charge>,
     ) -> Result<Option<(i64, String)>, StoreError> {
         let query = "SELECT * FROM payouts WHERE id IN (SELECT value FROM json_each(?)) \
             AND limited_by IS NOT NULL AND decision IS NULL ORDER BY id";
-        let update = "UPDATE payouts SET charged_sat = value ->> 1, charged_at = unixepoch() FROM json_each(?) WHERE payouts.id = value ->> 0";
+        let update = "UPDATE payouts SET charged_sat = value ->> 1, allowance_sat = value ->> 2, charged_at = unixepoch(), refusal = NULL \
+            FROM json_each(?) WHERE payouts.id = value ->> 0";
+        let ids = Vec::from_iter(charges.keys().copied());
         self.write_unversioned(async |connection| {
             let rows = sqlx::query(query)
                 .bind(json!(ids).to_string())
@@ -43,25 +46,36 @@ impl Store {
             let (mut used, mut fees, mut refusal) = (HashMap::new(), Vec::new(), None);
             for row in rows {
                 let (id, token): (i64, String) = (row.try_get("id")?, row.try_get("limited_by")?);
-                let fee = match (charge, row.try_get::<u64, _>("charged_sat")?) {
-                    (Charge::Attempt(share), _) if row.try_get::<&str, _>("stage")? == "queued" => {
-                        share
+                let (earlier, allowance): (u64, u64) =
+                    (row.try_get("charged_sat")?, row.try_get("allowance_sat")?);
+                let (fee, allowance) = match charges[&id] {
+                    Charge::Selection { share, allowance } => (share, allowance),
+                    Charge::Attempt(share) if row.try_get::<&str, _>("stage")? == "queued" => {
+                        (share, allowance)
                     }
-                    (Charge::Attempt(share), earlier) => share.max(earlier),
-                    (Charge::Raise(share), earlier) => share + earlier,
+                    Charge::Attempt(share) => (share.max(earlier), allowance),
+                    Charge::Raise(share) => (share + earlier, allowance),
                 };
+                let counted = fee.max(allowance);
                 let mut total = match used.get(&token) {
                     Some(total) => *total,
-                    None => signed_today(connection, &token, ids).await?,
+                    None => signed_today(connection, &token, &ids).await?,
                 };
-                let cost = row.try_get::<u64, _>("amount_sat")? + fee;
+                let cost = row.try_get::<u64, _>("amount_sat")? + counted;
                 if let Some(reason) = excess(&row::json("payouts", "limits", &row)?, cost, total) {
-                    let reason = format!("with {fee} sat of fees {reason}");
+                    let reason = format!("with up to {counted} sat of fees {reason}");
                     hold(connection, id, &reason).await?;
+                    sqlx::query(
+                        "UPDATE payouts SET refusal = ? WHERE id = ? AND stage = 'batched'",
+                    )
+                    .bind(&reason)
+                    .bind(id)
+                    .execute(&mut *connection)
+                    .await?;
                     refusal.get_or_insert((id, reason));
                 } else {
                     total += cost;
-                    fees.push((id, fee));
+                    fees.push((id, fee, allowance));
                 }
                 used.insert(token, total);
             }
@@ -74,6 +88,25 @@ impl Store {
             Ok(refusal)
         })
         .await
+    }
+
+    /// Returns the first payout of each batch that [`Self::charge`] has last refused, with the reason.
+    pub(crate) async fn refusals(&self) -> Result<Vec<(i64, String)>, StoreError> {
+        let query = "SELECT min(id), refusal FROM payouts INDEXED BY refused_payouts \
+            WHERE refusal IS NOT NULL AND decision IS NULL AND stage = 'batched' GROUP BY batch";
+        Ok(sqlx::query_as(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?)
+    }
+
+    /// Clears the refusals of a payout's batch.
+    pub(crate) async fn clear_refusals(&self, id: i64) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET refusal = NULL WHERE batch = (SELECT batch FROM payouts WHERE id = ?)";
+        sqlx::query(update)
+            .bind(id)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
     }
 
     /// Holds what a limited token has queued, also if it was approved, and all that it still queues.
@@ -212,7 +245,7 @@ async fn signed_today(
     token: &str,
     except: &[i64],
 ) -> Result<u64, StoreError> {
-    let query = "SELECT CAST(total(amount_sat + charged_sat) AS INTEGER) FROM payouts WHERE limited_by = ? AND stage = 'batched' \
+    let query = "SELECT CAST(total(amount_sat + max(charged_sat, allowance_sat)) AS INTEGER) FROM payouts WHERE limited_by = ? AND stage = 'batched' \
         AND charged_at >= unixepoch() - ? AND decision IS NULL AND id NOT IN (SELECT value FROM json_each(?))";
     Ok(sqlx::query_scalar(query)
         .bind(token)

@@ -73,7 +73,10 @@ impl<'w> Payouts<'w> {
                 if payouts.is_empty() {
                     return Ok(None);
                 }
-                if !self.hold_costly(&selector.terms, &payouts).await? {
+                if !self
+                    .hold_costly(&selector.terms, settings, &payouts)
+                    .await?
+                {
                     return Ok(Some(Batch::new(
                         batching,
                         &selector.terms,

@@ -1,14 +1,15 @@
-//! Dividing fees among payouts, in equal shares, and counting them toward the limits of tokens before anything is signed.
+//! Dividing fees among payouts, and counting them toward the limits of tokens before anything is signed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use futures_util::future::BoxFuture;
+use synod_api::wallet::{PayoutSettings, PayoutState};
 use synod_wallet_core::{
     bitcoin::Txid,
     wallet::{MAX_RECIPIENTS, Payment, Wallet},
 };
 
-use super::{PayoutError, Payouts, batch::with_recipients};
+use super::{PayoutError, Payouts, batch::with_recipients, configured_fee_rate};
 use crate::{
     hot::{HotError, Preview},
     request::{Amendment, Purpose},
@@ -21,24 +22,37 @@ type Shares = Vec<(Txid, u64)>;
 
 impl<'w> Payouts<'w> {
     /// Holds the selected payouts that their fee takes beyond a limit; returns whether there are any.
+    ///
+    /// Security: the fee counts at the queue's maximum rate. Whoever shares the batch or spends its change may have to raise it
+    /// that far, which must neither exceed the limit nor wait for an approval.
     pub(super) async fn hold_costly(
         self,
         terms: &Payment,
+        settings: PayoutSettings,
         payouts: &[PayoutRow],
     ) -> Result<bool, HotError> {
         if payouts.iter().all(|it| it.limits.is_none()) {
             return Ok(false);
         }
         let payment = with_recipients(terms, payouts);
-        let fee = self
-            .hot
-            .read_recent(|it| it.build_payment(&payment).ok()?.fee().ok());
-        let Some(fee) = fee.await? else {
+        let built = self.hot.read_recent(|it| {
+            let psbt = it.build_payment(&payment).ok()?;
+            psbt.fee()
+                .ok()
+                .zip(it.size_with_child(&psbt.unsigned_tx).ok())
+        });
+        let Some((fee, size)) = built.await? else {
             return Ok(false);
         };
-        let ids = Vec::from_iter(payouts.iter().map(|it| it.id));
-        let charge = Charge::Attempt(fee.to_sat().div_ceil(ids.len() as u64));
-        Ok(self.hot.store.charge(&ids, charge).await?.is_some())
+        // One more virtual byte covers the rounding of each later share.
+        let allowance = configured_fee_rate(settings.max_fee_rate_sat_vb)?
+            .and_then(|cap| cap.fee_vb(share(size, 0, payouts.len()) + 1));
+        let charge = Charge::Selection {
+            share: share(fee.to_sat(), 0, payouts.len()),
+            allowance: allowance.unwrap_or_default().to_sat(),
+        };
+        let charges = payouts.iter().map(|it| (it.id, charge)).collect();
+        Ok(self.hot.store.charge(&charges).await?.is_some())
     }
 
     /// Counts the fee of a batch or an automatic fee bump, and fails beyond a limit. Returns the shares of a child.
@@ -55,57 +69,73 @@ impl<'w> Payouts<'w> {
                 &preview.request.purpose,
             );
             if let Purpose::Batch(batch) = purpose {
-                self.check(&batch.payouts, fee, Charge::Attempt).await?;
+                let ids = &batch.payouts;
+                let charges = ids
+                    .iter()
+                    .map(|id| (*id, Charge::Attempt(share(fee, 0, ids.len()))))
+                    .collect();
+                self.check(&charges).await?;
             }
             let Some(txid) = purpose.bumped().or(purpose.amended(Amendment::Cpfp)) else {
                 return Ok(Vec::new());
             };
             let is_child = !wallet.has_recipient(&preview.review.psbt().unsigned_tx);
             let raised = if is_child {
-                unconfirmed_chain(wallet, txid)
+                unconfirmed_payments(wallet, txid)
             } else {
-                [txid].into()
+                vec![(txid, 1)]
             };
-            let (mut ids, mut ranges) = (Vec::new(), Vec::new());
-            for parent in raised {
+            let replaced = purpose
+                .bumped()
+                .and_then(|it| wallet.find_progress(it)?.fee_sat);
+            let added = divide(fee.saturating_sub(replaced.unwrap_or(0)), &raised);
+            let (mut charges, mut shares) = (HashMap::new(), Vec::new());
+            for ((parent, part), (_, added)) in divide(fee, &raised).into_iter().zip(added) {
                 let filter = PayoutFilter {
                     payment_id: Some(self.hot.payment_id(wallet, parent).await?),
                     ..PayoutFilter::default()
                 };
-                let (start, rows) = (
-                    ids.len(),
-                    self.hot
-                        .store
-                        .payouts(&filter, count(MAX_RECIPIENTS))
-                        .await?,
+                let rows = self
+                    .hot
+                    .store
+                    .payouts(&filter, count(MAX_RECIPIENTS))
+                    .await?;
+                charges.extend(
+                    rows.iter()
+                        .map(|it| (it.id, Charge::Raise(share(added, 0, rows.len())))),
                 );
-                ids.extend(rows.iter().map(|it| it.id));
-                ranges.extend((is_child && !rows.is_empty()).then_some((parent, start..ids.len())));
+                shares.extend((is_child && !rows.is_empty()).then_some((parent, part)));
             }
             if preview.is_automatic {
-                let replaced = purpose
-                    .bumped()
-                    .and_then(|it| wallet.find_progress(it)?.fee_sat);
-                self.check(
-                    &ids,
-                    fee.saturating_sub(replaced.unwrap_or(0)),
-                    Charge::Raise,
-                )
-                .await?;
+                self.check(&charges).await?;
             }
-            Ok(ranges
-                .into_iter()
-                .map(|(parent, range)| (parent, range.map(|at| share(fee, at, ids.len())).sum()))
-                .collect())
+            Ok(shares)
         })
     }
 
-    async fn check(self, ids: &[i64], fee: u64, charge: fn(u64) -> Charge) -> Result<(), HotError> {
-        let charge = charge(share(fee, 0, ids.len().max(1)));
-        match self.hot.store.charge(ids, charge).await? {
+    async fn check(self, charges: &HashMap<i64, Charge>) -> Result<(), HotError> {
+        match self.hot.store.charge(charges).await? {
             Some((id, reason)) => Err(PayoutError::OverLimit(id, reason).into()),
             None => Ok(()),
         }
+    }
+
+    /// Describes an unconfirmed batch whose retry or fee bump waits for an approval.
+    pub(super) fn batch_at_limit(self) -> BoxFuture<'w, Result<Option<String>, HotError>> {
+        Box::pin(async move {
+            for (id, reason) in self.hot.store.refusals().await? {
+                match self.find(id, None).await?.state {
+                    PayoutState::Confirmed => self.hot.store.clear_refusals(id).await?,
+                    PayoutState::Cancelled => {}
+                    _ => {
+                        return Ok(Some(format!(
+                            "a batch gets no retry or higher fee until payout {id} is approved: {reason}"
+                        )));
+                    }
+                }
+            }
+            Ok(None)
+        })
     }
 
     /// Returns what the children of a batch that are in the history pay for it.
@@ -125,8 +155,20 @@ pub(super) fn share(fee: u64, position: usize, count: usize) -> u64 {
     fee / count as u64 + u64::from((position as u64) < fee % count as u64)
 }
 
-/// Returns a transaction and its ancestors, as far as the wallet knows them to be unconfirmed.
-fn unconfirmed_chain(wallet: &Wallet, txid: Txid) -> BTreeSet<Txid> {
+/// Divides a fee among transactions in proportion to their sizes.
+fn divide(mut fee: u64, sizes: &[(Txid, u64)]) -> Shares {
+    let mut left: u64 = sizes.iter().map(|(_, size)| size).sum();
+    let parts = sizes.iter().map(|&(txid, size)| {
+        let part = fee / left * size + fee % left * size / left;
+        (fee, left) = (fee - part, left - size);
+        (txid, part)
+    });
+    parts.collect()
+}
+
+/// Returns the wallet's unconfirmed payments among a transaction and its ancestors, with their sizes.
+fn unconfirmed_payments(wallet: &Wallet, txid: Txid) -> Vec<(Txid, u64)> {
+    let mut payments = Vec::new();
     let (mut chain, mut waiting) = (BTreeSet::new(), vec![txid]);
     while let Some(next) = waiting.pop() {
         if !wallet.is_in_block(next)
@@ -134,7 +176,10 @@ fn unconfirmed_chain(wallet: &Wallet, txid: Txid) -> BTreeSet<Txid> {
             && chain.insert(next)
         {
             waiting.extend(transaction.input.iter().map(|it| it.previous_output.txid));
+            if wallet.spends_own_coins(&transaction) && wallet.has_recipient(&transaction) {
+                payments.push((next, transaction.vsize() as u64));
+            }
         }
     }
-    chain
+    payments
 }
