@@ -280,6 +280,15 @@ def test_the_statement_books_a_cancellation_as_its_fee_and_payees_survive_an_exp
     assert all("Anna" in person.hot("-w", "copy", "history", it) for it in ("--by-recipient", "--statement"))
 
 
+def test_the_statement_books_a_bumped_cancellation_and_orders_its_payment_by_date(network, hot):
+    hot.bump(hot.cancel(hot.pay(SOMEBODY, 70_000)), fee_rate=20)
+    network.advance_time(3600)
+    network.mine()
+    *earlier, last = hot.call("GET", "/history/statement?order=oldest")["rows"]
+    assert (last["kind"], last["balance_change_sat"]) == ("cancellation", -cost(hot))
+    assert [it["signed_sat"] for it in earlier if it["kind"] != "deposit"] == [70_000]
+
+
 def test_a_contract_shows_how_certain_its_coins_are_and_warns_of_a_delay(tmp_path):
     with Network.up(tmp_path, "--test", "--engine", "raft", "--wallet", "shop=1btc") as network:
         shop, service = network.wallet("shop"), Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])

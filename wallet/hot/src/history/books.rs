@@ -86,9 +86,18 @@ impl Statement {
     pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection) -> Self {
         let (mut statement, period) = (Self::default(), selection.period());
         rows.retain(|it| it.time <= *period.end());
-        // The times of blocks can be ahead of the wallet's clock.
-        rows.sort_by_key(|it| (it.height.unwrap_or(u32::MAX), it.time));
-        for row in rows {
+        rows.sort_by_key(|it| it.time);
+        // The times of blocks can be ahead of the wallet's clock, so only a row that waits for no block is placed by its time.
+        let mut reached = 0;
+        let mut rows = Vec::from_iter(rows.into_iter().map(|row| {
+            reached = reached.max(row.height.unwrap_or(0));
+            let height = row
+                .height
+                .or((row.kind == StatementKind::Signed).then_some(reached));
+            (height.unwrap_or(u32::MAX), row)
+        }));
+        rows.sort_by_key(|(height, _)| *height);
+        for (_, row) in rows {
             statement.closing.apply(&row);
             if period.contains(&row.time) {
                 statement.rows.push(row);

@@ -29,6 +29,8 @@ struct Sources {
     stake: HashMap<Txid, (Transaction, StatementEntry)>,
     signed: BTreeSet<Txid>,
     cancellations: HashSet<Txid>,
+    /// The transaction that each fee bump replaces.
+    bumps: HashMap<Txid, Txid>,
 }
 
 impl HotWallet {
@@ -135,6 +137,8 @@ impl Sources {
             before = Some(last.id);
             for row in rows {
                 self.signed.extend(row.transaction.map(|_| row.txid));
+                self.bumps
+                    .extend(row.request.purpose.bumped().map(|it| (row.txid, it)));
                 self.cancellations.extend(
                     row.request
                         .purpose
@@ -184,7 +188,14 @@ impl Sources {
                 );
             }
         }
-        (rows, &self.signed - &txids)
+        let mut others = &self.signed - &txids;
+        // A replaced child or cancellation has no payee; its change would read as a payment.
+        others.retain(|txid| {
+            wallet
+                .transaction(*txid)
+                .is_none_or(|it| wallet.has_recipient(&it))
+        });
+        (rows, others)
     }
 
     fn movement<'t>(
@@ -212,7 +223,9 @@ impl Sources {
             },
             has_foreign_input: false,
             is_slashing: false,
-            is_cancellation: self.cancellations.contains(&txid),
+            is_cancellation: std::iter::successors(Some(&txid), |it| self.bumps.get(*it))
+                .take(self.bumps.len() + 1)
+                .any(|it| self.cancellations.contains(it)),
         };
         for input in &transaction.input {
             let coin = input.previous_output;
