@@ -1,6 +1,7 @@
 """Separate services with several upstreams, and what they report when they have none."""
 
 import contextlib
+import re
 import signal
 
 import pytest
@@ -121,6 +122,19 @@ def test_an_explorer_keeps_mined_blocks_that_its_next_node_lacks(site):
     first.process.kill()
     explorer.assert_fails("index", "--reindex")
     assert explorer.get("/api/blocks/tip/height").text == "3"
+
+
+def test_a_payment_reaches_a_node_to_which_the_first_has_no_connection(site):
+    first, second = site.node(), site.node()
+    explorer = site.explorer(first, second)
+    wallet, address = site.wallet(explorer)
+    for block in mine(first, 101, address):
+        second.post("/v1/blocks", first.get(f"/v1/blocks/{block}/raw").body)
+    wait_for("the index", lambda: explorer.get("/api/blocks/tip/height").text == "101")
+    usable = re.compile(r"^synod_upstream_usable.* 1$", re.MULTILINE)
+    wait_for("the probes", lambda: len(usable.findall(explorer.get("/metrics").text)) == 2)
+    txid = pay(wallet).json["txid"]
+    wait_for("both nodes", lambda: all(it.get(f"/v1/transactions/{txid}").status == 200 for it in (first, second)))
 
 
 def test_a_wallet_pays_while_the_explorer_has_no_stream_to_spare(site):

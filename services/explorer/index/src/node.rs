@@ -15,7 +15,7 @@ use synod_api::node::{
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
-use synod_service::upstreams::Nodes;
+use synod_service::upstreams::{Defect, Nodes};
 use tokio::sync::Mutex;
 
 use crate::store::Tip;
@@ -354,7 +354,26 @@ impl Node {
             Err(error) if attempts > 1 && !error.is_transient() => Err(ClientError::Transport(
                 format!("the node was lost, and the next one responded: {error}"),
             )),
-            result => Ok(txid(result?.txid)),
+            result => {
+                let accepted = result?;
+                self.relay(&raw);
+                Ok(txid(accepted.txid))
+            }
+        }
+    }
+
+    /// Sends an accepted transaction to the other nodes. A node that has just lost its peers looks current for as
+    /// long as the others have nothing to put into a block.
+    fn relay(&self, raw: &Bytes) {
+        for (node, defect) in self.pool.all().iter().zip(self.pool.defects()) {
+            if !matches!(defect, Some(Defect::Down(_) | Defect::OtherChain { .. }))
+                && node.root() != self.url()
+            {
+                let (node, raw) = (node.clone(), raw.clone());
+                tokio::spawn(async move {
+                    tokio::time::timeout(PAGE_TIMEOUT, node.submit_transaction(raw)).await
+                });
+            }
         }
     }
 

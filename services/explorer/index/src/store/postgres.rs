@@ -23,15 +23,19 @@ use super::StoreError;
 use super::open::{ACQUIRE_TIMEOUT, READERS};
 
 const BEGIN_READ: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
-/// The key of the lock is "synod" in ASCII.
-pub(super) const BEGIN_WRITE: &str = "BEGIN; SELECT pg_advisory_xact_lock(495788715876)";
+/// The key of the lock is "synod" in ASCII. All explorers wait for its holder, so the server gives up on a vanished machine
+/// after three seconds. A busy explorer is safe, since its kernel sends the acknowledgements.
+pub(super) const BEGIN_WRITE: &str = "BEGIN; SET LOCAL tcp_user_timeout = 3000; SET LOCAL tcp_keepalives_idle = 1; \
+    SET LOCAL tcp_keepalives_interval = 1; SELECT pg_advisory_xact_lock(495788715876)";
 /// Every statement uses indexes and lists its tables in join order, so the planner is limited to that. With the
 /// keepalives the server ends the session of a vanished machine after about a minute, which releases its locks.
 const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
     SET join_collapse_limit = 1; SET jit = off; SET client_min_messages = warning; \
     SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 3";
-/// A plan that was cached while a table was small would scan it for every row of a bulk statement.
-const WRITER_SETTINGS: &str = "SET plan_cache_mode = force_custom_plan";
+/// A plan that was cached while a table was small would scan it for every row of a bulk statement. Keepalives
+/// do not apply while data is unacknowledged.
+const WRITER_SETTINGS: &str =
+    "SET plan_cache_mode = force_custom_plan; SET tcp_user_timeout = 60000";
 /// How often the server is pinged, and probed while readers wait for a connection.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
