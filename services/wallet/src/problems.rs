@@ -47,7 +47,7 @@ synod_service::problems! {
 
     /// Why the limits of a token are refused.
     LimitsProblem {
-        /// The limits are empty or out of range, or the scope is not `spend`
+        /// The limits are empty, out of range or need a fee cap, or the scope is not `spend`
         Invalid = 422 => "token-limits",
     }
 

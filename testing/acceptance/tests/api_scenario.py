@@ -194,11 +194,13 @@ class Scenario:
         wallet("revokeWalletToken", token_id=wallet("createWalletToken")["id"])
         for name in "contractStatus", "createTestWallet", "unloadTestWallet", "loadTestWallet", "configurePayouts":
             wallet(name)
+        wallet("configurePayouts", {"max_fee_rate_sat_vb": 50})
         token = wallet("createWalletToken", {"scope": "spend", "label": "shop", "limits": {"per_payment_sat": 10_000}})["token"]
         limited = Api("wallet", {"url": wallet.url, "token": token})
         refunded, retried = (limited("createPayout")["id"] for _ in range(2))
         wallet("rejectPayout", payout=refunded)
         wallet("approvePayout", payout=retried)
+        wallet("configurePayouts", {"max_fee_rate_sat_vb": None})
         wallet("cancelPayout", payout=refunded)
         wallet("mendPayment", txid=wallet("flushPayouts")["payment"]["txid"], mending="cancel")
         self.mine(6)

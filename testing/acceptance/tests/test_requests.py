@@ -279,6 +279,7 @@ def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(sh
 
 
 def limited(shop, **limits):
+    shop.wallet.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 2})
     return Wallet(shop.program.url, shop.wallet.call("POST", "/tokens", {"scope": "spend", "limits": limits})["token"], "shop")
 
 

@@ -40,7 +40,9 @@ def hot(network):
     hot.configure_payouts(paused=True)
 
 
-def grant(network, hot, scope="spend", **limits):
+def grant(network, hot, scope="spend", cap=2, **limits):
+    if limits:
+        hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": cap})
     token = hot.call("POST", "/tokens", {"scope": scope, "label": f"{scope} desk", "limits": limits or None})
     wallet = Wallet(network.endpoints["wallet"]["url"], token["token"], hot.name)
     wallet.secret, wallet.recorded = token["token"], {"id": token["id"], "label": token["label"]}
@@ -87,11 +89,13 @@ def test_split_concurrent_and_repeated_requests_cost_at_most_the_limit(network, 
 def test_a_payout_is_paid_at_the_limit_and_held_one_satoshi_beyond(network, hot):
     shop = grant(network, hot, per_payment_sat=50_000, addresses=[SOMEBODY.upper()])
     network.set_fees(1)
-    for amount_sat, state in (50_000 - 140, "queued"), (50_000 - 141, "pending"):
+    # A batch and a child count as 264 vB at the cap.
+    fitting = 50_000 - 264 * 2
+    for amount_sat, state in (fitting + 1, "queued"), (fitting, "pending"):
         payout = shop.create_payout(SOMEBODY, amount_sat)
         hot.flush_payouts()
         assert shop.payout(payout["id"])["state"] == state
-    assert cost(hot) == 50_000
+    assert cost(hot) == fitting + 141
     assert "address" in shop.create_payout(hot.new_address(), 1000)["hold"]["reason"]
     for limits in {"hold_s": 5}, {"per_day_sat": 1, "hold_s": 0}, {"addresses": [SOMEBODY] * 101}, {"scope": "read", "per_day_sat": 1}:
         assert refusal(grant, network, hot, **limits) == "token-limits"
@@ -148,6 +152,45 @@ def test_a_revocation_holds_the_payouts_of_a_limited_token_only(network, hot):
     assert hot.flush_payouts()["payouts"] == [held["id"]]
 
 
+def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(network, hot):
+    shop = grant(network, hot, per_day_sat=100_000)
+    payout = shop.create_payout(SOMEBODY, 50_000)
+    batch = hot.flush_payouts()["payment"]["txid"]
+    hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
+    hot.cancel(batch)
+    network.mine(6)
+    hot.call("PUT", "/payout-queue", {"retry_failed": True})
+    wait_for("the retry", lambda: hot.payout(payout["id"])["state"] != "failed" or "revoked" in str(hot.payout_queue()["error"]))
+    assert hot.payout(payout["id"])["state"] == "failed"
+    assert refusal(hot.retry_payout, payout["id"]) == "payout-over-limit"
+    decide(hot, "approve", payout)
+    network.mine()
+    wait_for("the approved retry", lambda: hot.payout(payout["id"])["state"] in ("pending", "confirmed"))
+
+
+@pytest.mark.parametrize("limit", ["per_payment_sat", "per_day_sat"])
+def test_a_limit_on_amounts_needs_a_fee_cap(network, hot, limit):
+    held = grant(network, hot, **{limit: 100_000}).create_payout(SOMEBODY, 5000)
+    sent = grant(network, hot, cap=None, addresses=[SOMEBODY]).create_payout(SOMEBODY, 5000)
+    assert hot.flush_payouts()["payouts"] == [sent["id"]]
+    assert "max_fee_rate_sat_vb" in hot.payout(held["id"])["hold"]["reason"]
+    assert refusal(grant, network, hot, cap=None, **{limit: 100_000}) == "token-limits"
+
+
+@pytest.mark.parametrize("limit", ["per_payment_sat", "per_day_sat"])
+def test_small_payouts_do_not_hide_the_inputs_of_a_large_one(network, limit):
+    hot = network.create_wallet(f"small{next(NUMBERS)}")
+    hot.configure_payouts(paused=True)
+    network.wallet("faucet").call("POST", "/payments", {"recipients": [{"address": hot.new_address(), "amount_sat": 10_000}] * 30})
+    network.mine()
+    shop = grant(network, hot, **{limit: 200_000})
+    small = [(hot if limit == "per_day_sat" else shop).create_payout(SOMEBODY, 1000)["id"] for _ in range(9)]
+    # Its 21 inputs cost 2,856 sat.
+    large = shop.create_payout(SOMEBODY, 198_000)
+    assert hot.flush_payouts()["payouts"] == small
+    assert "fees" in hot.payout(large["id"])["hold"]["reason"]
+
+
 def test_fees_are_raised_within_limits_and_for_payments_that_opt_in(network, hot):
     network.faucet(hot.new_address(), FUNDS)
     network.mine()
@@ -173,8 +216,7 @@ def test_fees_are_raised_within_limits_and_for_payments_that_opt_in(network, hot
 
 
 def test_a_limit_covers_what_a_later_batch_pays_for_its_ancestors(network, hot):
-    hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 50})
-    shop = grant(network, hot, per_day_sat=30_000)
+    shop = grant(network, hot, cap=50, per_day_sat=30_000)
     for _ in range(5):
         shop.create_payout(SOMEBODY, 1000)
         hot.flush_payouts()
@@ -185,9 +227,8 @@ def test_a_limit_covers_what_a_later_batch_pays_for_its_ancestors(network, hot):
 
 
 def test_a_payout_at_its_limit_does_not_keep_others_below_the_cap(network, hot):
-    hot.call("PUT", "/payout-queue", {"max_fee_rate_sat_vb": 30})
-    shop = grant(network, hot, per_payment_sat=50_000)
-    _, fitting = (shop.create_payout(SOMEBODY, it)["id"] for it in (49_800, 45_500))
+    shop = grant(network, hot, cap=30, per_payment_sat=50_000)
+    _, fitting = (shop.create_payout(SOMEBODY, it)["id"] for it in (49_800, 50_000 - 264 * 30))
     other = hot.create_payout(SOMEBODY, 1_000_000)["id"]
     batch = hot.flush_payouts()
     assert batch["payouts"] == [fitting, other]

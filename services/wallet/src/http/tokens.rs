@@ -14,7 +14,7 @@ use synod_wallet_offline::commands::address::parse_address;
 use crate::{
     AppState,
     bodies::{idempotency_key, label},
-    error::of_failure,
+    error::{of_failure, of_hot},
     problems::{LabelProblem, LimitsProblem, TokenProblem, WalletProblem},
 };
 
@@ -83,6 +83,15 @@ pub(crate) async fn create(
     body.label = label(body.label)?;
     if let Some(limits) = &mut body.limits {
         normalize(limits, body.scope)?;
+        if limits.per_payment_sat.or(limits.per_day_sat).is_some() {
+            let wallet = state.wallets.find(&name).await?;
+            let queue = wallet.hot().payouts().queue().await.map_err(of_hot)?;
+            if queue.settings.max_fee_rate_sat_vb.is_none() {
+                return Err(LimitsProblem::Invalid.error(format!(
+"A limit includes fees, so it needs a fee cap. First set `max_fee_rate_sat_vb` with PUT /v1/wallets/{name}/payout-queue."
+)));
+            }
+        }
     }
     let key = idempotency_key(&headers)?;
     let credentials = headers

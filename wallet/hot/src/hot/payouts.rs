@@ -83,7 +83,7 @@ pub enum PayoutError {
     /// A payout that was to be approved or rejected needs no decision.
     #[error("payout {0} is not held; it may have been decided or cancelled, or have expired")]
     NotHeld(i64),
-    /// A fee would take this payout beyond a limit of its token.
+    /// A fee would take this payout beyond a limit of its token, or that token was revoked.
     #[error("nothing was signed, because payout {0} needs approval: {1}")]
     OverLimit(i64, String),
     /// A limited token was to cancel the payout of another caller.

@@ -14,26 +14,25 @@ pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
 /// The period of a daily limit, and the default duration of a hold, in seconds.
 const DAY: u32 = 24 * 3600;
 const REVOKED: &str = "its token was revoked";
+const UNCAPPED: &str = "its token's limits need the queue's `max_fee_rate_sat_vb`";
 
 /// A payout's share of the fee of a new transaction, in satoshis.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Charge {
-    /// Of the batch that it is selected for, and of that batch with a child at the queue's maximum fee rate.
-    Selection { share: u64, allowance: u64 },
-    /// Of a batch, which excludes its earlier attempts.
-    Attempt(u64),
+    /// Of a batch, which excludes its earlier attempts, and of that batch with a child at the queue's maximum fee rate.
+    Attempt { share: u64, allowance: Option<u64> },
     /// Of what a child or a replacement adds.
     Raise(u64),
 }
 
 impl Store {
-    /// Counts a fee toward the limits of some payouts. If that takes any beyond a limit, nothing is counted, the queued ones
+    /// Counts a fee toward the limits of some payouts. If any needs approval for it, nothing is counted, the queued ones
     /// among those are held, and the first is returned with its reason.
     pub(crate) async fn charge(
         &self,
         charges: &HashMap<i64, Charge>,
     ) -> Result<Option<(i64, String)>, StoreError> {
-        let query = "SELECT * FROM payouts WHERE id IN (SELECT value FROM json_each(?)) \
+        let query = "SELECT *, limited_by IN revoked_tokens AS is_revoked FROM payouts WHERE id IN (SELECT value FROM json_each(?)) \
             AND limited_by IS NOT NULL AND decision IS NULL ORDER BY id";
         let update = "UPDATE payouts SET charged_sat = value ->> 1, allowance_sat = value ->> 2, charged_at = unixepoch(), refusal = NULL \
             FROM json_each(?) WHERE payouts.id = value ->> 0";
@@ -46,15 +45,26 @@ impl Store {
             let (mut used, mut fees, mut refusal) = (HashMap::new(), Vec::new(), None);
             for row in rows {
                 let (id, token): (i64, String) = (row.try_get("id")?, row.try_get("limited_by")?);
-                let (earlier, allowance): (u64, u64) =
-                    (row.try_get("charged_sat")?, row.try_get("allowance_sat")?);
-                let (fee, allowance) = match charges[&id] {
-                    Charge::Selection { share, allowance } => (share, allowance),
-                    Charge::Attempt(share) if row.try_get::<&str, _>("stage")? == "queued" => {
-                        (share, allowance)
+                let limits: TokenLimits = row::json("payouts", "limits", &row)?;
+                let (earlier, allowed): (u64, u64) = match row.try_get::<&str, _>("stage")? {
+                    "queued" => (0, 0),
+                    _ => (row.try_get("charged_sat")?, row.try_get("allowance_sat")?),
+                };
+                let (fee, allowance, obstacle) = match charges[&id] {
+                    Charge::Attempt { share, allowance } => {
+                        let needs_cap = limits.per_payment_sat.or(limits.per_day_sat).is_some();
+                        let obstacle = if row.try_get::<bool, _>("is_revoked")? {
+                            Some(REVOKED)
+                        } else {
+                            (needs_cap && allowance.is_none()).then_some(UNCAPPED)
+                        };
+                        (
+                            share.max(earlier),
+                            allowance.unwrap_or(0).max(allowed),
+                            obstacle,
+                        )
                     }
-                    Charge::Attempt(share) => (share.max(earlier), allowance),
-                    Charge::Raise(share) => (share + earlier, allowance),
+                    Charge::Raise(share) => (share + earlier, allowed, None),
                 };
                 let counted = fee.max(allowance);
                 let mut total = match used.get(&token) {
@@ -62,8 +72,9 @@ impl Store {
                     None => signed_today(connection, &token, &ids).await?,
                 };
                 let cost = row.try_get::<u64, _>("amount_sat")? + counted;
-                if let Some(reason) = excess(&row::json("payouts", "limits", &row)?, cost, total) {
-                    let reason = format!("with up to {counted} sat of fees {reason}");
+                let exceeded = excess(&limits, cost, total)
+                    .map(|it| format!("with up to {counted} sat of fees {it}"));
+                if let Some(reason) = obstacle.map(str::to_owned).or(exceeded) {
                     hold(connection, id, &reason).await?;
                     sqlx::query(
                         "UPDATE payouts SET refusal = ? WHERE id = ? AND stage = 'batched'",

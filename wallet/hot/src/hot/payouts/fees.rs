@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use futures_util::future::BoxFuture;
 use synod_api::wallet::{PayoutSettings, PayoutState};
 use synod_wallet_core::{
-    bitcoin::Txid,
+    bitcoin::{FeeRate, Transaction, TxOut, Txid},
     wallet::{MAX_RECIPIENTS, Payment, Wallet},
 };
 
@@ -35,23 +35,15 @@ impl<'w> Payouts<'w> {
             return Ok(false);
         }
         let payment = with_recipients(terms, payouts);
+        let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?;
         let built = self.hot.read_recent(|it| {
             let psbt = it.build_payment(&payment).ok()?;
-            psbt.fee()
-                .ok()
-                .zip(it.size_with_child(&psbt.unsigned_tx).ok())
+            let fee = psbt.fee().ok()?.to_sat();
+            Some(attempt_charges(it, &psbt.unsigned_tx, payouts, fee, cap))
         });
-        let Some((fee, size)) = built.await? else {
+        let Some(charges) = built.await? else {
             return Ok(false);
         };
-        // One more virtual byte covers the rounding of each later share.
-        let allowance = configured_fee_rate(settings.max_fee_rate_sat_vb)?
-            .and_then(|cap| cap.fee_vb(share(size, 0, payouts.len()) + 1));
-        let charge = Charge::Selection {
-            share: share(fee.to_sat(), 0, payouts.len()),
-            allowance: allowance.unwrap_or_default().to_sat(),
-        };
-        let charges = payouts.iter().map(|it| (it.id, charge)).collect();
         Ok(self.hot.store.charge(&charges).await?.is_some())
     }
 
@@ -69,11 +61,10 @@ impl<'w> Payouts<'w> {
                 &preview.request.purpose,
             );
             if let Purpose::Batch(batch) = purpose {
-                let ids = &batch.payouts;
-                let charges = ids
-                    .iter()
-                    .map(|id| (*id, Charge::Attempt(share(fee, 0, ids.len()))))
-                    .collect();
+                let rows = self.hot.store.find_payouts(&batch.payouts).await?;
+                let cap = configured_fee_rate(self.queue().await?.settings.max_fee_rate_sat_vb)?;
+                let charges =
+                    attempt_charges(wallet, &preview.review.psbt().unsigned_tx, &rows, fee, cap);
                 self.check(&charges).await?;
             }
             let Some(txid) = purpose.bumped().or(purpose.amended(Amendment::Cpfp)) else {
@@ -100,10 +91,11 @@ impl<'w> Payouts<'w> {
                     .store
                     .payouts(&filter, count(MAX_RECIPIENTS))
                     .await?;
-                charges.extend(
-                    rows.iter()
-                        .map(|it| (it.id, Charge::Raise(share(added, 0, rows.len())))),
-                );
+                if let Some(batch) = wallet.transaction(parent) {
+                    for (id, share, _) in limited_shares(wallet, &batch, &rows, added) {
+                        charges.insert(id, Charge::Raise(share));
+                    }
+                }
                 shares.extend((is_child && !rows.is_empty()).then_some((parent, part)));
             }
             if preview.is_automatic {
@@ -148,6 +140,64 @@ impl<'w> Payouts<'w> {
         let current = self.hot.find_history_entries(&txids).await?;
         Ok(current.keys().filter_map(|it| children.get(it)).sum())
     }
+}
+
+/// Returns what a new batch counts toward the limits of its payouts.
+fn attempt_charges(
+    wallet: &Wallet,
+    batch: &Transaction,
+    payouts: &[PayoutRow],
+    fee: u64,
+    cap: Option<FeeRate>,
+) -> HashMap<i64, Charge> {
+    let shares = limited_shares(wallet, batch, payouts, fee);
+    let charges = shares.into_iter().map(|(id, share, size)| {
+        // One more virtual byte covers the rounding of each later share.
+        let allowance = cap.and_then(|it| Some(it.fee_vb(size + 1)?.to_sat()));
+        (id, Charge::Attempt { share, allowance })
+    });
+    charges.collect()
+}
+
+/// Returns the id of each limited payout, its share of a fee, and its virtual bytes of the batch and one child.
+///
+/// Security: any token may have caused all inputs, so each counts with everything but the outputs of others. Its own payouts
+/// divide that by amount, so that small ones do not lower the share of a large one.
+fn limited_shares(
+    wallet: &Wallet,
+    batch: &Transaction,
+    payouts: &[PayoutRow],
+    fee: u64,
+) -> Vec<(i64, u64, u64)> {
+    let output_size =
+        |it: &PayoutRow| (TxOut::NULL.size() + it.address.script_pubkey().len()) as u64;
+    let size = wallet
+        .size_with_child(batch)
+        .unwrap_or(batch.vsize() as u64);
+    let common = size.saturating_sub(payouts.iter().map(output_size).sum());
+    let mut tokens: HashMap<_, Vec<&PayoutRow>> = HashMap::new();
+    for payout in payouts {
+        if let (Some(token), Some(_), None) =
+            (&payout.request.token, &payout.limits, &payout.decision)
+        {
+            tokens.entry(&token.id).or_default().push(payout);
+        }
+    }
+    let mut shares = Vec::new();
+    for own in tokens.into_values() {
+        let total: u64 = own.iter().map(|it| it.amount.to_sat()).sum();
+        for payout in own {
+            let part = output_size(payout) + scale(common, payout.amount.to_sat(), total);
+            shares.push((payout.id, scale(fee, part, size), part));
+        }
+    }
+    shares
+}
+
+/// Returns a fraction of a value, rounded up.
+fn scale(value: u64, part: u64, whole: u64) -> u64 {
+    u64::try_from((u128::from(value) * u128::from(part)).div_ceil(u128::from(whole)))
+        .unwrap_or(value)
 }
 
 /// Returns one of `count` shares that add up to a fee. The first is the largest.
