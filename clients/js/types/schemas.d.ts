@@ -185,7 +185,10 @@ export interface components {
         };
         /** @description Makes a contract: `POST /v1/contracts`, from a template or from a policy. */
         CompileContract: {
-            /** @description How long the hot key, the heir or the sender has to wait: `144` (blocks), `12h`, `30d`. */
+            /**
+             * @description How long the hot key, the heir or the sender has to wait: `144` (blocks), `12h`, `30d`; or a deadline in UTC,
+             *     such as `2030-01-31T12:00`. Only a deadline is independent of how fast blocks are made.
+             */
             delay?: string | null;
             /** @description The SHA256 of the secret of a swap, in hex. */
             hash?: string | null;
@@ -286,10 +289,18 @@ export interface components {
             confirmations: number;
             /** @description True when members or validators have made its block final. */
             final: boolean;
+            /**
+             * Format: int64
+             * @description When the wallet first saw it or a deposit that it bumps in the mempool, else its block's time, in Unix seconds.
+             */
+            first_seen_at?: number | null;
             /** @description The output as `TXID:VOUT`. A fee bump drops it and makes another deposit. */
             id: string;
+            /** @description True for a block reward that cannot be spent yet; absent otherwise. An event reports when it matures. */
+            immature?: boolean;
             /** @description The label of that address. */
             label?: string | null;
+            payment_id?: components["schemas"]["HashHex"] | null;
             /** @description Its state. */
             state: components["schemas"]["DepositState"];
         };
@@ -762,10 +773,13 @@ export interface components {
              * @description When it was queued, in Unix seconds.
              */
             created_at: number;
-            /** @description Why it is `unsent` or `failed`, or is `queued` and set aside. */
+            decision?: components["schemas"]["PayoutDecision"] | null;
+            /** @description Why it is `unsent` or `failed`, or is `queued` and set aside or held. */
             error?: string | null;
+            fee_share_sat?: components["schemas"]["AmountSat"] | null;
             /** @description True when members or validators have made its block final. */
             final: boolean;
+            hold?: components["schemas"]["PayoutHold"] | null;
             /**
              * Format: int64
              * @description Its number in this wallet.
@@ -780,6 +794,7 @@ export interface components {
             payment_id?: components["schemas"]["HashHex"] | null;
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
+            requested_by?: components["schemas"]["TokenName"] | null;
             /** @description Its state. */
             state: components["schemas"]["PayoutState"];
             txid?: components["schemas"]["HashHex"] | null;
@@ -796,6 +811,27 @@ export interface components {
             /** @description The ids of its payouts; empty if there was nothing to pay. */
             payouts: number[];
         };
+        /** @description The approval or rejection of a payout. */
+        PayoutDecision: {
+            /** @description False for a rejection. */
+            approved: boolean;
+            /**
+             * Format: int64
+             * @description When it was made, in Unix seconds.
+             */
+            decided_at: number;
+            decided_by?: components["schemas"]["TokenName"] | null;
+        };
+        /** @description Why a payout waits for approval. */
+        PayoutHold: {
+            /**
+             * Format: int64
+             * @description When it is cancelled without a decision, in Unix seconds.
+             */
+            expires_at: number;
+            /** @description The reason, in words. */
+            reason: string;
+        };
         /** @description A wallet's payout queue: `GET /v1/wallets/{name}/payout-queue`. */
         PayoutQueue: {
             /**
@@ -805,6 +841,11 @@ export interface components {
             due_at?: number | null;
             /** @description Why the queued payouts or a batch are delayed. */
             error?: string | null;
+            /**
+             * Format: int64
+             * @description The queued payouts that wait for approval; absent if there are none.
+             */
+            held?: number | null;
             /** @description Whether the service needs the wallet's passphrase before it can pay; absent on the command line. */
             locked?: boolean | null;
             /**
@@ -823,6 +864,8 @@ export interface components {
             set_aside?: number;
             /** @description Its settings. */
             settings: components["schemas"]["PayoutSettings"];
+            shortfall_sat?: components["schemas"]["AmountSat"] | null;
+            sweep?: components["schemas"]["SurplusSweep"] | null;
             /**
              * @description Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
              *     are held. Absent if there are none.
@@ -1057,6 +1100,20 @@ export interface components {
              * @description The number of transactions that involve the script.
              */
             tx_count: number;
+        };
+        /** @description Where a wallet's surplus goes: `PUT /v1/wallets/{name}/payout-queue/sweep`. */
+        SurplusSweep: {
+            /** @description What the wallet keeps beyond its queued payouts. */
+            above_sat: components["schemas"]["AmountSat"];
+            /** @description The name of a watch-only wallet of this service. */
+            to: string;
+        };
+        /** @description A wallet token, as a request or a decision records it. */
+        TokenName: {
+            /** @description The token's id. */
+            id: string;
+            /** @description Its label. */
+            label?: string | null;
         };
         /**
          * @description The status of a wallet transaction.
@@ -1419,6 +1476,7 @@ export interface components {
             recipients: components["schemas"]["PaymentRecipient"][];
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
+            requested_by?: components["schemas"]["TokenName"] | null;
             /** @description Its state. */
             state: components["schemas"]["WithdrawalState"];
             txid?: components["schemas"]["HashHex"] | null;
@@ -1478,6 +1536,8 @@ export type PaymentDirection = components['schemas']['PaymentDirection'];
 export type PaymentRecipient = components['schemas']['PaymentRecipient'];
 export type Payout = components['schemas']['Payout'];
 export type PayoutBatch = components['schemas']['PayoutBatch'];
+export type PayoutDecision = components['schemas']['PayoutDecision'];
+export type PayoutHold = components['schemas']['PayoutHold'];
 export type PayoutQueue = components['schemas']['PayoutQueue'];
 export type PayoutSettings = components['schemas']['PayoutSettings'];
 export type PayoutState = components['schemas']['PayoutState'];
@@ -1494,6 +1554,8 @@ export type ScriptStats = components['schemas']['ScriptStats'];
 export type SpentContract = components['schemas']['SpentContract'];
 export type StakeNotice = components['schemas']['StakeNotice'];
 export type Stats = components['schemas']['Stats'];
+export type SurplusSweep = components['schemas']['SurplusSweep'];
+export type TokenName = components['schemas']['TokenName'];
 export type TransactionState = components['schemas']['TransactionState'];
 export type Tx = components['schemas']['Tx'];
 export type TxStatus = components['schemas']['TxStatus'];

@@ -150,6 +150,13 @@ class PaymentRecipient(TypedDict):
     vout: int
 
 
+class PayoutHold(TypedDict):
+    """Why a payout waits for approval."""
+
+    expires_at: int
+    reason: str
+
+
 class PayoutSettings(TypedDict):
     """When and how a queue is paid."""
 
@@ -216,6 +223,20 @@ class Stats(TypedDict):
     spent_txo_count: int
     spent_txo_sum: int
     tx_count: int
+
+
+class SurplusSweep(TypedDict):
+    """Where a wallet's surplus goes: `PUT /v1/wallets/{name}/payout-queue/sweep`."""
+
+    above_sat: int
+    to: str
+
+
+class TokenName(TypedDict):
+    """A wallet token, as a request or a decision records it."""
+
+    id: str
+    label: NotRequired[str | None]
 
 
 class TxStatus(TypedDict):
@@ -357,8 +378,11 @@ class Deposit(TypedDict):
     amount_sat: int
     confirmations: int
     final: bool
+    first_seen_at: NotRequired[int | None]
     id: str
+    immature: NotRequired[bool]
     label: NotRequired[str | None]
+    payment_id: NotRequired[str | None]
     state: Literal['pending', 'confirmed', 'settled', 'dropped']
 
 
@@ -492,25 +516,12 @@ class PaymentBody(TypedDict):
     vsize: int
 
 
-class Payout(TypedDict):
-    """A payout: `GET /v1/wallets/{name}/payouts/{payout}`."""
+class PayoutDecision(TypedDict):
+    """The approval or rejection of a payout."""
 
-    address: str
-    amount_sat: int
-    confirmations: int
-    created_at: int
-    error: NotRequired[str | None]
-    final: bool
-    id: int
-    label: NotRequired[str | None]
-    metadata: NotRequired[dict[str, str]]
-    payment_id: NotRequired[str | None]
-    request_id: NotRequired[str | None]
-    state: Literal[
-        'queued', 'cancelled', 'draft', 'unsent', 'pending', 'confirmed', 'failed'
-    ]
-    txid: NotRequired[str | None]
-    vout: NotRequired[int | None]
+    approved: bool
+    decided_at: int
+    decided_by: NotRequired[TokenName | None]
 
 
 class PayoutQueue(TypedDict):
@@ -518,12 +529,15 @@ class PayoutQueue(TypedDict):
 
     due_at: NotRequired[int | None]
     error: NotRequired[str | None]
+    held: NotRequired[int | None]
     locked: NotRequired[bool | None]
     queued: int
     queued_sat: int
     restored: NotRequired[bool]
     set_aside: NotRequired[int]
     settings: PayoutSettings
+    shortfall_sat: NotRequired[int | None]
+    sweep: NotRequired[SurplusSweep | None]
     unexplained_spends: NotRequired[list[str]]
 
 
@@ -663,19 +677,9 @@ class Withdrawal(TypedDict):
     metadata: dict[str, str]
     recipients: list[PaymentRecipient]
     request_id: NotRequired[str | None]
+    requested_by: NotRequired[TokenName | None]
     state: Literal['draft', 'unsent', 'pending', 'confirmed', 'suspended', 'cancelled']
     txid: NotRequired[str | None]
-
-
-class AccountEvent(TypedDict):
-    """A change of a deposit, withdrawal or payout, with that object as it was then."""
-
-    created_at: int
-    deposit: NotRequired[Deposit | None]
-    id: str
-    payout: NotRequired[Payout | None]
-    type: str
-    withdrawal: NotRequired[Withdrawal | None]
 
 
 class FullPaymentBody(PaymentBody):
@@ -689,6 +693,31 @@ class FullWalletPayment(WalletPayment):
 
     payment_id: str
     psbt: NotRequired[str | None]
+
+
+class Payout(TypedDict):
+    """A payout: `GET /v1/wallets/{name}/payouts/{payout}`."""
+
+    address: str
+    amount_sat: int
+    confirmations: int
+    created_at: int
+    decision: NotRequired[PayoutDecision | None]
+    error: NotRequired[str | None]
+    fee_share_sat: NotRequired[int | None]
+    final: bool
+    hold: NotRequired[PayoutHold | None]
+    id: int
+    label: NotRequired[str | None]
+    metadata: NotRequired[dict[str, str]]
+    payment_id: NotRequired[str | None]
+    request_id: NotRequired[str | None]
+    requested_by: NotRequired[TokenName | None]
+    state: Literal[
+        'queued', 'cancelled', 'draft', 'unsent', 'pending', 'confirmed', 'failed'
+    ]
+    txid: NotRequired[str | None]
+    vout: NotRequired[int | None]
 
 
 class PayoutBatch(TypedDict):
@@ -719,6 +748,17 @@ class Tx(TypedDict):
     vin: list[Vin]
     vout: list[Vout]
     weight: int
+
+
+class AccountEvent(TypedDict):
+    """A change of a deposit, withdrawal or payout, with that object as it was then."""
+
+    created_at: int
+    deposit: NotRequired[Deposit | None]
+    id: str
+    payout: NotRequired[Payout | None]
+    type: str
+    withdrawal: NotRequired[Withdrawal | None]
 
 
 class FullWalletEventState(TypedDict):
