@@ -36,7 +36,8 @@ for name; do
     root=/run/$name/root
     cp --remove-destination /run/hosts "$root/etc/hosts"
     rm -f "$root/etc/resolv.conf"
-    for other; do ln -s "/proc/1/root/run/$other/root" "$root/run/machines/$other"; done
+    outside=/proc/1/root
+    for other; do ln -s "$outside/run/$other/root" "$root/run/machines/$other"; done
 done
 echo booted
 # While bash waits for the end of its input, it reaps orphans.

@@ -62,7 +62,7 @@ class Lan:
         self.process, self.names = f"/proc/{pid}", names
 
     def path(self, host, path):
-        return pathlib.Path(f"{self.process}/root/run/{host}/root{path}")
+        return pathlib.Path(self.process, "root", f"run/{host}/root{path}")
 
     def address(self, host):
         return f"192.168.77.{self.names.index(host) + 1}"

@@ -156,7 +156,7 @@ def start_open_nodes(lan, options, peers_of):
 def found_pow(lan):
     """Each machine mines for its own node, which is given only the founder's address."""
     start_open_nodes(lan, "--engine pow --block-time 2s --hash-rate 1000", peers_of=["one"])
-    payout = lan.run("one", "cat /root/shop.address")
+    payout = lan.run("one", "cat ~/shop.address")
     for host in lan.names:
         lan.enable(host, "miner", payout=payout, payout_from=f"20={SOMEBODY}", threads=1, cpu_share=1)
 
