@@ -148,12 +148,16 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         .update(accounts)
         .await
         .expect("indexed");
+    let mut deposits = accounts.deposits(&all()).await.expect("deposits");
+    for deposit in &mut deposits.items {
+        deposit.first_seen_at = deposit.first_seen_at.and(Some(0));
+    }
     json!({
         "payments": payments,
         "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
         "order": (oldest, total, confirmed),
         "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels")),
-        "deposits": accounts.deposits(&all()).await.expect("deposits"),
+        "deposits": deposits,
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })
 }
