@@ -6,7 +6,7 @@ use synod_chainspec::{ChainSpec, EngineKind};
 use synod_mempool::Options;
 use synod_node_core::{Admission, Durability, FoundWork, Node, SubmittedTransaction};
 use synod_primitives::{
-    Amount, Block, OutPoint, PeerId, Script, Transaction, TxIn, TxOut, Witness, hex, sha256,
+    Amount, Block, Height, OutPoint, PeerId, Script, Transaction, TxIn, TxOut, Witness, hex, sha256,
 };
 use synod_testkit::{
     Author, Bond, Payer, SealedSpec, bootstrap_signer, member_key, open_in_memory,
@@ -67,11 +67,14 @@ impl BaseChain {
     }
 
     /// As [`BaseChain::with_unsigned_payments`], with a version of the stake rules and bonds that the coins outweigh.
+    ///
+    /// `amended_after` blocks, the network adopts the recommended terms and grows from one seat per signer to almost two.
     pub(crate) fn for_stake_changes(
         engine: &'static EngineKind,
         signers: u8,
         coins: u32,
         rules: u32,
+        amended_after: Option<u32>,
     ) -> Self {
         let least = SMALL_BOND_SAT / 10;
         let mut settings =
@@ -82,11 +85,27 @@ impl BaseChain {
             // Short epochs fit several handovers into a run.
             "epoch_slots = 4\n".to_owned()
         };
+        if amended_after.is_some() && !engine.has_elections {
+            settings += &format!("max_validators = {signers}\n");
+        }
         let bonds = (1..=signers).map(|seed| Bond {
             seed,
             amount_sat: SMALL_BOND_SAT,
         });
-        Self::build(staked_spec(engine, settings, bonds.collect()), coins, None)
+        let mut spec = staked_spec(engine, settings, bonds.collect());
+        if let Some(blocks) = amended_after {
+            let height = Height(spec.bootstrap_height().0.saturating_add(blocks));
+            let seats = (2 * u32::from(signers) - 1).min(101);
+            let terms = [
+                "recommended".to_owned(),
+                "reward_interval_blocks=5".to_owned(),
+                format!("seats={seats}"),
+            ];
+            spec = spec
+                .amended(height, &terms)
+                .expect("rules version 3 takes these terms");
+        }
+        Self::build(spec, coins, None)
     }
 
     /// Prepares a network of any chain spec whose bootstrap is sealed by the test kit's key, or mined.

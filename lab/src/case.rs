@@ -33,6 +33,8 @@ pub struct Case {
     pub byzantine: u8,
     /// Under pos and dpos, the version of the stake rules. Without it a run has version 1 and fixed stake.
     pub rules: Option<u32>,
+    /// Under rules version 3, the blocks after which seats are added and rewards accrue. A search varies it with the seed.
+    pub amend: Option<u32>,
     /// The random seed.
     pub seed: u64,
     /// The network latency: one of [`Profile::NAMED`].
@@ -179,6 +181,7 @@ impl Case {
                 self.nodes,
                 self.coins(),
                 rules,
+                self.amend,
             ));
         }
         Arc::new(BaseChain::with_unsigned_payments(
@@ -215,15 +218,17 @@ impl fmt::Display for Case {
             nodes,
             byzantine,
             rules,
+            amend,
             seed,
             profile,
             plan,
         } = self;
         let engine = engine.name;
         let rules = rules.map_or_else(String::new, |version| format!(" rules={version}"));
+        let amend = amend.map_or_else(String::new, |blocks| format!(" amend={blocks}"));
         write!(
             f,
-            "{engine}{rules} nodes={nodes} liars={byzantine} seed={seed} profile={profile}: {plan}"
+            "{engine}{rules}{amend} nodes={nodes} liars={byzantine} seed={seed} profile={profile}: {plan}"
         )
     }
 }
@@ -243,6 +248,7 @@ impl FromStr for Case {
             nodes: 4,
             byzantine: 0,
             rules: None,
+            amend: None,
             seed: 1,
             profile: "lan",
             plan: plan
@@ -258,6 +264,7 @@ impl FromStr for Case {
                 "rules" if has_stake(engine) && ["1", "2", "3"].contains(&value) => {
                     case.rules = value.parse().ok();
                 }
+                "amend" => case.amend = Some(value.parse().map_err(|_| wrong())?),
                 "seed" => case.seed = value.parse().map_err(|_| wrong())?,
                 "profile" => {
                     let mut names = Profile::NAMED.into_iter().map(|(name, _)| name);
@@ -270,6 +277,11 @@ impl FromStr for Case {
             return Err(ParseCaseError::Invalid(format!(
                 "a run needs 2 to {MAX_NODES} nodes, at least one of them honest"
             )));
+        }
+        if case.amend.is_some() && case.rules != Some(3) {
+            return Err(ParseCaseError::Invalid(
+                "`amend` needs pos or dpos with `rules=3`".to_owned(),
+            ));
         }
         case.check_steps()?;
         Ok(case)

@@ -39,6 +39,8 @@ pub fn search(
             seed: start.seed.wrapping_add(run),
             ..start.clone()
         };
+        // Blocks 1 to 37 fall within the faults of both short and long runs.
+        case.amend = start.amend.map(|_| 1 + ((case.seed % 7) as u32).pow(2));
         let drawn = fault_plans::draw(&case, byzantine);
         let faults = drawn.faults.len();
         case.byzantine = drawn.byzantine;
@@ -48,13 +50,16 @@ pub fn search(
     })
 }
 
-/// Runs cases of one engine and size. Those with the same number of coins share their first blocks.
+/// Runs cases of one engine and size. Those with the same coins and amendment share their first blocks.
 #[derive(Default)]
-struct Runner(BTreeMap<u32, Arc<BaseChain>>);
+struct Runner(BTreeMap<(u32, Option<u32>), Arc<BaseChain>>);
 
 impl Runner {
     fn first_violation(&mut self, case: &Case) -> Option<Violation> {
-        let base = self.0.entry(case.coins()).or_insert_with(|| case.base());
+        let base = self
+            .0
+            .entry((case.coins(), case.amend))
+            .or_insert_with(|| case.base());
         let report = case.start_on(base).finish();
         report.broken.into_iter().next().map(|(_, it)| it)
     }

@@ -40,7 +40,7 @@ impl StakingRun {
     /// The engine has no stake.
     #[must_use]
     pub fn start(engine: &'static EngineKind) -> Self {
-        let mut spec = BaseChain::for_stake_changes(engine, 4, 0, 2).spec;
+        let mut spec = BaseChain::for_stake_changes(engine, 4, 0, 2, None).spec;
         spec.consensus.subsidy.halving_interval = 210_000;
         spec.consensus
             .bootstrap_seal

@@ -20,6 +20,7 @@ pub mod output;
 pub mod parameters;
 pub mod peer;
 pub mod status;
+pub mod terms;
 pub mod transaction;
 pub mod validator;
 mod validator_details;
@@ -51,6 +52,9 @@ pub use mining::{SubmitWork, Template, TemplateQuery, TemplateTransaction};
 pub use output::{OutputBody, OutputRef, OutputStatus, SpenderBody};
 pub use parameters::{ChainParameters, Retarget};
 pub use peer::{AddPeer, PeerBody, PeerDirection};
+pub use terms::{
+    AccruedReward, AmendedTerm, AmendmentStatus, Amendments, RewardPool, RewardPoolQuery,
+};
 pub use transaction::{
     InputBody, PackageResult, PackageTransaction, PrevoutBody, SubmitTransaction, TestTransaction,
     TransactionBlock, TransactionBody, TransactionOutputBody,

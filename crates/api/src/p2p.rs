@@ -93,6 +93,9 @@ pub struct HandshakeResponse {
     /// The `amendment_height` of the node's chain spec, which the chain id does not cover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amendment_height: Option<u32>,
+    /// All its amendments, including that one. Releases up to 0.5.0 leave this out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub amendments: Vec<crate::node::AmendedTerm>,
 }
 
 impl From<Handshake> for HandshakeResponse {
@@ -100,6 +103,7 @@ impl From<Handshake> for HandshakeResponse {
         Self {
             handshake,
             amendment_height: None,
+            amendments: Vec::new(),
         }
     }
 }

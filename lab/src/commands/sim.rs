@@ -60,6 +60,9 @@ pub struct SearchArgs {
     /// The version of the stake rules, under pos and dpos.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=3))]
     rules: u32,
+    /// Under pos and dpos, amend the terms during the faults: seats are added, and rewards accrue.
+    #[arg(long, conflicts_with = "rules")]
+    amend: bool,
     /// The first seed.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
@@ -87,11 +90,13 @@ pub fn run(command: &SimCommand) -> Result<Output, CommandError> {
 fn find(args: &SearchArgs) -> Result<Output, CommandError> {
     let byzantine = args.byzantine.or(args.liars);
     check_byzantine(byzantine.unwrap_or(0).into(), args.nodes)?;
+    let rules = crate::fault_plans::has_stake(engine(&args.engine)).then_some(args.rules);
     let start = Case {
         engine: engine(&args.engine),
         nodes: args.nodes,
         byzantine: 0,
-        rules: crate::fault_plans::has_stake(engine(&args.engine)).then_some(args.rules),
+        rules,
+        amend: rules.and(args.amend.then_some(1)),
         seed: args.seed,
         profile: profile(&args.profile).0,
         plan: Plan::default(),

@@ -39,9 +39,8 @@ impl Network {
     /// Jailing a healthy delegate can leave the nodes that stay down with a third of the seats, and a handover then
     /// needs them. So they are started if the run has not ended long after its last step.
     fn restore_quorum(&mut self) {
-        let stake = self.spec().consensus.engine.settings().stake();
         let last_step = self.setup.plan.0.last().map_or(0, |(at, _)| *at);
-        if stake.is_some_and(|stake| !stake.has_legacy_rules())
+        if self.spec().terms().founding().has_handover
             && self.now > last_step + self.setup.timeout / 2
             && self.stake.jailed.iter().any(|at| self.node(*at).is_some())
         {

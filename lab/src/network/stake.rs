@@ -168,7 +168,8 @@ impl Network {
         }
     }
 
-    /// After stake changes, checks that each final block adds exactly its subsidy to the unspent and burned outputs.
+    /// After stake changes, checks that each final block adds exactly its subsidy to the unspent and burned outputs and the
+    /// reward pool, and that each node owes exactly the pool.
     pub(super) fn check_supply(&mut self) {
         if self.stake.outputs.is_empty() {
             return;
@@ -184,9 +185,14 @@ impl Network {
             .iter()
             .chain(finals)
             .filter_map(|sent| sent.prepared.block());
-        let mut coins = HashMap::new();
+        let (mut coins, mut pool_sat) = (HashMap::new(), 0);
         let wrong = (1..).map(Height).zip(blocks).find(|(height, block)| {
-            let mut added = 0;
+            let record = rules
+                .stake
+                .as_ref()
+                .and_then(|stake| stake.pool_record(block, *height));
+            let after_sat = record.map_or(0, |record| record.after_sat().cast_signed());
+            let mut added = after_sat - std::mem::replace(&mut pool_sat, after_sat);
             for transaction in block.transactions() {
                 for input in transaction.inputs() {
                     added -= coins.remove(&input.prevout).unwrap_or(0);
@@ -198,7 +204,14 @@ impl Network {
             }
             added != rules.subsidy(*height).sat()
         });
-        if let Some((height, _)) = wrong {
+        let unbalanced = (0..self.count())
+            .filter_map(|at| self.node(at))
+            .find_map(|node| {
+                let pool = node.chain().engine().stake_table()?.pool();
+                let owed_sat: u64 = pool.accounts().map(|(_, account)| account.sat).sum();
+                (owed_sat != pool.balance_sat()).then(|| node.view().height)
+            });
+        if let Some(height) = wrong.map(|(height, _)| height).or(unbalanced) {
             self.record_violation(Violation::SupplyChanged { height });
         }
     }

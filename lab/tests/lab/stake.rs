@@ -199,10 +199,19 @@ fn evidence_slashes_the_earlier_stake_only_and_finality_continues_without_it() {
 
 #[test]
 fn random_faults_with_stake_changes_violate_no_invariant() {
+    search_both_engines("");
+}
+
+#[test]
+fn random_faults_around_an_amendment_violate_no_invariant() {
+    search_both_engines("amend=1");
+}
+
+fn search_both_engines(options: &str) {
     let runs =
         std::env::var("SYNOD_SEARCH_RUNS").map_or(10, |runs| runs.parse().expect("a number"));
     let found = ["pos", "dpos"].map(|engine| {
-        let first = format!("{engine} rules=3 profile=wan")
+        let first = format!("{engine} rules=3 {options} profile=wan")
             .parse()
             .expect("a run");
         search(&first, None, runs, drop).map(|found| format!("{}: {}", found.violation, found.case))

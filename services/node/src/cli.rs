@@ -93,6 +93,7 @@ pub async fn run() -> Result<ExitCode> {
             network,
             file,
         } => create_network(node, &network, &file).await?,
+        Command::Amend(amendment) => println!("{}", tools::amend::run(&amendment)?),
         Command::Recover {
             node,
             remove,

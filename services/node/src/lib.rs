@@ -25,6 +25,7 @@
 //! Depends on the core crates, store, gossip, api and service. Must never know keys, pages or
 //! how a miner searches.
 
+mod amendments;
 pub mod app;
 mod atomic_file;
 pub mod chain;

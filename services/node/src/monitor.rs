@@ -24,11 +24,11 @@ use synod_service::Reloadable;
 
 use self::stability::Stability;
 use self::thresholds::Thresholds;
+use crate::amendments::amendment_mismatch;
 use crate::clock;
 use crate::config::DevControl;
 use crate::http::chain::is_syncing;
 use crate::locks::lock;
-use crate::stake::amendment_mismatch;
 use crate::state::AppState;
 use crate::tls::Certificates;
 

@@ -3,13 +3,13 @@
 //! The chain thread alone drives the engine ([`EngineDriver`]). HTTP handlers and peer sessions
 //! share the [`PendingDuties`] and the [`EvidencePool`] with it.
 
-mod amendment;
 mod bootstrap;
 mod engine_driver;
 mod evidence_pool;
 mod handlers;
 mod member;
 mod messages;
+mod notices;
 mod parts;
 mod pending_duties;
 mod unbonding;
@@ -26,8 +26,6 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::DevControl;
 
-pub use amendment::rules_notices;
-pub(crate) use amendment::{amendment_height, amendment_mismatch, check_amendment};
 pub(crate) use bootstrap::seal_bootstrap_paying;
 pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;
@@ -36,6 +34,7 @@ pub(crate) use handlers::{EvidenceOutcome, handle_evidence, handle_messages, han
 pub(crate) use member::member_duties;
 pub(crate) use messages::Outgoing;
 pub use messages::{Incoming, decode_message};
+pub use notices::rules_notices;
 pub use pending_duties::{MAX_SUBSCRIBED_KEYS, PendingDuties, TooManyKeys};
 
 /// The most messages for peers in the queue; further ones are dropped, which the protocol allows.
@@ -95,6 +94,8 @@ pub struct SlotSchedule {
     pub slot_ms: u64,
     /// The slots of an epoch or round.
     pub epoch_slots: u64,
+    /// The same, or the most `dpos` seats of any amendment: a key may wait that long for its turn.
+    pub cycle_slots: u64,
     /// Whether validators cast votes besides their blocks.
     pub has_votes: bool,
 }
@@ -107,6 +108,7 @@ impl SlotSchedule {
             start_ms: u64::from(rules.start_time).saturating_mul(1000),
             slot_ms: u64::from(rules.slot_s).saturating_mul(1000),
             epoch_slots: engine.settings().slots()?.per_epoch.into(),
+            cycle_slots: rules.terms.latest().cycle_slots.into(),
             has_votes: engine.kind().has_checkpoint_votes,
         })
     }

@@ -1,5 +1,6 @@
 //! The commands of `synod-node` besides `run`.
 
+pub mod amend;
 pub mod backup;
 pub mod check_finality;
 pub mod check_record;

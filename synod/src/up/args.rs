@@ -145,6 +145,9 @@ pub struct UpArgs {
     /// The slots of an epoch under pos; a block is final after two epochs at best [default: 8].
     #[arg(long, value_parser = clap::value_parser!(u32).range(2..=MAX_EPOCH_SLOTS))]
     pub epoch_slots: Option<u32>,
+    /// Terms of a new network, as `synod-node amend` takes them, such as "recommended": rewards then accrue and are paid daily.
+    #[arg(long, value_delimiter = ',')]
+    pub terms: Vec<String>,
     /// How many Lightning nodes, in a row with a payment channel between neighbours [default: none, or as at the last start].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=i64::from(MAX_LIGHTNING)))]
     pub lightning: Option<u16>,

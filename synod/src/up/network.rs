@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, genesis_block};
 use synod_engine_pow::Pow;
+use synod_primitives::Height;
 use synod_service::{DataDir, WebOrigin};
 
 use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
@@ -88,6 +89,7 @@ impl Network {
                 }
                 _ => new_spec(preset.unwrap_or(Preset::Devnet), engine, start_time, args)?,
             };
+            let spec = spec.amended(Height(1), &args.terms).context("--terms")?;
             secrets::write_private(&spec_file, &spec.format())?;
         }
         let mut spec = read_spec(&spec_file)?;
@@ -315,6 +317,13 @@ fn check(
         (
             "--epoch-slots",
             args.epoch_slots.is_some() && args.epoch_slots != epoch_slots,
+        ),
+        (
+            "--terms",
+            spec.clone()
+                .amended(Height(1), &args.terms)
+                .context("--terms")?
+                != *spec,
         ),
         ("--block-time", members::has_other_block_time(spec, args)?),
     ];

@@ -31,7 +31,7 @@ STAKE, MEMBERS = {"pos", "dpos"}, {"bft", "raft", "paxos"}
 HAS_HWI = sys.version_info < (3, 13)
 # The paths that may be refused, except under these engines.
 ONLY_UNDER = {
-    r"/validators|/owners|/rewards/\{owner|/stake|/evidence|/duties|/missed-slots|/v1/votes|/slot": STAKE,
+    r"/validators|/owners|/rewards/\{owner|/stake|/evidence|/duties|/missed-slots|/reward-pool|/v1/votes|/slot": STAKE,
     r"/member|/decide|/committed": MEMBERS,
     r"/finality": STAKE | MEMBERS,
     r"template|/signer-key": {"pow"},

@@ -172,6 +172,15 @@ class Cluster:
         assert done.returncode == 0, done.stderr
         recovered.replace(spec)
 
+    def amend(self, blocks):
+        """The nodes restart with seven seats and the recommended terms, from some blocks above the highest tip."""
+        self.start(*FOUNDERS)
+        height = max(self._read(at)["height"] for at in FOUNDERS) + blocks
+        spec, amended = self.data / "network.toml", self.data.parent / "amended.toml"
+        options = ["--network", spec, "--height", str(height), "--terms", "recommended,seats=7,reward_interval_blocks=3"]
+        subprocess.run([program("synod-node"), "amend", *options, amended], check=True, timeout=PATIENCE_S)
+        self.outage(2, meanwhile=lambda: amended.replace(spec))
+
     def restore(self):
         """All nodes return to their backups and lose final blocks. Validators keep their slashing protection."""
 
@@ -261,6 +270,8 @@ def random_plan(engine, seed):
     draw = random.Random(f"{engine} {seed}")
     is_staked = engine in STAKED
     plan = []
+    if is_staked and seed % 2 == 0:
+        plan += [("run", 2), ("amend", 3), ("split", 0, 1), ("delegate", 0), ("run", 3 * EPOCH), ("split", *FOUNDERS)]
     for _ in range(4):
         nodes = draw.sample(FOUNDERS, draw.randint(1, 4))
         outage = ("outage", draw.choice([2, 6, 20, 3600, 21 * 86_400]), draw.random() < 0.5)

@@ -43,7 +43,7 @@ pub struct Duties {
     pub now_ms: u64,
     /// The length of a slot in milliseconds.
     pub slot_ms: u64,
-    /// The slots of an epoch or round.
+    /// The slots of an epoch or round; under `dpos`, the number of seats where an amendment makes that greater.
     pub epoch_slots: u64,
     /// The cursor to pass as `after` to wait for newer duties.
     pub cursor: u64,

@@ -12,6 +12,12 @@ pub struct ChainParameters {
     /// The first height with the stake amendment: 0 under stake rules version 3, absent if it is not adopted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amendment_height: Option<u32>,
+    /// The amended terms, past and pending, ordered by height; absent without any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub amendments: Vec<super::AmendedTerm>,
+    /// The first block whose reward accrues in the pool; absent if each block pays its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reward_pool_height: Option<u32>,
     /// Whether blocks pay delegators, which they do from stake rules version 2 on; absent without stake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shares_rewards: Option<bool>,

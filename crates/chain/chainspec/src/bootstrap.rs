@@ -72,7 +72,7 @@ impl BootstrapSeal {
                 "commission_percent must be 0 to 100",
             )?;
             refuse(
-                bond.commission_percent > 0 && stake.has_legacy_rules(),
+                bond.commission_percent > 0 && !stake.founding_terms().shares_rewards,
                 "commission_percent needs rules_version = 2",
             )?;
             let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-');

@@ -37,6 +37,14 @@ pub enum SpecError {
     /// The settings of the engine are missing.
     #[error("chain spec: engine {0} needs the table [{0}]")]
     MissingTable(&'static str),
+    /// A term cannot be amended, or not to this value.
+    #[error("{term:?}: {reason}")]
+    Term {
+        /// The term and its value.
+        term: String,
+        /// Why not.
+        reason: &'static str,
+    },
     /// A value is outside its range, or contradicts another.
     #[error("chain spec: {0}")]
     Value(&'static str),

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use synod_primitives::{BlockHash, Height, hex};
 
+use crate::amendment::{self, AmendmentFile};
 use crate::bootstrap::{BondFile, bootstrap_seal};
 use crate::check::{check, refuse};
 use crate::recovery::{self, RecoveryFile};
@@ -43,6 +44,9 @@ struct SpecFile {
     /// Disaster recoveries, oldest first, as `synod-node recover` writes them; no part of the chain id, but peers must have the same.
     #[serde(default, skip_serializing)]
     recoveries: Vec<RecoveryFile>,
+    /// Terms that change from a height on, as `synod-node amend` writes them; no part of the chain id.
+    #[serde(default, skip_serializing)]
+    amendments: Vec<AmendmentFile>,
     /// What nodes take for granted; no part of the chain id.
     #[serde(default, skip_serializing)]
     trust: TrustFile,
@@ -60,6 +64,7 @@ struct LastTables<'a> {
     bootstrap: Option<&'a BootstrapFile>,
     trust: Option<&'a TrustFile>,
     recoveries: Option<&'a Vec<RecoveryFile>>,
+    amendments: Option<&'a Vec<AmendmentFile>>,
 }
 
 fn first_version() -> i64 {
@@ -274,7 +279,9 @@ pub(crate) fn parse(text: &str, engines: Engines) -> Result<ChainSpec, SpecError
         .collect();
     let file: SpecFile = table.try_into()?;
     let engine = read_engine(&file.engine, tables)?;
-    from_file(file, engine)
+    let spec = from_file(file, engine)?;
+    spec.check_amendments()?;
+    Ok(spec)
 }
 
 /// Reads the table of the engine that a file names. Tables of other engines may also be present, as
@@ -354,6 +361,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
     Ok(ChainSpec {
         name: file.name,
         recoveries: recovery::read(&file.recoveries, &consensus)?,
+        amendments: amendment::read(&file.amendments)?,
         consensus,
         trust: file.trust.into(),
         peers: file.peers,
@@ -382,6 +390,7 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
             bonds: bonds.iter().map(BondFile::from).collect(),
         }),
         recoveries: spec.recoveries.iter().map(RecoveryFile::from).collect(),
+        amendments: amendment::files(&spec.amendments),
         trust: (&spec.trust).into(),
         peers: spec.peers.clone(),
         members: spec.members.clone(),
@@ -389,6 +398,7 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
     let last = EngineTable::format(&LastTables {
         bootstrap: file.bootstrap.as_ref(),
         trust: Some(&file.trust).filter(|it| !it.is_empty()),
+        amendments: Some(&file.amendments).filter(|it| !it.is_empty()),
         recoveries: Some(&file.recoveries).filter(|it| !it.is_empty()),
     });
     let (first, engine) = (EngineTable::format(&file), consensus.engine.settings());

@@ -8,6 +8,7 @@
 //!
 //! Depends on primitives, and on seal for the seal modes. Has the parameters of rules, but no rules.
 
+mod amendment;
 mod bootstrap;
 mod chain_id;
 pub mod check;
@@ -16,13 +17,16 @@ mod error;
 mod file;
 mod genesis;
 mod recovery;
+mod terms;
 
+pub use amendment::{Amendment, Term};
 pub use bootstrap::{BootstrapBond, BootstrapSeal};
 pub use chain_id::ChainId;
 pub use engine::*;
 pub use error::SpecError;
 pub use genesis::genesis_block;
 pub use recovery::Recovery;
+pub use terms::{TermSchedule, Terms};
 
 use synod_primitives::{BlockHash, Height};
 
@@ -35,6 +39,8 @@ pub struct ChainSpec {
     pub consensus: Consensus,
     /// The disaster recoveries of the network, oldest first; all its nodes must have the same.
     pub recoveries: Vec<Recovery>,
+    /// Its `[[amendments]]`, ordered by height; all its nodes must have each before that height.
+    pub amendments: Vec<Amendment>,
     /// What this operator takes for granted.
     pub trust: Trust,
     /// Nodes to connect to at the start, as base URLs.

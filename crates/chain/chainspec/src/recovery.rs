@@ -65,8 +65,7 @@ impl ChainSpec {
     /// Returns whether validator keys renew their hash chains: from rules version 2 on, or after a recovery.
     #[must_use]
     pub fn renews_keys(&self) -> bool {
-        let stake = self.consensus.engine.settings().stake();
-        stake.is_some_and(|stake| !stake.has_legacy_rules())
+        self.terms().founding().renews_keys
             || self.recoveries.iter().any(|recovery| recovery.renew_keys)
     }
 

@@ -37,13 +37,20 @@ pub fn check_header(
     if header.time < median || (header.time == median && !rules.allow_time_at_median) {
         return Err(HeaderError::TimeTooOld);
     }
+    if rules.terms.at(context.height).is_anchored_at_parent && header.time < context.parent_time {
+        return Err(HeaderError::TimeBeforeParent);
+    }
     let opens_period = rules
         .bip94_interval
         .is_some_and(|interval| interval != 0 && context.height.0.is_multiple_of(interval));
     if opens_period && header.time < context.parent_time.saturating_sub(MAX_TIMEWARP_S) {
         return Err(HeaderError::TimewarpAttack);
     }
-    if u64::from(header.time) > context.now.saturating_add(rules.max_future_block_time_s) {
+    if u64::from(header.time)
+        > context
+            .now
+            .saturating_add(rules.max_future_s(context.height))
+    {
         return Err(HeaderError::TimeTooNew);
     }
     let least_versions = [

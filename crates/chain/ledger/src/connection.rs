@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 
 use synod_primitives::{Amount, Block, Height, OutPoint, Transaction};
 use synod_script::{Flags, transaction_sigop_cost};
+use synod_seal::PoolRecord;
 
 use crate::check_block::MAX_BLOCK_SIGOP_COST;
 use crate::check_context::ContextualBlock;
@@ -222,7 +223,7 @@ impl<'a, 'c> Connection<'a, 'c> {
         if let Some(stake) = &self.rules.stake {
             check_stake_inputs(transaction, spent, self.height, stake)
                 .map_err(|error| in_block(error.into()))?;
-            if !stake.is_legacy && !stake.is_amended(self.height) {
+            if stake.terms.at(self.height).limits_liability && !stake.has_history(self.height) {
                 check_liability(transaction, spent, self.height, self.times, stake)
                     .map_err(|error| in_block(error.into()))?;
             }
@@ -233,7 +234,12 @@ impl<'a, 'c> Connection<'a, 'c> {
 
     fn check_coinbase_amount(&self, coinbase: &Transaction) -> Result<(), ConnectError> {
         let allowed = self.fees.checked_add(self.rules.subsidy(self.height));
-        let paid = total_output(coinbase);
+        let paid = match &self.rules.stake {
+            Some(stake) if stake.has_pool(self.height) => {
+                PoolRecord::find(coinbase.outputs()).map(|record| record.reward())
+            }
+            _ => total_output(coinbase),
+        };
         match (paid, allowed) {
             (Some(paid), Some(allowed)) if paid <= allowed => Ok(()),
             _ => Err(BlockError::CoinbaseAmount.into()),

@@ -92,6 +92,9 @@ pub enum HeaderError {
     /// The time is not after the median of the 11 blocks before.
     #[error("the block's time is not after the median of the blocks before it")]
     TimeTooOld,
+    /// The block is older than its parent, where the terms forbid that.
+    #[error("the block's time is before its parent's")]
+    TimeBeforeParent,
     /// The first block of a period is more than 600 s older than its parent (BIP94).
     #[error("the period's first block is more than 600 s older than its parent")]
     TimewarpAttack,
@@ -108,7 +111,7 @@ impl HeaderError {
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
-            Self::TimeTooOld => "time-too-old",
+            Self::TimeTooOld | Self::TimeBeforeParent => "time-too-old",
             Self::TimewarpAttack => "time-timewarp-attack",
             Self::TimeTooNew => "time-too-new",
             Self::BadVersion(_) => "bad-version",

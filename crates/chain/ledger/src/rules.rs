@@ -1,6 +1,6 @@
 //! The parameters of a network's validation rules.
 
-use synod_chainspec::{ChainSpec, REGTEST_TIMEWARP_INTERVAL};
+use synod_chainspec::{ChainSpec, REGTEST_TIMEWARP_INTERVAL, TermSchedule, Terms};
 use synod_primitives::{Amount, Height};
 use synod_script::Flags;
 
@@ -28,13 +28,15 @@ pub struct Rules {
     pub bip94_interval: Option<u32>,
     /// The chain id that block 1's coinbase has to carry; `None` under regtest.
     pub chain_id_output: Option<[u8; 32]>,
-    /// How far a block's time may be ahead of the clock, in seconds.
+    /// How far a block's time may be ahead of the clock, in seconds, unless its terms allow less.
     pub max_future_block_time_s: u64,
     /// Whether a block's time may equal the median time past. The median still never decreases, so an expired
     /// time lock stays expired.
     pub allow_time_at_median: bool,
     /// The rules of stake, where the engine lives on it.
     pub stake: Option<StakeRules>,
+    /// The rules that depend on the height.
+    pub terms: TermSchedule,
 }
 
 /// How many slots a sealed block's time may be ahead of the clock.
@@ -46,7 +48,7 @@ const MAX_HALVINGS: u32 = 64;
 impl Rules {
     /// Returns the rules of Bitcoin Core 28's regtest.
     #[must_use]
-    pub const fn regtest() -> Self {
+    pub fn regtest() -> Self {
         Self {
             subsidy_initial: Amount::from_sat(50 * Amount::COIN.sat()),
             halving_interval: 150,
@@ -65,6 +67,7 @@ impl Rules {
             max_future_block_time_s: MAX_FUTURE_BLOCK_TIME_S,
             allow_time_at_median: false,
             stake: None,
+            terms: Terms::default().into(),
         }
     }
 
@@ -98,6 +101,15 @@ impl Rules {
             issued = issued.saturating_add(blocks.saturating_mul(subsidy));
         }
         Amount::from_sat(issued.min(Amount::MAX_MONEY.sat()))
+    }
+
+    /// Returns how many seconds the block at `height` may be ahead of the clock.
+    #[must_use]
+    pub fn max_future_s(&self, height: Height) -> u64 {
+        let of_terms = self.terms.at(height).max_future_s();
+        of_terms
+            .map_or(u64::MAX, u64::from)
+            .min(self.max_future_block_time_s)
     }
 
     /// Returns the flags that a block's scripts are verified with (Core:
@@ -138,9 +150,7 @@ impl From<&ChainSpec> for Rules {
         let consensus = &spec.consensus;
         // A sealed block is held back until its slot, two slots at the most.
         let slots_ahead = |slot_s| MAX_SLOTS_AHEAD * u64::from(slot_s);
-        let of_engine = consensus.engine.settings().max_future_s();
-        let of_engine = of_engine.map(|seconds| MAX_FUTURE_BLOCK_TIME_S.min(seconds.into()));
-        let max_future = consensus.engine.slot_s().map(slots_ahead).or(of_engine);
+        let max_future = consensus.engine.slot_s().map(slots_ahead);
         let amount = |sat: u64| {
             Amount::from_sat(
                 i64::try_from(sat)
@@ -160,6 +170,7 @@ impl From<&ChainSpec> for Rules {
             max_future_block_time_s: max_future.unwrap_or(MAX_FUTURE_BLOCK_TIME_S),
             allow_time_at_median: consensus.engine.settings().allow_time_at_median(),
             stake: StakeRules::of_spec(spec),
+            terms: spec.terms(),
         }
     }
 }

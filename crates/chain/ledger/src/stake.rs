@@ -33,6 +33,7 @@ mod moves;
 mod offense;
 mod owner;
 mod ownership;
+mod pool;
 mod report;
 mod rules;
 mod slash;
@@ -45,6 +46,7 @@ pub use error::{SealRuleError, StakeError};
 pub use history::{StakeView, check_stake_history, needs_stake_history};
 pub use offense::{Offense, check_liability};
 pub use ownership::{PROOF_INDEX, check_key_owner, check_owner_proof, has_owner_proof};
+pub use pool::check_reward_pool;
 pub use report::{MAX_SLASHED_INPUTS, proven_offenders, report_transaction};
 pub use rules::{REGISTRATION_INDEX, StakeRules};
 pub use spend::{

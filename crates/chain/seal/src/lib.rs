@@ -14,7 +14,7 @@
 //! | [`Anchor`], [`Candidacy`] | the `OP_RETURN` outputs by which a sealing key is registered |
 //! | [`StakeTable`] | all bonded outputs at one block, changed block by block |
 //! | [`Backing`], [`KeyRecord`] | when stake backed a key, and who owns that key |
-//! | [`RewardShares`] | what a block owes to its proposer's delegators |
+//! | [`RewardTurn`], [`RewardPool`] | what a block pays and credits, and the rewards that have accrued |
 //! | [`HashChain`] | the secrets that a validator reveals one by one |
 //!
 //! A signature covers everything of a header but its nonce, and the nonce is canonical. So one
@@ -67,7 +67,10 @@ pub use program::{STAKE_PROGRAM_SIZE, StakeKind, StakeProgram};
 pub use quantity::{DelegateHash, Epoch, OwnerHash, SealKey, Slot};
 pub use register::{Anchor, Candidacy, MAX_CANDIDATE_NAME, commission_percent};
 pub use reveal::{Reveal, RevealRule};
-pub use rewards::{MAX_EARNING_OUTPUTS, MAX_REWARD_OUTPUTS, RewardShares};
+pub use rewards::{
+    Account, AccountKey, MAX_EARNING_OUTPUTS, MAX_POOL_RECORD_SIZE, MAX_REWARD_OUTPUTS, PoolRecord,
+    RewardPool, RewardShares, RewardTurn,
+};
 pub use seal::{MAX_SEAL_SIZE, Mode, SEAL_MAGIC, SEAL_VERSION, Seal};
 pub use sealed_header::{
     CheckedSeal, MAX_COINBASE_SIZE, MAX_MERKLE_BRANCH, MAX_PROOF_SIZE, SealedHeader,

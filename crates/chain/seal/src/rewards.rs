@@ -1,14 +1,22 @@
 //! Divides a block's reward between its proposer and the proposer's delegators (rules version 2, ADR 5).
 
+mod pool;
+mod record;
+mod turn;
+
 use std::collections::BTreeMap;
 
-use synod_primitives::{Amount, Height, Transaction, TxOut, tagged_hash};
+use synod_primitives::{Amount, Height, TxOut, tagged_hash};
 
+pub use self::pool::{Account, AccountKey, RewardPool};
+pub use self::record::{MAX_POOL_RECORD_SIZE, PoolRecord};
+pub(crate) use self::turn::PoolUndo;
+pub use self::turn::RewardTurn;
 use crate::program::StakeProgram;
 use crate::quantity::{DelegateHash, OwnerHash};
 use crate::stake::StakeTable;
 
-/// The most outputs that a coinbase owes to delegators. More delegators draw lots.
+/// The most outputs that a coinbase owes. More delegators draw lots, or with accrued rewards wait for the next block.
 pub const MAX_REWARD_OUTPUTS: usize = 16;
 /// Only this many of a validator's largest bonded outputs earn rewards.
 pub const MAX_EARNING_OUTPUTS: usize = 4096;
@@ -69,8 +77,7 @@ impl RewardShares {
         if delegated == 0 {
             return Vec::new();
         }
-        let percent = 100_u8.saturating_sub(self.commission_percent);
-        let shared = u128::from(reward.to_sat_unsigned()) * u128::from(percent) / 100;
+        let shared = self.after_commission(reward);
         let share = |stake: u128| shared * stake / (self.own_sat + delegated);
         let mut amounts: Vec<u128> = self.delegators.values().copied().map(share).collect();
         if amounts.len() > MAX_REWARD_OUTPUTS || amounts.iter().any(|sat| *sat < MIN_REWARD_SAT) {
@@ -91,12 +98,17 @@ impl RewardShares {
             .collect()
     }
 
-    /// Returns whether a coinbase starts with the outputs that it owes.
-    #[must_use]
-    pub fn is_paid_by(&self, coinbase: &Transaction) -> bool {
-        let outputs = coinbase.outputs();
-        let reward: Option<Amount> = outputs.iter().map(|output| output.value).sum();
-        reward.is_some_and(|reward| outputs.starts_with(&self.outputs(reward)))
+    /// Returns each delegator's share of `reward`, rounded up or down to a satoshi so that its mean is exact.
+    fn credits(&self, reward: Amount) -> impl Iterator<Item = (OwnerHash, u64)> {
+        let total = self.own_sat + self.delegators.values().sum::<u128>();
+        let shares = self.sample(self.after_commission(reward), total.max(1));
+        let shares = shares.map(|sat| u64::try_from(sat).expect("a share is at most the reward"));
+        self.delegators.keys().copied().zip(shares)
+    }
+
+    fn after_commission(&self, reward: Amount) -> u128 {
+        let percent = 100_u8.saturating_sub(self.commission_percent);
+        u128::from(reward.to_sat_unsigned()) * u128::from(percent) / 100
     }
 
     /// Returns whether the delegators get a whole lot, with the probability that their shares are of one.
@@ -107,20 +119,24 @@ impl RewardShares {
             && draw % (MIN_REWARD_SAT * (self.own_sat + delegated)) < shared * delegated
     }
 
-    /// Divides `pool` into equal lots and returns what each delegator wins, by systematic sampling: its expected
-    /// amount is its share, from which it deviates by less than one lot.
+    /// Divides `pool` into equal lots and returns what each delegator wins.
     fn draw_lots(&self, pool: u128, delegated: u128) -> Vec<u128> {
         let lots = (pool / MIN_REWARD_SAT).min(MAX_REWARD_OUTPUTS as u128);
         let lot_sat = pool.checked_div(lots).unwrap_or(0);
-        let mut position = u128::from_le_bytes(std::array::from_fn(|i| self.seed[i])) % delegated;
-        self.delegators
-            .values()
-            .map(|stake| {
-                position += stake * lots;
-                let won = position / delegated;
-                position %= delegated;
-                won * lot_sat
-            })
+        self.sample(lots, delegated)
+            .map(|won| won * lot_sat)
             .collect()
+    }
+
+    /// Spreads `units` over `total` stake by systematic sampling, and returns each delegator's. The expected number is its
+    /// share, from which it deviates by less than one; together they never exceed `units`.
+    fn sample(&self, units: u128, total: u128) -> impl Iterator<Item = u128> {
+        let mut position = u128::from_le_bytes(std::array::from_fn(|i| self.seed[i])) % total;
+        self.delegators.values().map(move |stake| {
+            position += stake * units;
+            let won = position / total;
+            position %= total;
+            won
+        })
     }
 }

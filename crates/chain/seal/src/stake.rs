@@ -11,6 +11,7 @@ use synod_primitives::{Amount, Height, OutPoint, sha256};
 use crate::history::{History, HistoryChange, HistoryUndo};
 use crate::program::StakeProgram;
 use crate::quantity::DelegateHash;
+use crate::rewards::{PoolRecord, PoolUndo, RewardPool, RewardTurn};
 
 /// A bonded output, with what its transaction registered beside it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,6 +41,8 @@ pub struct StakeChange {
     pub guilty: Vec<DelegateHash>,
     /// What it adds to the history; `None` before the amendment.
     pub history: Option<HistoryChange>,
+    /// How it changes the reward pool; `None` where rewards do not accrue.
+    pub pool: Option<PoolRecord>,
 }
 
 impl StakeChange {
@@ -58,6 +61,8 @@ pub struct StakeUndo {
     guilty: Vec<DelegateHash>,
     /// `None` if there was no history before the change.
     history: Option<HistoryUndo>,
+    pool_sat: u64,
+    accounts: Option<Box<PoolUndo>>,
 }
 
 impl StakeUndo {
@@ -82,6 +87,7 @@ pub struct StakeTable {
     by_delegate: BTreeMap<DelegateHash, DelegateIndex>,
     /// `None` before the amendment.
     pub(crate) history: Option<History>,
+    pub(crate) pool: RewardPool,
 }
 
 /// The bonded outputs of one delegate.
@@ -170,12 +176,30 @@ impl StakeTable {
         self.guilty.keys()
     }
 
-    /// Applies a block's change.
+    /// Returns the accrued rewards.
+    #[must_use]
+    pub fn pool(&self) -> &RewardPool {
+        &self.pool
+    }
+
+    /// Applies the change of a block whose reward does not accrue.
+    ///
+    /// # Errors
+    /// As [`StakeTable::apply_in_turn`].
+    pub fn apply(&mut self, change: &StakeChange) -> Result<StakeUndo, StakeMismatch> {
+        self.apply_in_turn(change, None)
+    }
+
+    /// Applies a block's change, and credits its reward.
     ///
     /// # Errors
     /// The change spends an output that is not here, or makes one that is; then nothing is
     /// changed.
-    pub fn apply(&mut self, change: &StakeChange) -> Result<StakeUndo, StakeMismatch> {
+    pub fn apply_in_turn(
+        &mut self,
+        change: &StakeChange,
+        turn: Option<RewardTurn>,
+    ) -> Result<StakeUndo, StakeMismatch> {
         let absent = change.spent.iter().find(|it| !self.coins.contains_key(it));
         let present = change.created.iter().map(|(outpoint, _)| outpoint);
         let present = present.into_iter().find(|it| self.coins.contains_key(it));
@@ -186,7 +210,16 @@ impl StakeTable {
             .history
             .as_ref()
             .map(|history| (history, self.claims(change, history)));
-        let mut undo = StakeUndo::default();
+        let mut undo = StakeUndo {
+            pool_sat: self.pool.balance_sat,
+            ..StakeUndo::default()
+        };
+        if let Some(record) = &change.pool {
+            self.pool.balance_sat = record.after_sat();
+            undo.accounts = turn
+                .and_then(|turn| self.accrue(turn, record))
+                .map(Box::new);
+        }
         for outpoint in &change.spent {
             if let Some(coin) = self.remove(*outpoint) {
                 undo.spent.push((*outpoint, coin));
@@ -233,6 +266,10 @@ impl StakeTable {
         for (outpoint, coin) in undo.spent {
             self.insert(outpoint, coin);
         }
+        self.pool.balance_sat = undo.pool_sat;
+        if let Some(accounts) = undo.accounts {
+            self.undo_accrual(*accounts);
+        }
     }
 
     /// Hashes everything that the table holds, so that two nodes can compare it.
@@ -256,6 +293,9 @@ impl StakeTable {
         }
         if let Some(history) = &self.history {
             history.encode(&mut out);
+        }
+        if self.pool.balance_sat > 0 {
+            self.pool.encode(&mut out);
         }
         sha256(&out)
     }
@@ -300,7 +340,7 @@ mod tests {
             created: vec![(outpoint(3), coin(1, 4))],
             spent: vec![outpoint(1)],
             guilty: vec![DelegateHash([1; 20]), DelegateHash([1; 20])],
-            history: None,
+            ..StakeChange::default()
         };
         let undo = table.apply(&second).expect("fits");
         assert!(table.is_guilty(&DelegateHash([1; 20])));

@@ -4,16 +4,18 @@
 //! owner, delegate, amount in 8 bytes, height in 4, 0 or (1 + commission) with the anchor,
 //! 0 or 1 with the candidate's name after its length in 2 bytes. Then the number of guilty delegates, and of
 //! each its hash and count in 4 bytes. Numbers are little-endian. Under the amendment that number has its highest
-//! bit set, and the history follows.
+//! bit set, and the history follows. With the next bit set, the reward pool comes last.
 
 use synod_primitives::{Amount, Height, OutPoint, Reader, Txid};
 
 use crate::history::History;
 use crate::program::{StakeKind, StakeProgram};
 use crate::quantity::{DelegateHash, OwnerHash};
+use crate::rewards::RewardPool;
 use crate::stake::{StakeCoin, StakeTable};
 
 const HAS_HISTORY: u32 = 1 << 31;
+const HAS_POOL: u32 = 1 << 30;
 
 impl StakeTable {
     /// Appends the table.
@@ -26,18 +28,19 @@ impl StakeTable {
             put_outpoint(out, outpoint);
             put_coin(out, coin);
         }
-        let flag = if self.history.is_some() {
-            HAS_HISTORY
-        } else {
-            0
-        };
-        put_count(out, self.guilty.len() | flag as usize);
+        let has_pool = self.pool.balance_sat > 0;
+        let flags =
+            HAS_HISTORY * u32::from(self.history.is_some()) + HAS_POOL * u32::from(has_pool);
+        put_count(out, self.guilty.len() | flags as usize);
         for (delegate, count) in &self.guilty {
             out.extend_from_slice(&delegate.0);
             out.extend_from_slice(&count.to_le_bytes());
         }
         if let Some(history) = &self.history {
             history.encode(out);
+        }
+        if has_pool {
+            self.pool.encode(out);
         }
     }
 
@@ -54,7 +57,7 @@ impl StakeTable {
             table.insert(outpoint, read_coin(reader).filter(|_| is_next)?);
         }
         let count = reader.read_u32().ok()?;
-        for _ in 0..count & !HAS_HISTORY {
+        for _ in 0..count & !(HAS_HISTORY | HAS_POOL) {
             let delegate = DelegateHash(reader.read_array().ok()?);
             let is_next = table
                 .guilty
@@ -66,6 +69,9 @@ impl StakeTable {
         }
         if count & HAS_HISTORY != 0 {
             table.history = Some(History::decode(reader)?);
+        }
+        if count & HAS_POOL != 0 {
+            table.pool = RewardPool::decode(reader)?;
         }
         Some(table)
     }
@@ -166,6 +172,7 @@ mod tests {
         let outpoint = |byte| OutPoint::new(Txid::from_bytes([byte; 32]), byte.into());
         let mut table = StakeTable::default();
         let change = StakeChange {
+            pool: None,
             created: vec![
                 (
                     outpoint(1),

@@ -6,11 +6,11 @@ mod schedule;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use synod_chainspec::Recovery;
+use synod_chainspec::{Recovery, Terms};
 use synod_engine::{Connected, FinalBlock, HeaderError, StoredBlock};
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{
-    DelegateHash, Epoch, Mode, Reveal, RevealRule, RewardShares, Seal, Slot, StakeChange, find_seal,
+    DelegateHash, Epoch, Mode, Reveal, RevealRule, RewardTurn, Seal, Slot, StakeChange, find_seal,
 };
 
 use crate::electorate::Electorate;
@@ -99,7 +99,6 @@ pub(crate) struct ActiveChain {
 impl ActiveChain {
     pub(crate) fn new(settings: Settings) -> Self {
         Self {
-            settings,
             recoveries: Arc::default(),
             tip: FinalBlock {
                 height: Height::GENESIS,
@@ -108,12 +107,13 @@ impl ActiveChain {
             slot: Slot(0),
             mix: [0; 32],
             tally: Tally::default(),
-            votes: Votes::new(settings.bootstrap_height, settings.reach()),
+            votes: Votes::new(settings.bootstrap_height, settings.terms.clone()),
             revealed: BTreeMap::new(),
             schedule: None,
             jail: Arc::default(),
             sealed_slots: Vec::new(),
             undo: VecDeque::new(),
+            settings,
         }
     }
 
@@ -124,6 +124,11 @@ impl ActiveChain {
     /// Returns the tip's slot; 0 in the bootstrap.
     pub(crate) fn slot(&self) -> Slot {
         self.slot
+    }
+
+    /// Returns the terms of the tip, under which the next election is held.
+    pub(crate) fn terms(&self) -> &Terms {
+        self.settings.terms.at(self.tip.height)
     }
 
     pub(crate) fn tally(&self) -> &Tally {
@@ -206,12 +211,12 @@ impl ActiveChain {
     pub(crate) fn reveal_rule(&self) -> RevealRule {
         let height = self.tip.height.next();
         RevealRule {
-            may_renew: !self.settings.has_legacy_rules()
+            may_renew: self.terms().renews_keys
                 || self
                     .recoveries
                     .iter()
                     .any(|recovery| recovery.allows_renewal(height)),
-            epoch_slots: self.settings.seats,
+            epoch_slots: self.settings.round_slots,
         }
     }
 
@@ -233,23 +238,24 @@ impl ActiveChain {
         if block.height <= self.settings.bootstrap_height {
             return Ok(());
         }
-        match self.reward_shares(&self.check_entitled(block)?.seat) {
-            Some(shares) if !shares.is_paid_by(&block.coinbase) => Err(HeaderError::Rewards),
+        match self.reward_turn(&self.check_entitled(block)?.seat) {
+            Some(turn) if !turn.is_paid_by(self.tally.table(), &block.coinbase) => {
+                Err(HeaderError::Rewards)
+            }
             _ => Ok(()),
         }
     }
 
-    /// Returns who shares the reward of a delegate's block after the tip; `None` under rules version 1.
-    pub(crate) fn reward_shares(&self, seat: &ElectedDelegate) -> Option<RewardShares> {
-        let (table, height) = (self.tally.table(), self.tip.height.next());
-        (!self.settings.has_legacy_rules()).then(|| {
-            RewardShares::new(
-                table,
-                &seat.delegate,
-                height,
-                self.settings.seats,
-                &self.mix,
-            )
+    /// Returns what decides the rewards of a delegate's block after the tip; `None` where they are not shared.
+    pub(crate) fn reward_turn(&self, seat: &ElectedDelegate) -> Option<RewardTurn> {
+        let height = self.tip.height.next();
+        let terms = self.settings.terms.at(height);
+        terms.shares_rewards.then_some(RewardTurn {
+            proposer: seat.delegate,
+            height,
+            cycle_slots: terms.cycle_slots,
+            mix: self.mix,
+            interval_blocks: terms.reward_interval_blocks,
         })
     }
 
@@ -312,7 +318,7 @@ impl ActiveChain {
     }
 
     fn connect_bootstrap(&mut self, block: &StoredBlock, stake: &Arc<StakeChange>) -> bool {
-        let Ok(tally) = self.tally.apply(stake) else {
+        let Ok(tally) = self.tally.apply(stake, None) else {
             return false;
         };
         let starts = block.height == self.settings.bootstrap_height;
@@ -334,7 +340,7 @@ impl ActiveChain {
         entitled: EntitledBlock,
         stake: &Arc<StakeChange>,
     ) -> bool {
-        let Ok(tally) = self.tally.apply(stake) else {
+        let Ok(tally) = self.tally.apply(stake, self.reward_turn(&entitled.seat)) else {
             return false;
         };
         let EntitledBlock {

@@ -63,9 +63,9 @@ impl DelegatedStake {
     #[must_use]
     pub fn new(settings: Settings) -> Self {
         Self {
-            settings,
-            chain: ActiveChain::new(settings),
+            chain: ActiveChain::new(settings.clone()),
             tree: Tree::new(settings.genesis),
+            settings,
             duties: Duties::default(),
             finalized: None,
             reported: BTreeSet::new(),

@@ -53,8 +53,8 @@ impl DelegatedStake {
             epoch: settings.round_of(slot),
             start_time: settings.start_time(),
             slot_s: settings.slot_s,
-            epoch_slots: settings.seats,
-            seats: settings.seats,
+            epoch_slots: settings.round_slots,
+            seats: self.chain.terms().seats,
             counted_slots: self.recent.counted(self.chain.slot()),
             bonded_sat: tally.voting_sat(),
             turns,
@@ -72,7 +72,7 @@ impl DelegatedStake {
             let registered = tally.registration(delegate).map(|it| it.height);
             registered.is_some_and(|it| !self.chain.jail().is_jailed(delegate, later, it))
         });
-        let seats = usize::try_from(self.settings.seats).unwrap_or(usize::MAX);
+        let seats = usize::try_from(self.chain.terms().seats).unwrap_or(usize::MAX);
         free.filter(|delegate| !self.chain.is_excluded(delegate))
             .take(seats)
             .collect()
@@ -154,7 +154,7 @@ impl DelegatedStake {
     pub(crate) fn finality_status(&self) -> Finality {
         let settings = &self.settings;
         let round = self.chain.round_at(self.chain.slot().max(Slot(1)));
-        let quorum = round.map_or_else(|| quorum(settings.seats), |it| it.quorum());
+        let quorum = round.map_or_else(|| quorum(self.chain.terms().seats), |it| it.quorum());
         Finality {
             at: self.chain.tip(),
             finalized: self.finalized,

@@ -50,6 +50,35 @@ impl Round {
         }
     }
 
+    /// Gives the slots of a round that is too short for its seats to the delegates whose turn it is: the slots form cycles,
+    /// each with one turn for every delegate (ADR 36).
+    pub(crate) fn rotating(
+        settings: &Settings,
+        number: Epoch,
+        seats: Arc<[ElectedDelegate]>,
+    ) -> Self {
+        // The ranking may change within a cycle, so it must not decide the order.
+        let mut by_hash: Vec<(DelegateHash, u8)> = seats
+            .iter()
+            .map(|seat| seat.delegate)
+            .zip(0..u8::MAX)
+            .collect();
+        by_hash.sort_unstable();
+        let (first_slot, length) = (settings.first_slot(number), by_hash.len() as u64);
+        let order = (first_slot.0 / length..)
+            .flat_map(|cycle| shuffle(&seed(settings, Epoch(cycle), None), by_hash.len()))
+            .skip(usize::try_from(first_slot.0 % length).unwrap_or(0))
+            .take(settings.round_slots as usize)
+            .map(|index| by_hash[usize::from(index)].1)
+            .collect();
+        Self {
+            number,
+            first_slot,
+            seats,
+            order,
+        }
+    }
+
     /// Appends number, seats and order.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.number.0.to_le_bytes());

@@ -1,6 +1,6 @@
 //! The parameters of a chain, and slot and round arithmetic.
 
-use synod_chainspec::{ChainSpec, genesis_block};
+use synod_chainspec::{ChainSpec, TermSchedule, genesis_block};
 use synod_engine::Millis;
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{Epoch, SealKey, Slot};
@@ -21,7 +21,7 @@ pub struct JailRule {
 }
 
 /// The settings of one chain.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settings {
     /// The chain that seals are of.
     pub chain_id: [u8; 32],
@@ -35,14 +35,14 @@ pub struct Settings {
     pub bootstrap_key: SealKey,
     /// Seconds of a slot; at least 1.
     pub slot_s: u32,
-    /// Seats of a round, and its slots; 1 to [`MAX_SEATS`](crate::MAX_SEATS).
-    pub seats: u32,
+    /// Slots of a round, which are the founding number of seats; 1 to [`MAX_SEATS`](crate::MAX_SEATS).
+    pub round_slots: u32,
     /// When delegates are jailed.
     pub jail: JailRule,
     /// Blocks for which stake that leaves stays slashable.
     pub unbonding_blocks: u32,
-    /// Whether a change of delegates needs a handover: from rules version 2 on.
-    pub has_handover: bool,
+    /// The rules that depend on the height.
+    pub terms: TermSchedule,
 }
 
 impl Settings {
@@ -57,7 +57,7 @@ impl Settings {
             bootstrap_height: spec.bootstrap_height(),
             bootstrap_key: SealKey(spec.consensus.bootstrap_seal.as_ref()?.key),
             slot_s: dpos.slot_s,
-            seats: dpos.seats,
+            round_slots: dpos.seats,
             jail: JailRule {
                 window_slots: dpos.jail_window_slots,
                 misses: dpos.jail_misses,
@@ -65,13 +65,8 @@ impl Settings {
                 needs_quorum: dpos.jail_needs_quorum,
             },
             unbonding_blocks: dpos.stake.unbonding_blocks,
-            has_handover: !dpos.stake.has_legacy_rules(),
+            terms: spec.terms(),
         })
-    }
-
-    /// Returns whether the chain has rules version 1.
-    pub(crate) fn has_legacy_rules(&self) -> bool {
-        !self.has_handover
     }
 
     /// Returns the time of the last bootstrap block, from which slots count, in seconds.
@@ -94,29 +89,22 @@ impl Settings {
         Slot(since / u64::from(self.slot_s.max(1)))
     }
 
-    /// Returns the round of a slot: round 0 holds slots 1 to the number of seats.
+    /// Returns the round of a slot: round 0 holds slots 1 to `round_slots`.
     #[must_use]
     pub fn round_of(&self, slot: Slot) -> Epoch {
-        Epoch(slot.0.saturating_sub(1) / u64::from(self.seats.max(1)))
+        Epoch(slot.0.saturating_sub(1) / u64::from(self.round_slots.max(1)))
     }
 
     /// Returns the first slot of a round.
     #[must_use]
     pub fn first_slot(&self, round: Epoch) -> Slot {
-        let before = round.0.saturating_mul(u64::from(self.seats.max(1)));
+        let before = round.0.saturating_mul(u64::from(self.round_slots.max(1)));
         Slot(before.saturating_add(1))
     }
 
     /// Iterates over the slots of a round.
     pub(crate) fn slots_of(&self, round: Epoch) -> impl Iterator<Item = Slot> + use<> {
         let first = self.first_slot(round).0;
-        (first..first.saturating_add(u64::from(self.seats.max(1)))).map(Slot)
-    }
-
-    /// Returns how many heights a vote reaches back: three turns of every delegate. A handover
-    /// can double their number.
-    pub(crate) fn reach(&self) -> u32 {
-        self.seats
-            .saturating_mul(if self.has_handover { 6 } else { 3 })
+        (first..first.saturating_add(u64::from(self.round_slots.max(1)))).map(Slot)
     }
 }

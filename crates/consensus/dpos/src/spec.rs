@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use synod_chainspec::check::{check_staked, is_outside, refuse};
 use synod_chainspec::{
     Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
-    StakeSettings,
+    StakeSettings, Term, Terms,
 };
 use synod_seal::Mode;
 
@@ -185,6 +185,25 @@ impl EngineSettings for Dpos {
         numbers.extend(self.jail_needs_quorum.then_some(1));
         numbers.extend(stake.explicit_rules_version().map(u64::from));
         numbers
+    }
+
+    fn founding_terms(&self) -> Terms {
+        Terms {
+            seats: self.seats,
+            cycle_slots: self.seats,
+            ..self.stake.founding_terms()
+        }
+    }
+
+    fn recommended_terms(&self) -> Vec<Term> {
+        self.stake.recommended_terms(self.slot_s).collect()
+    }
+
+    fn check_terms(&self, amended: &Terms) -> Result<(), SpecError> {
+        refuse(
+            is_outside(amended.seats, 1, MAX_SEATS),
+            "dpos has 1 to 101 seats",
+        )
     }
 
     fn slots(&self) -> Option<Slots> {

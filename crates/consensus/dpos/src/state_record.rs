@@ -53,7 +53,7 @@ impl DelegatedStake {
         }
         let block = decode_block(&reader.read_bytes(BLOCK_SIZE).ok()?)?;
         let tree = Tree::decode_root(block, &mut reader)?;
-        let mut chain = ActiveChain::decode(self.settings, block, &mut reader)?;
+        let mut chain = ActiveChain::decode(self.settings.clone(), block, &mut reader)?;
         chain.recoveries.clone_from(&self.chain.recoveries);
         reader.finish().ok()?;
         Some((block, tree, chain))

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_primitives::{Amount, Height, OutPoint};
-use synod_seal::{DelegateHash, StakeChange, StakeCoin, StakeMismatch, StakeTable, StakeUndo};
+use synod_seal::{
+    DelegateHash, RewardTurn, StakeChange, StakeCoin, StakeMismatch, StakeTable, StakeUndo,
+};
 
 /// What a candidate has registered.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -150,12 +152,16 @@ impl Tally {
     ///
     /// # Errors
     /// The change is of another chain; then nothing is changed.
-    pub(crate) fn apply(&mut self, change: &Arc<StakeChange>) -> Result<TallyUndo, StakeMismatch> {
+    pub(crate) fn apply(
+        &mut self,
+        change: &Arc<StakeChange>,
+        turn: Option<RewardTurn>,
+    ) -> Result<TallyUndo, StakeMismatch> {
         let spent = change.spent.iter();
         let spent: Vec<(OutPoint, StakeCoin)> = spent
             .filter_map(|outpoint| Some((*outpoint, self.table.coin(outpoint)?.clone())))
             .collect();
-        let table = self.table.apply(change)?;
+        let table = self.table.apply_in_turn(change, turn)?;
         let touched = touched(change, &spent);
         self.leave_ranking(&touched);
         spent.iter().for_each(|it| self.remove_coin(it));

@@ -8,14 +8,17 @@
 //! no two branches have final blocks that contradict each other, whatever messages are lost.
 
 mod height;
+mod reach;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use synod_chainspec::TermSchedule;
 use synod_primitives::{Height, Reader};
 use synod_seal::DelegateHash;
 
 use self::height::HeightVotes;
+use self::reach::reach;
 use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate};
 use crate::settings::Settings;
@@ -58,8 +61,8 @@ pub struct VotesUndo {
 /// The votes on one chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Votes {
-    /// How many heights a vote reaches back.
-    reach: u32,
+    /// They decide how many heights a vote reaches back.
+    terms: TermSchedule,
     /// The height before the first count.
     base: u32,
     counts: VecDeque<HeightVotes>,
@@ -69,11 +72,11 @@ pub struct Votes {
 }
 
 impl Votes {
-    /// Starts after `base`, which is final; a vote reaches `reach` heights back.
+    /// Starts after `base`, which is final.
     #[must_use]
-    pub fn new(base: Height, reach: u32) -> Self {
+    pub fn new(base: Height, terms: TermSchedule) -> Self {
         Self {
-            reach,
+            terms,
             base: base.0,
             counts: VecDeque::new(),
             voters: BTreeMap::new(),
@@ -82,7 +85,7 @@ impl Votes {
         }
     }
 
-    /// Appends all but the reach, which follows from the settings.
+    /// Appends all but the terms, which follow from the settings.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         for number in [self.base, self.prevoted, self.last_final] {
             out.extend_from_slice(&number.to_le_bytes());
@@ -107,7 +110,11 @@ impl Votes {
         let [base, prevoted, last_final] = read_three(reader)?;
         let mut counts = VecDeque::new();
         for _ in 0..reader.read_u32().ok()? {
-            let count = HeightVotes::decode(settings.has_handover, counts.back(), reader)?;
+            let count = HeightVotes::decode(
+                settings.terms.founding().has_handover,
+                counts.back(),
+                reader,
+            )?;
             counts.push_back(count);
         }
         let mut voters = BTreeMap::new();
@@ -122,7 +129,7 @@ impl Votes {
             voters.insert(delegate, voter);
         }
         Some(Self {
-            reach: settings.reach(),
+            terms: settings.terms.clone(),
             base,
             counts,
             voters,
@@ -136,6 +143,11 @@ impl Votes {
     pub fn tip(&self) -> Height {
         let counted = u32::try_from(self.counts.len()).unwrap_or(u32::MAX);
         Height(self.base.saturating_add(counted))
+    }
+
+    /// Returns how many heights the vote of the last block reaches back.
+    pub(crate) fn reach(&self) -> u32 {
+        reach(&self.terms, self.tip().0)
     }
 
     /// Returns the greatest height with a quorum of prevotes.
@@ -198,7 +210,7 @@ impl Votes {
             let is_unbroken = before.filter(|it| it.last == stated);
             voter.unbroken_above = is_unbroken.map_or(stated, |it| it.unbroken_above);
             let floor = height
-                .saturating_sub(self.reach)
+                .saturating_sub(self.reach())
                 .max(since.0.saturating_sub(1))
                 .max(self.base);
             undo.precommits_above = floor.max(voter.unbroken_above).max(voter.precommitted);
@@ -241,7 +253,8 @@ impl Votes {
     /// Forgets what no vote above `fixed` can reach, where blocks up to `fixed` are never
     /// undone.
     pub fn prune(&mut self, fixed: Height) {
-        self.forget_up_to(fixed.0.min(self.last_final).saturating_sub(self.reach));
+        let fixed = fixed.0.min(self.last_final);
+        self.forget_up_to(fixed.saturating_sub(reach(&self.terms, fixed)));
     }
 
     /// Returns the height before the first that is counted.
@@ -273,7 +286,7 @@ impl Votes {
         heights
             .zip(self.counts.iter().rev())
             // Counts beyond the reach of votes no longer change.
-            .take(self.reach as usize)
+            .take(self.reach() as usize)
             .take_while(|(height, _)| *height > above)
             .find(|(_, count)| is_reached(count))
             .map(|(height, _)| height)

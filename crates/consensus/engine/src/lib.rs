@@ -85,7 +85,7 @@ pub use validators::{
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Work};
-use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, StakeTable, Vote};
+use synod_seal::{Certificate, DelegateHash, RewardTurn, StakeCoin, StakeTable, Vote};
 
 /// The record of [`Engine::state_at_final`]; no engine writes it by itself.
 pub const STATE_RECORD: RecordKey = RecordKey(u64::MAX);
@@ -251,9 +251,9 @@ pub trait Engine: Send + Sync {
         Vec::new()
     }
 
-    /// Returns who shares the reward of a block with this header time on the block connected last; `None` if its
+    /// Returns what decides the rewards of a block with this header time on the block connected last; `None` if its
     /// proposer keeps all. [`Engine::check_proposer`] enforces the shares.
-    fn reward_shares(&self, _time: u32) -> Option<RewardShares> {
+    fn reward_turn(&self, _time: u32) -> Option<RewardTurn> {
         None
     }
 

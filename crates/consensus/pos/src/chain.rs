@@ -6,13 +6,15 @@ use std::sync::Arc;
 use synod_engine::{Connected, FinalBlock, Output, Record, STATE_RECORD, StoredBlock};
 use synod_primitives::{BlockHash, Height, Reader};
 use synod_seal::{
-    Checkpoint, Epoch, Evidence, Reveal, Seal, SealedHeader, Slot, Statement, find_seal,
+    Checkpoint, DelegateHash, Epoch, Evidence, Reveal, Seal, SealedHeader, Slot, Statement,
+    find_seal,
 };
 
 use crate::ProofOfStake;
 use crate::electorate::Electorate;
 use crate::justifications::Justifications;
 use crate::record::{DUTIES, ELECTORATE, FINAL, Finality, JUSTIFICATIONS, decode_duties};
+use crate::snapshot::Snapshot;
 use crate::state::Proposer;
 use crate::tree::Node;
 
@@ -208,7 +210,21 @@ impl ProofOfStake {
             is_mixed: self.reveal_rule().check(seal, &before) != Some(Reveal::Unmixed),
             registration: validator.registration,
             epoch,
+            turn: self.turn_of(validator.delegate),
+            drawn: self.drawn_leaders(&snapshot),
         })
+    }
+
+    /// Returns the leaders of an epoch if the block after the tip is its first, and misses use up age (ADR 36).
+    fn drawn_leaders(&self, validators: &Snapshot) -> BTreeSet<DelegateHash> {
+        let (state, schedule) = (&self.active.state, &self.rules.schedule);
+        let before = schedule.checkpoint_slot(validators.epoch);
+        if state.slot > before || !self.rules.terms.at(state.tip.height.next()).misses_use_age {
+            return BTreeSet::new();
+        }
+        (1..=u64::from(schedule.epoch_slots))
+            .filter_map(|turn| Some(validators.leader(Slot(before.0 + turn))?.delegate))
+            .collect()
     }
 
     /// Takes the first validators at the last bootstrap block, and makes it final.

@@ -7,7 +7,7 @@ use synod_engine::{
 };
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
-    Checkpoint, DelegateHash, Mode, RewardShares, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin,
+    Checkpoint, DelegateHash, Mode, RewardTurn, SEALED_BITS, Seal, SealedHeader, Slot, StakeCoin,
     StakeTable, Vote, find_seal,
 };
 
@@ -92,8 +92,8 @@ impl Engine for ProofOfStake {
             return Err(HeaderError::Reveal);
         }
         if self
-            .reward_shares(block.header.time)
-            .is_some_and(|shares| !shares.is_paid_by(&block.coinbase))
+            .turn_of(leader.delegate)
+            .is_some_and(|turn| !turn.is_paid_by(&state.table, &block.coinbase))
         {
             return Err(HeaderError::Rewards);
         }
@@ -105,22 +105,11 @@ impl Engine for ProofOfStake {
         }
     }
 
-    fn reward_shares(&self, time: u32) -> Option<RewardShares> {
+    fn reward_turn(&self, time: u32) -> Option<RewardTurn> {
         let (state, schedule) = (&self.active.state, &self.rules.schedule);
-        let height = state.tip.height.next();
-        if self.rules.settings.stake.has_legacy_rules() || self.is_bootstrap(height) {
-            return None;
-        }
         let slot = schedule.slot_of_time(time)?;
         let snapshot = self.snapshot(&state.tip.hash, schedule.epoch_of(slot))?;
-        let proposer = snapshot.leader(slot)?.delegate;
-        Some(RewardShares::new(
-            &state.table,
-            &proposer,
-            height,
-            schedule.epoch_slots,
-            &state.mix,
-        ))
+        self.turn_of(snapshot.leader(slot)?.delegate)
     }
 
     fn required_bits(&self, _height: Height, _ancestry: &dyn Ancestry) -> CompactTarget {

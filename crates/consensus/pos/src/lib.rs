@@ -40,10 +40,10 @@ mod votes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use synod_chainspec::{Bootstrap, ChainSpec, Recovery, genesis_block};
+use synod_chainspec::{Bootstrap, ChainSpec, Recovery, TermSchedule, genesis_block};
 use synod_engine::{FinalBlock, Millis, RecentTurns};
 use synod_primitives::{BlockHash, Height};
-use synod_seal::{Checkpoint, DelegateHash, Epoch, RevealRule, SealKey};
+use synod_seal::{Checkpoint, DelegateHash, Epoch, RevealRule, RewardTurn, SealKey};
 
 use duties::Duties;
 use electorate::Electorate;
@@ -79,6 +79,7 @@ pub struct ProofOfStake {
 struct Rules {
     chain_id: [u8; 32],
     settings: Pos,
+    terms: TermSchedule,
     bootstrap: Bootstrap,
     bootstrap_key: SealKey,
     schedule: Schedule,
@@ -130,6 +131,7 @@ impl ProofOfStake {
             rules: Rules {
                 chain_id,
                 settings,
+                terms: spec.terms(),
                 bootstrap,
                 bootstrap_key: SealKey(consensus.bootstrap_seal.as_ref()?.key),
                 recoveries: spec.recoveries.clone(),
@@ -203,9 +205,9 @@ impl ProofOfStake {
         let rules = &self.rules;
         Arc::new(Snapshot::take(
             state,
-            state.tip.hash,
             epoch,
             &rules.settings,
+            rules.terms.at(state.tip.height),
             &rules.chain_id,
             &rules.recoveries,
         ))
@@ -233,7 +235,7 @@ impl ProofOfStake {
             ..
         } = &self.rules;
         RevealRule {
-            may_renew: !settings.stake.has_legacy_rules()
+            may_renew: self.rules.terms.at(height).renews_keys
                 || recoveries
                     .iter()
                     .any(|recovery| recovery.allows_renewal(height)),
@@ -241,8 +243,21 @@ impl ProofOfStake {
         }
     }
 
+    /// Returns what decides the rewards of a proposer's block after the tip; `None` where they are not shared.
+    fn turn_of(&self, proposer: DelegateHash) -> Option<RewardTurn> {
+        let height = self.active.state.tip.height.next();
+        let terms = self.rules.terms.at(height);
+        (terms.shares_rewards && !self.is_bootstrap(height)).then_some(RewardTurn {
+            proposer,
+            height,
+            cycle_slots: terms.cycle_slots,
+            mix: self.active.state.mix,
+            interval_blocks: terms.reward_interval_blocks,
+        })
+    }
+
     fn has_handover(&self) -> bool {
-        !self.rules.settings.stake.has_legacy_rules()
+        self.rules.terms.founding().has_handover
     }
 
     fn is_bootstrap(&self, height: Height) -> bool {

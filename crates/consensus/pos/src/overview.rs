@@ -70,7 +70,7 @@ impl ProofOfStake {
             start_time: schedule.start_time,
             slot_s: schedule.slot_s,
             epoch_slots: schedule.epoch_slots,
-            seats: self.rules.settings.max_validators,
+            seats: self.rules.terms.at(self.active.state.tip.height).seats,
             counted_slots: self.recent.counted(state.slot),
             bonded_sat: bonds.values().map(|it| it.amount).sum(),
             turns,

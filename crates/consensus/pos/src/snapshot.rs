@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_chainspec::Recovery;
+use synod_chainspec::{Recovery, Terms};
 use synod_primitives::{BlockHash, OutPoint, Reader, Txid, tagged_hash};
 use synod_seal::{DelegateHash, Epoch, Slot};
 
@@ -44,9 +44,9 @@ impl Snapshot {
     /// Takes the validators of `epoch` from the state at a block.
     pub(crate) fn take(
         state: &ChainState,
-        at: BlockHash,
         epoch: Epoch,
         settings: &Pos,
+        terms: &Terms,
         chain_id: &[u8; 32],
         recoveries: &[Recovery],
     ) -> Self {
@@ -54,21 +54,21 @@ impl Snapshot {
         validators.retain(|validator| !state.is_excluded(&validator.delegate, recoveries));
         // The greatest amounts stay; of equal ones the smaller hash.
         validators.sort_by_key(|it| (std::cmp::Reverse(it.amount), it.delegate));
-        validators.truncate(settings.max_validators as usize);
+        validators.truncate(terms.seats as usize);
         if validators.iter().all(|it| it.weight == 0) {
             // No bond is old enough: the chain continues by amounts alone.
             for validator in &mut validators {
                 validator.weight = u128::from(validator.amount);
             }
         }
-        if !settings.stake.has_legacy_rules() {
-            validators.extend(caretakers(state, &validators, settings, recoveries));
+        if terms.has_caretakers {
+            validators.extend(caretakers(state, &validators, terms, recoveries));
         }
         validators.sort_by_key(|validator| validator.delegate);
         let mix: &[u8] = if epoch.0 < 2 { &[] } else { &state.mix };
         Self {
             epoch,
-            at,
+            at: state.tip.hash,
             seed: tagged_hash("synod/seed/1", &[chain_id, &epoch.0.to_le_bytes(), mix]),
             total: validators.iter().map(|it| it.amount).sum(),
             total_weight: validators.iter().map(|it| it.weight).sum(),
@@ -164,10 +164,10 @@ impl Snapshot {
 fn caretakers(
     state: &ChainState,
     selected: &[Validator],
-    settings: &Pos,
+    terms: &Terms,
     recoveries: &[Recovery],
 ) -> Vec<Validator> {
-    let tip_epoch = state.slot.0.saturating_sub(1) / u64::from(settings.epoch_slots);
+    let tip_epoch = state.slot.0.saturating_sub(1) / u64::from(terms.cycle_slots);
     let is_online = |delegate: &DelegateHash| {
         state
             .proposed_in
@@ -189,7 +189,7 @@ fn caretakers(
     if keys.iter().any(|key| !state.table.is_guilty(key)) {
         keys.retain(|key| !state.table.is_guilty(key));
     }
-    keys.truncate(settings.max_validators as usize);
+    keys.truncate(terms.seats as usize);
     let selected_weight: u128 = selected.iter().map(|validator| validator.weight).sum();
     keys.iter()
         .map(|delegate| {
@@ -240,7 +240,7 @@ struct Candidate {
 }
 
 /// Returns the age that a bond counts with: zero until it has the least age since it was made;
-/// then the epochs since it was made or its validator last made a block, within the limits.
+/// then the epochs since it was made or its validator last used it up, within the limits.
 ///
 /// Security: age only counts for proposing, is at most twice the least, and is used up by a
 /// block, so that hoarding it gains little.
@@ -260,7 +260,10 @@ fn age(
     if since_made < least {
         return 0;
     }
-    let since_proposed = state.proposed_in.get(&delegate);
+    let since_proposed = state
+        .proposed_in
+        .get(&delegate)
+        .max(state.drawn_in.get(&delegate));
     let since_proposed =
         since_proposed.map_or(since_made, |proposed| epoch.0.saturating_sub(proposed.0));
     since_made

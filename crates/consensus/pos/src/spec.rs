@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use synod_chainspec::check::{check_staked, is_outside, refuse};
 use synod_chainspec::{
     Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, MAX_SLOT_S, Slots, SpecError,
-    StakeSettings,
+    StakeSettings, Term, Terms,
 };
 use synod_seal::Mode;
 
@@ -174,6 +174,28 @@ impl EngineSettings for Pos {
         ];
         numbers.extend(stake.explicit_rules_version().map(u64::from));
         numbers
+    }
+
+    fn founding_terms(&self) -> Terms {
+        Terms {
+            seats: self.max_validators,
+            cycle_slots: self.epoch_slots,
+            ..self.stake.founding_terms()
+        }
+    }
+
+    fn recommended_terms(&self) -> Vec<Term> {
+        self.stake
+            .recommended_terms(self.slot_s)
+            .chain([Term::MissesUseAge])
+            .collect()
+    }
+
+    fn check_terms(&self, amended: &Terms) -> Result<(), SpecError> {
+        refuse(
+            is_outside(amended.seats, 1, MAX_VALIDATORS),
+            "pos has 1 to 128 seats",
+        )
     }
 
     fn slots(&self) -> Option<Slots> {

@@ -6,7 +6,8 @@ use synod_chainspec::Recovery;
 use synod_engine::{Connected, FinalBlock};
 use synod_primitives::{OutPoint, tagged_hash};
 use synod_seal::{
-    DelegateHash, Epoch, Seal, SealKey, Slot, StakeMismatch, StakeTable, StakeUndo, Vote, VoteLink,
+    DelegateHash, Epoch, RewardTurn, Seal, SealKey, Slot, StakeMismatch, StakeTable, StakeUndo,
+    Vote, VoteLink,
 };
 
 /// The state at the tip.
@@ -19,6 +20,8 @@ pub(crate) struct ChainState {
     pub(crate) bonded_in: BTreeMap<OutPoint, Option<Epoch>>,
     /// The epoch in which each validator made its last block.
     pub(crate) proposed_in: BTreeMap<DelegateHash, Epoch>,
+    /// The last epoch in which each validator led a slot, sealed or missed; empty unless misses use up age.
+    pub(crate) drawn_in: BTreeMap<DelegateHash, Epoch>,
     /// The last reveal of each registration.
     pub(crate) reveals: BTreeMap<OutPoint, [u8; 32]>,
     /// All reveals, mixed.
@@ -43,6 +46,7 @@ pub(crate) struct BlockUndo {
 struct ProposerUndo {
     delegate: DelegateHash,
     proposed: Option<Epoch>,
+    drawn: Vec<(DelegateHash, Option<Epoch>)>,
     registration: OutPoint,
     reveal: Option<[u8; 32]>,
 }
@@ -54,6 +58,9 @@ pub(crate) struct Proposer<'a> {
     pub(crate) is_mixed: bool,
     pub(crate) registration: OutPoint,
     pub(crate) epoch: Epoch,
+    pub(crate) turn: Option<RewardTurn>,
+    /// The leaders whose age its block uses up.
+    pub(crate) drawn: BTreeSet<DelegateHash>,
 }
 
 impl ChainState {
@@ -64,6 +71,7 @@ impl ChainState {
             table: StakeTable::default(),
             bonded_in: BTreeMap::new(),
             proposed_in: BTreeMap::new(),
+            drawn_in: BTreeMap::new(),
             reveals: BTreeMap::new(),
             mix: tagged_hash("synod/mix/1", &[chain_id]),
             included: BTreeSet::new(),
@@ -94,7 +102,9 @@ impl ChainState {
         slot: Slot,
         proposer: Option<&Proposer<'_>>,
     ) -> Result<BlockUndo, StakeMismatch> {
-        let stake = self.table.apply(&connected.stake)?;
+        let stake = self
+            .table
+            .apply_in_turn(&connected.stake, proposer.and_then(|it| it.turn))?;
         let block = FinalBlock {
             height: connected.block.height,
             hash: connected.block.hash,
@@ -149,6 +159,11 @@ impl ChainState {
         undo.proposer = Some(ProposerUndo {
             delegate,
             proposed: self.proposed_in.insert(delegate, proposer.epoch),
+            drawn: proposer
+                .drawn
+                .iter()
+                .map(|key| (*key, self.drawn_in.insert(*key, proposer.epoch)))
+                .collect(),
             registration: proposer.registration,
             reveal: self
                 .reveals
@@ -180,6 +195,9 @@ impl ChainState {
         if let Some(proposer) = undo.proposer {
             restore(&mut self.proposed_in, proposer.delegate, proposer.proposed);
             restore(&mut self.reveals, proposer.registration, proposer.reveal);
+            for (key, epoch) in proposer.drawn {
+                restore(&mut self.drawn_in, key, epoch);
+            }
         }
     }
 }

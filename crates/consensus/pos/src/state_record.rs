@@ -4,7 +4,8 @@
 //! stake table; births, wins, reveals and included votes, each after its count in 4 bytes; the
 //! validators of epochs that were taken at that block or before, after their count, and of each
 //! whether it was taken before, the block, the epoch, the seed, and the validators.
-//! From rules version 2 on, the electorate of the final checkpoint follows.
+//! From rules version 2 on, the electorate of the final checkpoint follows. Last come the epochs in which
+//! validators were drawn, if there are any.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -67,6 +68,9 @@ impl ProofOfStake {
                 .get(&finality.checkpoint())?
                 .encode(&mut out);
         }
+        if !state.drawn_in.is_empty() {
+            put_epochs(&mut out, &state.drawn_in);
+        }
         Some((finality.block, out.into()))
     }
 
@@ -92,6 +96,7 @@ impl ProofOfStake {
         let rooted = given.snapshots.rooted.values();
         let mut snapshots = rooted.chain(given.snapshots.taken.values());
         (own.tip, own.slot) == (given.state.tip, given.state.slot)
+            && own.drawn_in == given.state.drawn_in
             && encoded(own) == encoded(&given.state)
             && snapshots.all(|it| {
                 let is_past = it.epoch < given.finality.epoch;
@@ -139,11 +144,7 @@ fn put_state(out: &mut Vec<u8>, state: &ChainState) {
         out.push(u8::from(epoch.is_some()));
         out.extend_from_slice(&epoch.unwrap_or_default().0.to_le_bytes());
     }
-    put_count(out, state.proposed_in.len());
-    for (delegate, epoch) in &state.proposed_in {
-        out.extend_from_slice(&delegate.0);
-        out.extend_from_slice(&epoch.0.to_le_bytes());
-    }
+    put_epochs(out, &state.proposed_in);
     put_count(out, state.reveals.len());
     for (outpoint, reveal) in &state.reveals {
         put_outpoint(out, outpoint);
@@ -162,7 +163,7 @@ fn decode(bytes: &Bytes, has_electorate: bool) -> Option<Restored> {
         return None;
     }
     let finality = Finality::decode(&reader.read_bytes(FINALITY_SIZE).ok()?)?;
-    let state = read_state(&mut reader, &finality)?;
+    let mut state = read_state(&mut reader, &finality)?;
     let mut snapshots = Snapshots::default();
     for _ in 0..reader.read_u32().ok()? {
         let is_rooted = reader.read_u8().ok()? != 0;
@@ -179,6 +180,9 @@ fn decode(bytes: &Bytes, has_electorate: bool) -> Option<Restored> {
     } else {
         None
     };
+    if reader.remaining() > 0 {
+        state.drawn_in = read_epochs(&mut reader).filter(|it| !it.is_empty())?;
+    }
     reader.finish().ok()?;
     Some(Restored {
         finality,
@@ -198,11 +202,7 @@ fn read_state(reader: &mut Reader<'_>, finality: &Finality) -> Option<ChainState
         let epoch = Epoch(reader.read_u64().ok()?);
         bonded_in.insert(outpoint, is_some.then_some(epoch));
     }
-    let mut proposed_in = BTreeMap::new();
-    for _ in 0..reader.read_u32().ok()? {
-        let delegate = DelegateHash(reader.read_array().ok()?);
-        proposed_in.insert(delegate, Epoch(reader.read_u64().ok()?));
-    }
+    let proposed_in = read_epochs(reader)?;
     let mut reveals = BTreeMap::new();
     for _ in 0..reader.read_u32().ok()? {
         let outpoint = read_outpoint(reader)?;
@@ -222,10 +222,30 @@ fn read_state(reader: &mut Reader<'_>, finality: &Finality) -> Option<ChainState
         table,
         bonded_in,
         proposed_in,
+        drawn_in: BTreeMap::new(),
         reveals,
         mix,
         included,
     })
+}
+
+fn put_epochs(out: &mut Vec<u8>, epochs: &BTreeMap<DelegateHash, Epoch>) {
+    put_count(out, epochs.len());
+    for (delegate, epoch) in epochs {
+        out.extend_from_slice(&delegate.0);
+        out.extend_from_slice(&epoch.0.to_le_bytes());
+    }
+}
+
+fn read_epochs(reader: &mut Reader<'_>) -> Option<BTreeMap<DelegateHash, Epoch>> {
+    (0..reader.read_u32().ok()?)
+        .map(|_| {
+            Some((
+                DelegateHash(reader.read_array().ok()?),
+                Epoch(reader.read_u64().ok()?),
+            ))
+        })
+        .collect()
 }
 
 fn read_checkpoint(reader: &mut Reader<'_>) -> Option<Checkpoint> {

@@ -7,7 +7,7 @@
 mod asert;
 mod spec;
 
-use synod_chainspec::{Bootstrap, ChainSpec};
+use synod_chainspec::{Bootstrap, ChainSpec, TermSchedule};
 use synod_engine::{Ancestry, BranchEnd, Engine, HeaderError};
 use synod_primitives::{CompactTarget, Header, Height, Target, Work};
 
@@ -21,6 +21,7 @@ pub const MAX_BRANCH_LAG: u32 = 144;
 #[derive(Clone, Debug)]
 pub struct ProofOfWork {
     settings: Pow,
+    terms: TermSchedule,
     limit: Target,
     bootstrap: Option<Bootstrap>,
 }
@@ -29,25 +30,13 @@ impl ProofOfWork {
     /// Makes the engine of a spec; `None` when the spec has another engine.
     #[must_use]
     pub fn of_spec(spec: &ChainSpec) -> Option<Self> {
-        let settings = spec.consensus.engine.downcast()?;
-        Some(Self::new(*settings, spec.consensus.bootstrap))
-    }
-
-    /// Makes the engine.
-    ///
-    /// # Panics
-    /// When `settings.limit` is no target, which a parsed chain spec rules out.
-    #[must_use]
-    pub fn new(settings: Pow, bootstrap: Option<Bootstrap>) -> Self {
-        let limit = settings
-            .limit
-            .to_target()
-            .expect("a chain spec's limit is a target");
-        Self {
+        let settings: Pow = *spec.consensus.engine.downcast()?;
+        Some(Self {
             settings,
-            limit,
-            bootstrap,
-        }
+            terms: spec.terms(),
+            limit: settings.limit.to_target().ok()?,
+            bootstrap: spec.consensus.bootstrap,
+        })
     }
 
     fn bootstrap_height(&self) -> u32 {
@@ -90,6 +79,13 @@ impl ProofOfWork {
         let behind_s = i128::from(parent.time.max(start)) - due;
         let first = anchor.bits.to_target().unwrap_or(self.limit);
         self.bounded(asert::target(first, behind_s, half_life_s))
+    }
+
+    /// Computes the target after `parent`, which counts as `gap_s` later than its own parent (ADR 36).
+    fn retarget_from_parent(&self, parent: &Header, gap_s: u32, half_life_s: u32) -> CompactTarget {
+        let behind_s = i128::from(gap_s) - i128::from(self.settings.spacing_s);
+        let last = parent.bits.to_target().unwrap_or(self.limit);
+        self.bounded(asert::target(last, behind_s, half_life_s))
     }
 
     fn bounded(&self, target: Target) -> CompactTarget {
@@ -150,7 +146,16 @@ impl Engine for ProofOfWork {
                 .expect("a branch has a header at every height below its end")
         };
         let parent = header_at(Height(height.0 - 1));
-        if let Some(half_life_s) = self.settings.half_life_s {
+        let terms = self.terms.at(height);
+        if let Some(half_life_s) = terms.half_life_s {
+            // The wait for the first miner is no gap.
+            if terms.is_anchored_at_parent && height.0 - 1 > after_bootstrap {
+                let gap_s = parent
+                    .time
+                    .saturating_sub(header_at(Height(height.0 - 2)).time);
+                let gap_s = gap_s.min(terms.max_gap_s.unwrap_or(u32::MAX));
+                return self.retarget_from_parent(&parent, gap_s, half_life_s);
+            }
             let anchor = header_at(Height(after_bootstrap));
             return self.retarget_by_asert(
                 &anchor,

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use synod_chainspec::check::{check_bootstrap, refuse};
-use synod_chainspec::{Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, SpecError};
+use synod_chainspec::{
+    Consensus, EngineKind, EngineSettings, EngineSpec, EngineTable, SpecError, Term, Terms,
+};
 use synod_primitives::{CompactTarget, Target};
 
 /// The engine `pow`.
@@ -23,6 +25,12 @@ pub const KIND: EngineKind = EngineKind {
 const MIN_HALF_LIFE_S: u32 = 60;
 /// The shortest half-life in blocks. With less, chance moves the target more than the hash power does.
 const MIN_HALF_LIFE_BLOCKS: u32 = 10;
+/// The longest half-life in blocks of an amended network, whose targets are rounded once per block.
+const MAX_HALF_LIFE_BLOCKS: u32 = 1000;
+/// The least cap on the gap between blocks, in block times. Chance exceeds it once in 400 blocks.
+const MIN_GAP_BLOCKS: u32 = 6;
+/// The least cap in seconds: it allows clocks to differ by 20 seconds.
+const MIN_GAP_S: u32 = 60;
 /// The leading zero bytes of a first target that no miner can meet.
 const UNREACHABLE_ZERO_BYTES: usize = 11;
 
@@ -112,6 +120,10 @@ impl From<&Pow> for PowFile {
 }
 
 impl Pow {
+    fn min_gap_s(&self) -> u32 {
+        MIN_GAP_S.max(self.spacing_s.saturating_mul(MIN_GAP_BLOCKS))
+    }
+
     fn check_retargeting(&self, start: Target) -> Result<(), SpecError> {
         refuse(
             !self.retarget && (self.half_life_s.is_some() || self.hardest_bits.is_some()),
@@ -229,9 +241,34 @@ impl EngineSettings for Pow {
         self.hardest_bits
     }
 
-    /// Security: a postdated block lowers the next one's difficulty, here by 16 % at most.
-    fn max_future_s(&self) -> Option<u32> {
-        self.half_life_s.map(|seconds| seconds / 4)
+    fn founding_terms(&self) -> Terms {
+        Terms {
+            half_life_s: self.half_life_s,
+            ..Terms::default()
+        }
+    }
+
+    fn recommended_terms(&self) -> Vec<Term> {
+        Vec::from_iter(self.half_life_s.and(Some(Term::MaxGap(self.min_gap_s()))))
+    }
+
+    fn check_terms(&self, amended: &Terms) -> Result<(), SpecError> {
+        let half_life_s = amended.half_life_s;
+        Self {
+            half_life_s,
+            ..*self
+        }
+        .check_retargeting(Target::MAX)?;
+        refuse(
+            half_life_s > Some(self.spacing_s.saturating_mul(MAX_HALF_LIFE_BLOCKS)),
+            "an amended network needs a half_life_s of at most 1,000 times pow.spacing_s",
+        )?;
+        refuse(
+            amended
+                .max_gap_s
+                .is_some_and(|seconds| seconds < self.min_gap_s()),
+            "max_gap_s must be at least 60 and 6 times pow.spacing_s, or it slows a healthy chain",
+        )
     }
 
     fn limit_bits(&self) -> CompactTarget {

@@ -1,3 +1,4 @@
+mod amendments;
 mod retargeting;
 
 use std::sync::Arc;

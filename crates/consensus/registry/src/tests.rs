@@ -1,3 +1,5 @@
+mod amendments;
+
 use synod_chainspec::{Bootstrap, Snapshot, genesis_block};
 use synod_primitives::{BlockHash, Height};
 

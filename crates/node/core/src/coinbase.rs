@@ -1,6 +1,7 @@
 //! Parts of a template's coinbase.
 
 use synod_primitives::{Amount, Height, Script, TxOut, sha256d};
+use synod_seal::PoolRecord;
 
 use crate::template::TemplateParts;
 
@@ -27,19 +28,27 @@ pub(crate) fn height_push(height: Height) -> Vec<u8> {
     }
 }
 
-/// Lays out the outputs of a coinbase that pays `value` in all.
+/// Lays out the outputs of a coinbase that pays and credits `value` in all.
 pub(crate) fn coinbase_outputs(parts: &TemplateParts, value: Amount) -> Vec<TxOut> {
     let data = |script: Vec<u8>| TxOut {
         value: Amount::ZERO,
         script_pubkey: Script::new(script),
     };
-    let fixed: Option<Amount> = parts.fixed_outputs.iter().map(|it| it.value).sum();
-    let rest = fixed.and_then(|fixed| value.checked_sub(fixed));
     let mut outputs = parts.fixed_outputs.clone();
-    outputs.push(TxOut {
-        value: rest.expect("bonds and shares are at most the reward"),
-        script_pubkey: parts.payout.clone(),
-    });
+    let record = PoolRecord::find(&outputs);
+    let fixed: Option<Amount> = match &record {
+        Some(record) => Some(record.reward()),
+        None => outputs.iter().map(|it| it.value).sum(),
+    };
+    let rest = fixed
+        .and_then(|fixed| value.checked_sub(fixed))
+        .expect("bonds and shares are at most the reward");
+    if record.is_none() || rest > Amount::ZERO {
+        outputs.push(TxOut {
+            value: rest,
+            script_pubkey: parts.payout.clone(),
+        });
+    }
     if let Some(id) = parts.chain_id {
         outputs.push(data([&[0x6a, 36][..], b"SYND", &id].concat()));
     }

@@ -83,9 +83,9 @@ impl Node {
         let fixed_time = engine.required_time(height);
         let min_time = min_time(&view, rules);
         let reward = rules.subsidy(height).checked_add(chosen.fees);
-        let fixed_outputs = match engine.reward_shares(clock).zip(reward) {
-            Some((shares, reward)) => shares.outputs(reward),
-            None => rules
+        let fixed_outputs = match (engine.reward_turn(clock), engine.stake_table(), reward) {
+            (Some(turn), Some(table), Some(reward)) => turn.outputs(table, reward, &payout),
+            _ => rules
                 .stake
                 .as_ref()
                 .map_or_else(Vec::new, |stake| stake.bootstrap_outputs(height)),
@@ -130,14 +130,16 @@ impl Node {
     }
 }
 
-/// Returns the earliest timestamp for the next block: after the median time past, and within BIP94's limit.
+/// Returns the earliest timestamp for the next block: after the median time past, and within the limit of the terms or BIP94.
 fn min_time(view: &ChainView, rules: &Rules) -> u32 {
     let height = view.height.next();
     let after_median = view.median_time.saturating_add(1);
     let opens_period = rules
         .bip94_interval
         .is_some_and(|it| height.0.is_multiple_of(it));
-    if opens_period {
+    if rules.terms.at(height).is_anchored_at_parent {
+        after_median.max(view.header.time)
+    } else if opens_period {
         after_median.max(view.header.time.saturating_sub(MAX_TIMEWARP_S))
     } else {
         after_median

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use synod_engine::{Input, Millis, Proposal};
 use synod_mempool::TemplateLimits;
 use synod_primitives::{Amount, Block, Height, OutPoint, Script, Transaction, Txid};
-use synod_seal::{MAX_REWARD_OUTPUTS, MAX_SEAL_SIZE};
+use synod_seal::{MAX_POOL_RECORD_SIZE, MAX_REWARD_OUTPUTS, MAX_SEAL_SIZE};
 use synod_storage::StorageError;
 
 use crate::node::Node;
@@ -19,7 +19,7 @@ use crate::verdict::Refusal;
 /// The weight reserved for the seal and its push. Using the maximum size lets proposals share a cached selection.
 const SEAL_WEIGHT: u64 = 4 * (MAX_SEAL_SIZE as u64 + 16);
 /// Weight units that are kept free for the delegators' rewards, at 51 bytes an output.
-const REWARDS_WEIGHT: u64 = 4 * 51 * MAX_REWARD_OUTPUTS as u64;
+const REWARDS_WEIGHT: u64 = 4 * (51 * MAX_REWARD_OUTPUTS + MAX_POOL_RECORD_SIZE) as u64;
 /// Signature operations that one input with evidence costs.
 const SLASHING_SIGOP_COST: u64 = 2;
 

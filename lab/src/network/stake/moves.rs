@@ -12,15 +12,7 @@ use crate::plan::stake::StakeStep;
 impl Network {
     /// Returns the renewal of a node's first key. Before the amendment its fee comes from the bond.
     pub(in crate::network) fn funded_renewal(&mut self, at: u32) -> Option<Transaction> {
-        if self
-            .spec()
-            .consensus
-            .engine
-            .settings()
-            .stake()?
-            .amended_from()
-            .is_none()
-        {
+        if !self.spec().terms().latest().has_stake_history {
             return self.renewal(at, None);
         }
         let delegate = self.first_delegate(at)?;

@@ -62,7 +62,7 @@ impl Network {
                     self.node(at)?.chain(),
                     rules,
                 );
-                if is_liable && rules.is_amended(height) && checked.is_err() {
+                if is_liable && rules.has_history(height) && checked.is_err() {
                     self.record_violation(Violation::LiableSpared { by: at });
                 }
                 let (_reward, kept) = free.outputs().split_last()?;

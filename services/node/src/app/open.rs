@@ -198,6 +198,7 @@ async fn open_with(
         let mut node = Node::open(&spec, storage, settings, clock::now())?;
         if let Some(text) = missing_spec {
             network::save_spec(&mut node, text)?;
+            network::retry_rejected(&mut node, &spec, clock::now())?;
         }
         if trusts_tip {
             node.chain_mut().trust_stored_chain();

@@ -93,6 +93,11 @@ pub(super) enum Command {
         /// The chain spec to create; every node is started with a copy of it.
         file: PathBuf,
     },
+    /// Change terms of a running network: write a chain spec that has them from a future height.
+    ///
+    /// The chain id stays the same. Restart the nodes with the new spec one at a time; `GET /v1/amendments` shows which
+    /// peers still lack it.
+    Amend(crate::tools::amend::NewAmendment),
     /// Recover a network that has lost its quorum for good: write a chain spec that removes the lost members or
     /// validators after this node's tip.
     ///

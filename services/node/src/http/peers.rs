@@ -1,6 +1,7 @@
 //! Managing peers, for the operator.
 
 mod add;
+mod amendments;
 mod connections;
 mod dial;
 mod disconnect;
@@ -15,6 +16,7 @@ use crate::state::AppState;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
+        .routes(routes!(amendments::get_amendments))
         .routes(routes!(list::list_peers, add::add_peer))
         .routes(routes!(remove::remove_peer))
         .routes(routes!(connections::list_connections, dial::dial_peer))

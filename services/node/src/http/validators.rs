@@ -2,6 +2,7 @@
 
 mod list;
 mod missed;
+mod pool;
 mod rewards;
 
 use synod_service::{ApiError, routes};
@@ -15,6 +16,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(list::list_validators))
         .routes(routes!(missed::list_missed_slots))
+        .routes(routes!(pool::get_reward_pool))
 }
 
 /// Returns the slot schedule of the engine.

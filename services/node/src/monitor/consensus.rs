@@ -47,7 +47,8 @@ pub(super) fn stall(state: &AppState, view: &ChainView, now: u64) -> Option<Stri
 
 /// Returns a warning if blocks of a chain with stake no longer become final.
 pub(super) fn finality_lag(spec: &ChainSpec, view: &ChainView) -> Option<String> {
-    let epoch = spec.consensus.engine.settings().slots()?.per_epoch;
+    spec.consensus.engine.settings().slots()?;
+    let epoch = spec.terms().at(view.height).cycle_slots;
     let finalized = view.finalized.map(|it| it.height).unwrap_or_default();
     let lag = view
         .height
@@ -74,8 +75,8 @@ pub(super) fn missing_votes(source: Epoch) -> String {
 
 /// Returns the risks that remain on a chain with stake rules version 1.
 pub(crate) fn legacy_rules(spec: &ChainSpec) -> Option<String> {
-    let stake = spec.consensus.engine.settings().stake()?;
-    stake.has_legacy_rules().then(|| {
+    spec.consensus.engine.settings().stake()?;
+    (!spec.terms().founding().has_handover).then(|| {
         let expiry = if spec.renews_keys() { "" } else { ". Validator keys expire until the operators run `synod-node recover --renew-keys`" };
         "This chain has stake rules version 1, the default without rules_version: stake changes during a partition can finalize \
          conflicting blocks. Do not change stake while finality lags; create new networks with rules_version = 3".to_owned() + expiry

@@ -28,13 +28,15 @@ pub(super) struct Thresholds {
 impl Thresholds {
     pub(super) fn new(spec: &ChainSpec) -> Self {
         let engine = spec.consensus.engine.settings();
-        let max_future_s = Rules::from(spec).max_future_block_time_s;
+        let rules = Rules::from(spec);
+        let max_future_s = rules.max_future_s(synod_primitives::Height(u32::MAX));
         let slots = engine.slots();
         let clock_s = slots
             .map_or(max_future_s, |it| it.slot_s.into())
             .max(MIN_OFFSET_S);
-        let staked =
-            slots.map(|it| MAX_EMPTY_EPOCHS * u64::from(it.per_epoch) * u64::from(it.slot_s));
+        let staked = slots.map(|it| {
+            MAX_EMPTY_EPOCHS * u64::from(rules.terms.latest().cycle_slots) * u64::from(it.slot_s)
+        });
         let spacing_s = engine
             .block_interval_s()
             .filter(|_| !engine.kind().is_sealed());

@@ -132,7 +132,7 @@ impl EvidencePool {
         };
         let height = node.view().height.next();
         let offense = Offense::new(evidence, height, chain, rules);
-        let is_amended = rules.is_amended(height);
+        let is_amended = rules.has_history(height);
         let bonded = chain
             .engine()
             .bonds_of(&delegate)
@@ -166,7 +166,7 @@ impl EvidencePool {
                     is_registration: rules.has_liquid_votes
                         || (origin.has_registration && !is_amended),
                 };
-                !rules.is_amended(created)
+                !rules.has_history(created)
                     && offense.overlaps(&backing, chain)
                     && offense.is_backed_by(StakeKind::Unbonding, created)
                     && (origin.has_registration || !rules.has_liquid_votes)

@@ -15,7 +15,7 @@ use clap::builder::PossibleValuesParser;
 use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, MemberKey};
 use synod_node_core::Node;
-use synod_primitives::Script;
+use synod_primitives::{Height, Script};
 use synod_script::{Address, Network};
 use synod_seal::SealKey;
 
@@ -52,6 +52,10 @@ pub struct NewNetwork {
     /// Under pow, pos and dpos, the time after which the subsidy is halved [default: 1461d]
     #[arg(long, value_name = "TIME", conflicts_with = "member", value_parser = synod_service::seconds_in(1..=u32::MAX))]
     halving: Option<u32>,
+    /// Further terms, as `amend` takes them. "recommended" pays rewards daily under pos and dpos, gives offline pos
+    /// validators no extra slots, and under pow limits how far an outage lowers the difficulty.
+    #[arg(long, value_delimiter = ',')]
+    terms: Vec<String>,
     #[command(flatten)]
     stake: staked::StakeArgs,
     #[command(flatten)]
@@ -109,6 +113,7 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
                 format!("{} members", config.member.len()),
             )
         };
+    let spec = spec.amended(Height(1), &network.terms)?;
     let scripts = payouts
         .iter()
         .map(|payout| payout_script(payout))
@@ -143,7 +148,7 @@ fn create_mined(config: &NodeConfig, network: &NewNetwork, file: &Path) -> Resul
             && network.stake.founder.is_empty(),
         "--payout, --member and --founder are not for pow, where all coins go to miners"
     );
-    let spec = mined::new_spec(network)?;
+    let spec = mined::new_spec(network)?.amended(Height(1), &network.terms)?;
     let mut new_file = create_file(file)?;
     new_file.write_all(spec.format().as_bytes())?;
     new_file

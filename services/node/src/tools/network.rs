@@ -8,12 +8,12 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use bytes::Bytes;
 use synod_chainspec::{ChainSpec, Trust};
-use synod_node_core::{Node, StorageError};
+use synod_node_core::{Node, NodeError, StorageError};
 use synod_primitives::hex;
 use synod_sqlite::{Reader, SPEC_RECORD, stored_network};
 
 use super::recover::check_adoption;
-use crate::stake::check_amendment;
+use crate::amendments::check_amendments;
 
 /// Returns the chain spec of a data directory; `None` if there is no readable database, which
 /// opening it reports.
@@ -65,7 +65,7 @@ pub(crate) async fn missing_text(reader: &Reader, spec: &ChainSpec) -> Result<Op
     let stored = stored.as_deref().and_then(parse);
     let tip = reader.status().await?.tip;
     let height = tip.map(|(height, _)| height).unwrap_or_default();
-    check_amendment(stored.as_ref(), spec, height)?;
+    check_amendments(stored.as_ref(), spec, height)?;
     let recoveries = stored.map(|it| it.recoveries).unwrap_or_default();
     check_adoption(&recoveries, &spec.recoveries, height)?;
     Ok(Some(text))
@@ -73,6 +73,20 @@ pub(crate) async fn missing_text(reader: &Reader, spec: &ChainSpec) -> Result<Op
 
 fn parse(text: &[u8]) -> Option<ChainSpec> {
     synod_registry::parse_spec(std::str::from_utf8(text).ok()?).ok()
+}
+
+/// Validates the best rejected branch again, which a node that got an amendment late has rejected under the former terms.
+pub(crate) fn retry_rejected(
+    node: &mut Node,
+    spec: &ChainSpec,
+    now: u64,
+) -> Result<(), StorageError> {
+    let first = spec.all_amendments().first().map(|it| it.height);
+    let rejected = first.and_then(|height| node.chain().best_rejected_from(height));
+    match rejected.map(|hash| node.reconsider(hash, now)) {
+        Some(Err(NodeError::Storage(error))) => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// Stores the spec in the database; a full disk is no error, so that the node can still be read.

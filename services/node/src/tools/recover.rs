@@ -164,7 +164,7 @@ fn resume_epoch(node: &Node) -> Result<u64> {
     Ok(overview.epoch.max(source).0 + 1)
 }
 
-/// Returns a height above all lost blocks: two rounds above the reported one, since every delegate seals in that span.
+/// Returns a height above all lost blocks: two cycles above the reported one, since every delegate seals in that span.
 ///
 /// Correctness: once keys have stated that height, nothing is final until the chain passes it. So a height that no
 /// chain can have reached is refused.
@@ -189,7 +189,9 @@ fn signed_height(node: &Node, spec: &ChainSpec, reported: u32, now: Millis) -> R
          `synod doctor --validator URL` reports, and this computer's clock"
     );
     Ok(Height(
-        reported.max(known).saturating_add(2 * slots.per_epoch),
+        reported
+            .max(known)
+            .saturating_add(2 * spec.terms().latest().cycle_slots),
     ))
 }
 

@@ -1,9 +1,30 @@
-//! The node's record of missed slots.
+//! The node's missed slots, accrued rewards and amendments.
 
-use crate::node::MissedSlots;
+use crate::node::{Amendments, MissedSlots, RewardPool, RewardPoolQuery};
 use crate::{ClientError, NodeClient};
 
 impl NodeClient {
+    /// Reads `GET /v1/amendments`; nodes up to 0.5.0 respond with 404.
+    pub async fn amendments(&self) -> Result<Amendments, ClientError> {
+        self.http
+            .json(self.http.get(&["v1", "amendments"], &[]))
+            .await
+    }
+
+    /// Reads `GET /v1/reward-pool`; nodes up to 0.5.0 respond with 404.
+    pub async fn reward_pool(&self, query: &RewardPoolQuery) -> Result<RewardPool, ClientError> {
+        let given = [("owner", query.owner), ("delegate", query.delegate)];
+        let query = Vec::from_iter(
+            given
+                .into_iter()
+                .filter_map(|(name, hash)| Some((name, hash?.to_string()))),
+        );
+        let query = Vec::from_iter(query.iter().map(|(name, hash)| (*name, hash.as_str())));
+        self.http
+            .json(self.http.get(&["v1", "reward-pool"], &query))
+            .await
+    }
+
     /// Reads `GET /v1/missed-slots`; nodes of earlier releases respond with 404.
     pub async fn missed_slots(&self) -> Result<MissedSlots, ClientError> {
         self.http

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use synod_primitives::CompactTarget;
 
 use super::{EngineKind, StakeSettings};
-use crate::{Consensus, SpecError};
+use crate::{Consensus, SpecError, Term, Terms};
 
 /// The `bits` of every block under an engine other than proof of work: regtest's limit.
 pub const SEALED_BITS: CompactTarget = CompactTarget(0x207f_ffff);
@@ -49,6 +49,24 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
 
     /// Returns the lines of its table in a spec file: see `EngineTable::format`.
     fn format(&self) -> String;
+
+    /// Returns the terms before any amendment.
+    fn founding_terms(&self) -> Terms {
+        Terms::default()
+    }
+
+    /// Returns the amendments that a network with these settings should have.
+    fn recommended_terms(&self) -> Vec<Term> {
+        Vec::new()
+    }
+
+    /// Checks the terms that result from an amendment.
+    ///
+    /// # Errors
+    /// A value is outside its range.
+    fn check_terms(&self, _amended: &Terms) -> Result<(), SpecError> {
+        Ok(())
+    }
 
     /// Returns the slots; `None` where blocks come at any time.
     fn slots(&self) -> Option<Slots> {
@@ -95,11 +113,6 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
     /// Sealed blocks keep regtest's, so that Bitcoin Core in regtest accepts them.
     fn timewarp_interval(&self) -> Option<u32> {
         Some(REGTEST_TIMEWARP_INTERVAL)
-    }
-
-    /// Returns how many seconds a block's time may be ahead of the clock, where that has to be less than in Bitcoin.
-    fn max_future_s(&self) -> Option<u32> {
-        None
     }
 
     /// Returns whether a block's time may equal the median time past, which in Bitcoin it must exceed.

@@ -1,10 +1,11 @@
 //! Settings that all engines with stake share.
 
-use crate::SpecError;
 use crate::check::{is_outside, refuse};
+use crate::{SpecError, Term, Terms};
 
-/// The most seconds of a slot: a day.
-pub const MAX_SLOT_S: u32 = 86_400;
+const DAY_S: u32 = 86_400;
+/// The most seconds of a slot.
+pub const MAX_SLOT_S: u32 = DAY_S;
 /// The most blocks that stake takes to unbond.
 const MAX_UNBONDING_BLOCKS: u32 = 10_000_000;
 /// Satoshis of 21 million coins.
@@ -34,27 +35,35 @@ impl StakeSettings {
     /// The rules version for new networks.
     pub const LATEST_RULES: u32 = 3;
 
-    /// Returns the first height with the rules for liability, ownership and commissions of ADR 28.
+    /// Returns the terms that the rules version gives.
     #[must_use]
-    pub fn amended_from(&self) -> Option<u32> {
-        if self.rules_version >= 3 {
-            Some(0)
-        } else {
-            self.amendment_height
+    pub fn founding_terms(&self) -> Terms {
+        let is_second = self.rules_version >= 2;
+        Terms {
+            has_handover: is_second,
+            has_caretakers: is_second,
+            renews_keys: is_second,
+            shares_rewards: is_second,
+            limits_liability: is_second,
+            has_stake_history: self.rules_version >= 3,
+            ..Terms::default()
         }
     }
 
-    /// Returns whether the chain has rules version 1, under which validator sets change without a handover and
-    /// evidence slashes stake of any age.
-    #[must_use]
-    pub fn has_legacy_rules(&self) -> bool {
-        self.rules_version == 1
+    /// Returns the recommended terms that both stake engines have, as far as the rules version allows them.
+    pub fn recommended_terms(&self, slot_s: u32) -> impl Iterator<Item = Term> {
+        let terms = self.founding_terms();
+        let daily = Term::RewardInterval(DAY_S / slot_s.max(1));
+        let history = (!terms.has_stake_history).then_some(Term::StakeHistory);
+        history
+            .into_iter()
+            .chain(terms.shares_rewards.then_some(daily))
     }
 
     /// Returns the rules version for spec files and the chain id. Both omit version 1, which predates the setting.
     #[must_use]
     pub fn explicit_rules_version(&self) -> Option<u32> {
-        (!self.has_legacy_rules()).then_some(self.rules_version)
+        (self.rules_version != 1).then_some(self.rules_version)
     }
 
     /// Checks the settings against their ranges and each other.

@@ -54,9 +54,10 @@ pub fn stake_change(
     }
     // What was made and spent within the block was never there.
     change.spent.retain(|outpoint| !made.contains(outpoint));
-    if rules.is_amended(height) {
+    if rules.has_history(height) {
         change.history = Some(history_change(block, undo, height, rules)?);
     }
+    change.pool = rules.pool_record(block, height);
     Some(change)
 }
 

@@ -15,6 +15,9 @@ pub(crate) fn check_sealed_coinbase(
 ) -> Result<(), SealRuleError> {
     let coinbase = &block.transactions()[0];
     check_bonds(coinbase, height, rules)?;
+    if rules.has_pool(height) && rules.pool_record(block, height).is_none() {
+        return Err(SealRuleError::Pool);
+    }
     let sealed = SealedHeader {
         header: *block.header(),
         coinbase: coinbase.clone(),
@@ -58,7 +61,9 @@ fn check_bonds(
     let has_stake = rest
         .iter()
         .filter_map(|output| StakeProgram::of_script(output.script_pubkey.as_bytes()))
-        .any(|program| rules.is_legacy || program != StakeProgram::reward(program.owner));
+        .any(|program| {
+            !rules.terms.at(height).shares_rewards || program != StakeProgram::reward(program.owner)
+        });
     if has_stake {
         return Err(SealRuleError::CoinbaseStake);
     }

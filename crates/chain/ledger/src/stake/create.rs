@@ -28,7 +28,8 @@ pub fn check_stake_outputs(
         if index == REGISTRATION_INDEX {
             let anchor = find_anchor(transaction);
             let is_registered = anchor.is_some_and(|it| it.delegate == program.delegate);
-            let is_supported = !rules.is_legacy || find_commission(transaction) == 0;
+            let is_supported =
+                rules.terms.founding().shares_rewards || find_commission(transaction) == 0;
             if !is_registered || !is_supported || output.value < rules.min_bond {
                 return Err(StakeError::Registration);
             }

@@ -125,6 +125,9 @@ pub enum SealRuleError {
     /// A bootstrap coinbase lacks the bond that the chain spec fixes.
     #[error("the bootstrap coinbase does not create its bond")]
     CoinbaseBond,
+    /// The coinbase has no pool record, states a wrong balance, or pays more than that.
+    #[error("the coinbase does not account for the reward pool")]
+    Pool,
 }
 
 impl SealRuleError {
@@ -137,6 +140,7 @@ impl SealRuleError {
             Self::Slot => "bad-seal-slot",
             Self::CoinbaseStake => "bad-cb-stake",
             Self::CoinbaseBond => "bad-cb-bond",
+            Self::Pool => "bad-cb-pool",
         }
     }
 }

@@ -84,7 +84,7 @@ impl StakeRules {
         created: Height,
     ) -> Option<Backing> {
         let is_bonded = program.kind == StakeKind::Bonded;
-        let may_have_moved = !self.is_amended(created) && (!is_bonded || self.has_liquid_votes);
+        let may_have_moved = !self.has_history(created) && (!is_bonded || self.has_liquid_votes);
         let has_backed = if is_bonded {
             self.is_slashable(outpoint) && self.counts(outpoint, amount)
         } else {

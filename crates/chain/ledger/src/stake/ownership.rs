@@ -46,7 +46,7 @@ pub fn check_key_owner(
         return Ok(());
     };
     let has_proof = proof(transaction).is_some();
-    if has_proof && !rules.is_amended(height) {
+    if has_proof && !rules.has_history(height) {
         return Err(StakeError::Proof);
     }
     let is_renewal = transaction

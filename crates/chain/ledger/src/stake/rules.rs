@@ -1,6 +1,6 @@
 //! The parameters of the stake rules.
 
-use synod_chainspec::{BootstrapBond, ChainSpec};
+use synod_chainspec::{BootstrapBond, ChainSpec, TermSchedule};
 use synod_primitives::{Amount, Height, OutPoint, TxOut};
 use synod_seal::{Anchor, DelegateHash, Mode, OwnerHash, Slot, StakeKind, StakeProgram};
 
@@ -23,10 +23,8 @@ pub struct StakeRules {
     pub slot_s: u32,
     /// Slots of an epoch or round.
     pub epoch_slots: u32,
-    /// Rules version 1: blocks may slash stake of any age, and unbond votes. Rewards are not shared.
-    pub is_legacy: bool,
-    /// The first block with the amendment (ADR 28).
-    pub amended_from: Option<Height>,
+    /// The rules that depend on the height.
+    pub terms: TermSchedule,
     /// The least amount of a registration.
     pub min_bond: Amount,
     /// The least amount of another bonded output that counts.
@@ -66,8 +64,7 @@ impl StakeRules {
             start_time: time.saturating_add(bootstrap_height.0),
             slot_s: engine.slots()?.slot_s,
             epoch_slots: engine.slots()?.per_epoch,
-            is_legacy: settings.has_legacy_rules(),
-            amended_from: settings.amended_from().map(Height),
+            terms: spec.terms(),
             min_bond: sat(settings.min_bond_sat),
             min_delegation: sat(engine.min_delegation_sat()?),
             has_liquid_votes: engine.kind().has_elections,
@@ -82,10 +79,10 @@ impl StakeRules {
         })
     }
 
-    /// Returns whether the block at `height` has the amendment.
+    /// Returns whether the block at `height` has the rules of ADR 28.
     #[must_use]
-    pub fn is_amended(&self, height: Height) -> bool {
-        self.amended_from.is_some_and(|from| from <= height)
+    pub fn has_history(&self, height: Height) -> bool {
+        self.terms.at(height).has_stake_history
     }
 
     /// Returns whether a stake output can be slashed: liquid votes cannot.

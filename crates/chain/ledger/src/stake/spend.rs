@@ -131,7 +131,7 @@ fn check_amounts(
     for input in inputs {
         check_spend_path(input, height, rules)?;
     }
-    if rules.is_amended(height)
+    if rules.has_history(height)
         && let Some(moves) = Moves::new(transaction, inputs, rules)
     {
         return moves.check();
@@ -228,22 +228,22 @@ fn check_spend_path(
     rules: &StakeRules,
 ) -> Result<(), StakeError> {
     let is_bonded = input.program.kind == StakeKind::Bonded;
-    let is_amended = rules.is_amended(height);
+    let has_history = rules.has_history(height);
     let is_delegation = is_bonded && !is_registration(&input.outpoint);
     let is_vote = is_delegation && rules.has_liquid_votes;
     let is_allowed = match input.tag {
         // An unbonding output can be slashed, so a vote is withdrawn instead.
-        StakeTag::Unbond => is_bonded && (!is_vote || rules.is_legacy),
-        StakeTag::Redelegate => is_vote || (is_delegation && is_amended),
+        StakeTag::Unbond => is_bonded && (!is_vote || !rules.terms.at(height).limits_liability),
+        StakeTag::Redelegate => is_vote || (is_delegation && has_history),
         StakeTag::Slash => !is_vote && input.program.delegate != DelegateHash::ZERO,
         StakeTag::Withdraw => is_vote || !is_bonded,
-        StakeTag::Renew => is_bonded && !is_delegation && (rules.has_liquid_votes || is_amended),
+        StakeTag::Renew => is_bonded && !is_delegation && (rules.has_liquid_votes || has_history),
     };
     if !is_allowed {
         return Err(StakeError::Tag);
     }
     // Consensus: the history is checked as of the parent block, which lacks the outputs of this one.
-    if is_amended && input.height >= height {
+    if has_history && input.height >= height {
         match input.tag {
             StakeTag::Slash => return Err(StakeError::NotLiable),
             StakeTag::Redelegate if !is_vote => return Err(StakeError::Redelegation),
@@ -367,7 +367,7 @@ fn check_evidence(
     let offender = Evidence::decode(first, second)?
         .check(&rules.chain_id)?
         .delegate_hash();
-    if offender != input.program.delegate && !rules.is_amended(height) {
+    if offender != input.program.delegate && !rules.has_history(height) {
         return Err(StakeError::EvidenceKey);
     }
     Ok(offender)

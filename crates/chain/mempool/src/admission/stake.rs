@@ -19,7 +19,7 @@ pub(super) fn check(
     rules: &StakeRules,
 ) -> Result<bool, StakeError> {
     let height = context.next_height;
-    if !rules.is_amended(height) {
+    if !rules.has_history(height) {
         check_liability(transaction, coins, height, context.times, rules)?;
     }
     if let Some(view) = context.stake {

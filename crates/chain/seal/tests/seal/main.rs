@@ -4,6 +4,7 @@ mod contradictions;
 mod evidence;
 mod formats;
 mod kit;
+mod pool;
 mod renewal;
 mod rewards;
 mod sealing;

@@ -140,7 +140,7 @@ impl RoundSchedule {
             let round = Round::decode(settings, reader)?;
             rounds.insert(round.number(), Arc::new(round));
         }
-        let electorate = if settings.has_handover {
+        let electorate = if settings.terms.founding().has_handover {
             Some(Arc::new(Electorate::decode(reader)?))
         } else {
             None

@@ -20,9 +20,7 @@ impl ActiveChain {
         let mut rounds = BTreeMap::new();
         for number in [Epoch(0), Epoch(1)] {
             let seats = self.elect(number, &self.jail, None);
-            let seed = seed(&self.settings, number, None);
-            let round = Round::new(&self.settings, number, seats, &seed);
-            rounds.insert(number, Arc::new(round));
+            rounds.insert(number, self.arrange(number, seats, None));
         }
         let first = Height(self.settings.bootstrap_height.0.saturating_add(1));
         let seats = rounds.get(&Epoch(0)).map(|round| Arc::clone(round.seats()));
@@ -32,10 +30,30 @@ impl ActiveChain {
             since: seats.iter().map(|seat| (seat.delegate, first)).collect(),
             rounds,
             electorate: self
-                .settings
+                .terms()
                 .has_handover
                 .then(|| Arc::new(Electorate::new(&seats))),
         }
+    }
+
+    /// Returns whether an amendment has added so many seats that they rotate through the rounds.
+    fn rotates(&self, seats: &[ElectedDelegate]) -> bool {
+        let slots = self.settings.round_slots;
+        self.terms().cycle_slots > slots && seats.len() > slots as usize
+    }
+
+    fn arrange(
+        &self,
+        number: Epoch,
+        seats: Arc<[ElectedDelegate]>,
+        mix: Option<&[u8; 32]>,
+    ) -> Arc<Round> {
+        let settings = &self.settings;
+        Arc::new(if self.rotates(&seats) {
+            Round::rotating(settings, number, seats)
+        } else {
+            Round::new(settings, number, seats, &seed(settings, number, mix))
+        })
     }
 
     /// Ends the tip's round, and all rounds without blocks before `next`.
@@ -43,9 +61,14 @@ impl ActiveChain {
         let schedule = self.schedule.as_ref()?;
         let ended = schedule.current;
         let mut jail = Jail::clone(&self.jail);
-        let round = schedule.rounds.get(&ended);
-        if let Some(round) = round.and_then(|it| self.ended_round(it)) {
-            jail.add_round(round);
+        for (number, round) in schedule.rounds.range(ended..) {
+            // In a rotation, one absent delegate can empty a short round. Several empty rounds are an outage.
+            let is_skipped = number.0 + 1 == next.0 && self.rotates(round.seats());
+            if (*number == ended || is_skipped)
+                && let Some(round) = self.ended_round(round)
+            {
+                jail.add_round(round);
+            }
         }
         jail.count_final_rounds(
             &self.settings.jail,
@@ -65,9 +88,7 @@ impl ActiveChain {
                 if let (Some(electorate), Some(before)) = (&mut electorate, before) {
                     seats = self.hand_over(electorate, &seats, before);
                 }
-                let seed = seed(&self.settings, number, Some(&self.mix));
-                let round = Round::new(&self.settings, number, seats, &seed);
-                rounds.insert(number, Arc::new(round));
+                rounds.insert(number, self.arrange(number, seats, Some(&self.mix)));
             }
         }
         while rounds.len() > MAX_KNOWN_ROUNDS {
@@ -99,7 +120,7 @@ impl ActiveChain {
     ) -> Arc<[ElectedDelegate]> {
         let mut seats = elected.to_vec();
         // Without any candidate, `elected` repeats the previous seats, which may be two sets.
-        seats.truncate(self.settings.seats as usize);
+        seats.truncate(self.terms().seats as usize);
         electorate.propose(&seats, self.tip.height.next(), |key| self.is_online(key));
         seats.retain(|seat| !electorate.is_handing_over() || electorate.contains(&seat.delegate));
         for &ElectedDelegate { delegate, anchor } in before {
@@ -131,7 +152,7 @@ impl ActiveChain {
     /// Returns whether all these delegates are expelled or offline. The previous ones then keep sealing, or no block
     /// could ever register a successor.
     fn needs_caretakers(&self, seats: &[ElectedDelegate]) -> bool {
-        !self.settings.has_legacy_rules()
+        self.terms().has_caretakers
             && seats
                 .iter()
                 .all(|seat| self.is_expelled(&seat.delegate) || !self.is_online(&seat.delegate))
@@ -139,7 +160,11 @@ impl ActiveChain {
 
     /// Returns whether a delegate has sealed a block within the reach of votes.
     fn is_online(&self, delegate: &DelegateHash) -> bool {
-        let recent = Height(self.tip.height.0.saturating_sub(self.settings.reach()));
+        self.has_sealed_within(delegate, self.votes.reach())
+    }
+
+    fn has_sealed_within(&self, delegate: &DelegateHash, blocks: u32) -> bool {
+        let recent = Height(self.tip.height.0.saturating_sub(blocks));
         self.votes.last_sealed(delegate) > Some(recent)
     }
 
@@ -165,9 +190,19 @@ impl ActiveChain {
         });
         let turns: Vec<_> = turns.collect();
         let sealers: BTreeSet<_> = turns.iter().filter(|(_, sealed)| *sealed).collect();
-        let needed = if self.settings.jail.needs_quorum {
+        let needed = if self.rotates(round.seats()) {
+            let blocks = 2 * self.terms().cycle_slots;
+            let recent = round
+                .seats()
+                .iter()
+                .filter(|seat| self.has_sealed_within(&seat.delegate, blocks));
+            if recent.count() < round.quorum() as usize {
+                return None;
+            }
+            self.settings.round_slots / 2
+        } else if self.settings.jail.needs_quorum {
             // A round can have more seats than slots.
-            round.quorum().min(quorum(self.settings.seats))
+            round.quorum().min(quorum(self.settings.round_slots))
         } else {
             1
         };
@@ -194,7 +229,7 @@ impl ActiveChain {
                 anchor: registration.anchor,
             })
         });
-        let limit = usize::try_from(self.settings.seats).unwrap_or(usize::MAX);
+        let limit = usize::try_from(self.terms().seats).unwrap_or(usize::MAX);
         let seats: Arc<[ElectedDelegate]> = candidates.take(limit).collect();
         match before {
             // One slice for all rounds with the same seats.

@@ -7,7 +7,7 @@ use synod_engine::{
 };
 use synod_primitives::{Block, CompactTarget, Header, Height, OutPoint, Target, Work};
 use synod_seal::{
-    DelegateHash, Mode, RewardShares, SEALED_BITS, SealedHeader, Sections, Slot, StakeCoin,
+    DelegateHash, Mode, RewardTurn, SEALED_BITS, SealedHeader, Sections, Slot, StakeCoin,
     StakeTable,
 };
 
@@ -93,10 +93,10 @@ impl Engine for DelegatedStake {
         self.chain.check(block)
     }
 
-    fn reward_shares(&self, time: u32) -> Option<RewardShares> {
+    fn reward_turn(&self, time: u32) -> Option<RewardTurn> {
         let slot = self.settings.slot_at(Millis::from_seconds(time.into()));
         self.chain
-            .reward_shares(self.chain.round_at(slot)?.leader(slot)?)
+            .reward_turn(self.chain.round_at(slot)?.leader(slot)?)
     }
 
     fn required_bits(&self, _height: Height, _ancestry: &dyn Ancestry) -> CompactTarget {

@@ -5,14 +5,14 @@ use synod_seal::SealKey;
 
 fn settings(seats: u32) -> Settings {
     Settings {
-        has_handover: false,
+        terms: synod_chainspec::Terms::default().into(),
         chain_id: [1; 32],
         genesis: BlockHash::ZERO,
         bootstrap_time: 1_000,
         bootstrap_height: Height(10),
         bootstrap_key: SealKey([9; 32]),
         slot_s: 3,
-        seats,
+        round_slots: seats,
         jail: JailRule {
             window_slots: 24,
             misses: 12,

@@ -44,7 +44,7 @@ fn change(created: Vec<(OutPoint, StakeCoin)>, spent: &[u32]) -> Arc<StakeChange
         created,
         spent: spent.iter().map(|number| outpoint(*number)).collect(),
         guilty: vec![],
-        history: None,
+        ..StakeChange::default()
     })
 }
 
@@ -65,7 +65,7 @@ fn candidates_rank_by_votes_with_ties_broken_by_the_smaller_hash() {
         vote(4, 3, 1),
         vote(5, 9, 1_000),
     ];
-    tally.apply(&change(created, &[])).expect("fits");
+    tally.apply(&change(created, &[]), None).expect("fits");
     assert_eq!(
         ranking(&tally),
         [(3, 51), (1, 50), (2, 50)],
@@ -73,7 +73,7 @@ fn candidates_rank_by_votes_with_ties_broken_by_the_smaller_hash() {
     );
     assert_eq!(tally.votes_for(&delegate(9)), 1_000);
     tally
-        .apply(&change(vec![registration(6, 9, 50)], &[4]))
+        .apply(&change(vec![registration(6, 9, 50)], &[4]), None)
         .expect("fits");
     assert_eq!(ranking(&tally), [(9, 1_050), (1, 50), (2, 50), (3, 50)]);
 }
@@ -82,18 +82,18 @@ fn candidates_rank_by_votes_with_ties_broken_by_the_smaller_hash() {
 fn a_later_registration_cannot_override_a_delegates_anchor() {
     let mut tally = Tally::default();
     tally
-        .apply(&change(vec![registration(5, 1, 50)], &[]))
+        .apply(&change(vec![registration(5, 1, 50)], &[]), None)
         .expect("fits");
     tally
-        .apply(&change(vec![registration(9, 1, 900)], &[]))
+        .apply(&change(vec![registration(9, 1, 900)], &[]), None)
         .expect("fits");
     let registered = tally.registration(&delegate(1)).expect("a candidate");
     assert_eq!((registered.height, registered.anchor), (Height(5), [5; 32]));
     assert_eq!(registered.name.as_deref(), Some("d1"));
-    tally.apply(&change(vec![], &[5])).expect("fits");
+    tally.apply(&change(vec![], &[5]), None).expect("fits");
     let registered = tally.registration(&delegate(1)).expect("a candidate");
     assert_eq!(registered.height, Height(9));
-    tally.apply(&change(vec![], &[9])).expect("fits");
+    tally.apply(&change(vec![], &[9]), None).expect("fits");
     assert_eq!(tally.registration(&delegate(1)), None);
     assert_eq!(ranking(&tally), []);
 }
@@ -106,19 +106,19 @@ fn evidence_expels_a_candidate_and_undoing_it_brings_the_candidate_back() {
         registration(2, 2, 60),
         vote(3, 2, 5),
     ];
-    tally.apply(&change(created, &[])).expect("fits");
+    tally.apply(&change(created, &[]), None).expect("fits");
     let before = tally.clone();
     let guilty = StakeChange {
         created: vec![],
         spent: vec![outpoint(2)],
         guilty: vec![delegate(2)],
-        history: None,
+        ..StakeChange::default()
     };
-    let undo = tally.apply(&Arc::new(guilty)).expect("fits");
+    let undo = tally.apply(&Arc::new(guilty), None).expect("fits");
     assert!(tally.is_guilty(&delegate(2)));
     // Not by a new registration either.
     let again = tally
-        .apply(&change(vec![registration(4, 2, 99)], &[]))
+        .apply(&change(vec![registration(4, 2, 99)], &[]), None)
         .expect("fits");
     assert_eq!(ranking(&tally), [(1, 50)]);
     tally.undo(again);
@@ -131,11 +131,19 @@ fn evidence_expels_a_candidate_and_undoing_it_brings_the_candidate_back() {
 fn a_mismatched_stake_change_is_rejected_without_side_effects() {
     let mut tally = Tally::default();
     tally
-        .apply(&change(vec![registration(1, 1, 50)], &[]))
+        .apply(&change(vec![registration(1, 1, 50)], &[]), None)
         .expect("fits");
     let before = tally.clone();
-    assert!(tally.apply(&change(vec![vote(2, 1, 7)], &[8])).is_err());
-    assert!(tally.apply(&change(vec![vote(1, 1, 7)], &[])).is_err());
+    assert!(
+        tally
+            .apply(&change(vec![vote(2, 1, 7)], &[8]), None)
+            .is_err()
+    );
+    assert!(
+        tally
+            .apply(&change(vec![vote(1, 1, 7)], &[]), None)
+            .is_err()
+    );
     assert_eq!(tally, before);
 }
 
@@ -143,7 +151,10 @@ fn a_mismatched_stake_change_is_rejected_without_side_effects() {
 fn turnout_is_the_share_of_the_supply_that_votes() {
     let mut tally = Tally::default();
     tally
-        .apply(&change(vec![registration(1, 1, 50), vote(2, 7, 75)], &[]))
+        .apply(
+            &change(vec![registration(1, 1, 50), vote(2, 7, 75)], &[]),
+            None,
+        )
         .expect("fits");
     let turnout = tally.turnout(Amount::from_sat(1_000));
     assert_eq!((turnout.voting_sat, turnout.supply_sat), (125, 1_000));
@@ -163,14 +174,14 @@ fn s14_a_hundred_thousand_tiny_delegations_are_tallied_one_by_one_and_counted_on
     let candidates =
         (0..50).map(|index| registration(index, u8::try_from(index).expect("small"), 5_000));
     tally
-        .apply(&change(candidates.collect(), &[]))
+        .apply(&change(candidates.collect(), &[]), None)
         .expect("fits");
     let target =
         |number: u32, mind: u32| u8::try_from((number * 7 + mind * 13) % 50).expect("small");
     let mut undos = Vec::new();
     for number in 0..VOTERS {
         let coin = vote(1_000 + number, target(number, 0), 100);
-        undos.push(tally.apply(&change(vec![coin], &[])).expect("fits"));
+        undos.push(tally.apply(&change(vec![coin], &[]), None).expect("fits"));
     }
     let full = tally.clone();
     assert_eq!(
@@ -182,7 +193,7 @@ fn s14_a_hundred_thousand_tiny_delegations_are_tallied_one_by_one_and_counted_on
         // between was never there.
         let moved = vote(1_000_000 + number, target(number, 2), 100);
         let change = change(vec![moved], &[1_000 + number]);
-        undos.push(tally.apply(&change).expect("fits"));
+        undos.push(tally.apply(&change, None).expect("fits"));
     }
     let mut recounted = BTreeMap::new();
     for (_, coin) in tally.table.coins() {
@@ -212,7 +223,7 @@ fn s14_delegates_that_vote_for_each_other_count_every_coin_once() {
         vote(3, 2, 10),
         vote(4, 1, 10),
     ];
-    tally.apply(&change(created, &[])).expect("fits");
+    tally.apply(&change(created, &[]), None).expect("fits");
     assert_eq!(ranking(&tally), [(1, 60), (2, 60)]);
     assert_eq!(tally.turnout(Amount::ZERO).voting_sat, 120);
 }

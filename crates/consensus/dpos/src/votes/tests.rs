@@ -19,7 +19,7 @@ struct Chain {
 impl Chain {
     fn new(slots: u32, voters: u32) -> Self {
         Self {
-            votes: Votes::new(Height(0), slots * 3),
+            votes: in_rounds_of(slots),
             quorum: quorum(voters),
             last: BTreeMap::new(),
             final_at: vec![0],
@@ -155,10 +155,10 @@ fn a_block_implies_no_vote_if_its_delegate_already_signed_at_that_height() {
         since: Some(Height(1)),
         quorum: 1,
     };
-    let mut votes = Votes::new(Height(0), 3);
+    let mut votes = in_rounds_of(1);
     votes.apply(&vote(1));
     assert_eq!(votes.prevoted(), Height(0), "it has sealed as high before");
-    let mut votes = Votes::new(Height(0), 3);
+    let mut votes = in_rounds_of(1);
     votes.apply(&vote(0));
     assert_eq!(votes.prevoted(), Height(1));
 }
@@ -174,7 +174,7 @@ fn a_delegate_does_not_precommit_below_a_height_it_signed_on_another_branch() {
         quorum: 3,
     };
     let play = |stated| {
-        let mut votes = Votes::new(Height(0), 12);
+        let mut votes = in_rounds_of(4);
         for index in 0..4 {
             votes.apply(&vote(index, 0));
         }
@@ -205,7 +205,7 @@ fn a_vote_covers_at_most_three_rounds_and_no_height_before_the_delegate_was_acti
         ..vote(1)
     };
     let counted = |since| {
-        let mut votes = Votes::new(Height(0), 6);
+        let mut votes = in_rounds_of(2);
         for height in 0..9 {
             votes.apply(&BlockVote {
                 previously_sealed: Height(height),
@@ -257,4 +257,13 @@ fn pruning_old_vote_counts_bounds_memory_and_does_not_affect_finality() {
         assert!(pruned.votes.counted() <= 21 + 9 + 1);
     }
     assert_eq!(whole.votes.counted(), 700);
+}
+
+/// Returns votes that reach three rounds back.
+fn in_rounds_of(cycle_slots: u32) -> Votes {
+    let terms = synod_chainspec::Terms {
+        cycle_slots,
+        ..Default::default()
+    };
+    Votes::new(Height(0), terms.into())
 }

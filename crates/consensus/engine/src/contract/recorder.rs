@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, OutPoint, Work};
-use synod_seal::{Certificate, DelegateHash, RewardShares, StakeCoin, StakeTable, Vote};
+use synod_seal::{Certificate, DelegateHash, RewardTurn, StakeCoin, StakeTable, Vote};
 
 use super::Script;
 use crate::{
@@ -152,8 +152,8 @@ impl Engine for Recorder {
         self.engine.finality()
     }
 
-    fn reward_shares(&self, time: u32) -> Option<RewardShares> {
-        self.engine.reward_shares(time)
+    fn reward_turn(&self, time: u32) -> Option<RewardTurn> {
+        self.engine.reward_turn(time)
     }
 
     fn stake_table(&self) -> Option<&StakeTable> {

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainSpec, EngineSettings as _};
 use synod_engine::FinalBlock;
 use synod_primitives::{Amount, Height, Txid};
 use synod_seal::{OwnerHash, StakeChange, StakeCoin, StakeKind, StakeProgram};
@@ -57,9 +57,9 @@ fn state(bonds: Vec<(OutPoint, StakeCoin)>) -> ChainState {
 fn take(state: &ChainState, epoch: u64) -> Snapshot {
     Snapshot::take(
         state,
-        BlockHash::ZERO,
         Epoch(epoch),
         &settings(),
+        &settings().founding_terms(),
         &CHAIN,
         &[],
     )

@@ -6,23 +6,23 @@ use synod_chainspec::SpecError;
 use super::*;
 
 /// The bootstrap time of the preset.
-const CREATED: u32 = 1_767_225_600;
-const START_BITS: u32 = 0x1e0f_ffff;
-const ASERT: &str = "spacing_s = 60\nhalf_life_s = 1800\n[bootstrap]\nblocks = 0";
+pub(super) const CREATED: u32 = 1_767_225_600;
+pub(super) const START_BITS: u32 = 0x1e0f_ffff;
+pub(super) const ASERT: &str = "spacing_s = 60\nhalf_life_s = 1800\n[bootstrap]\nblocks = 0";
 
 fn parse(settings: &str) -> Result<ChainSpec, SpecError> {
     ChainSpec::parse(&format!("base = \"devnet\"\n[pow]\n{settings}"), &[&KIND])
 }
 
-fn engine_with(settings: &str) -> ProofOfWork {
+pub(super) fn engine_with(settings: &str) -> ProofOfWork {
     ProofOfWork::of_spec(&parse(settings).expect("a spec")).expect("proof of work")
 }
 
-fn target(bits: u32) -> Target {
+pub(super) fn target(bits: u32) -> Target {
     CompactTarget(bits).to_target().expect("a target")
 }
 
-fn next_bits(engine: &ProofOfWork, branch: &Branch) -> u32 {
+pub(super) fn next_bits(engine: &ProofOfWork, branch: &Branch) -> u32 {
     engine
         .required_bits(Height(branch.0.len() as u32), branch)
         .0

@@ -11,6 +11,8 @@ use crate::verdict::{Blame, NodeError, Refusal};
 
 /// The code of an operator's correction that would take a final block back.
 pub const BLOCK_IS_FINAL: &str = "block-is-final";
+/// The code of a block that an operator has invalidated.
+const INVALIDATED: &str = "invalidated";
 
 impl Chain {
     /// Treats a block and all above it as invalid, as an operator's tool.
@@ -41,7 +43,7 @@ impl Chain {
         {
             self.load_rivals(parent)?;
         }
-        let refusal = Refusal::invalid("invalidated", "an operator marked the block as invalid");
+        let refusal = Refusal::invalid(INVALIDATED, "an operator marked the block as invalid");
         while self.tree.is_active(id) {
             self.disconnect_tip()?;
         }
@@ -101,6 +103,19 @@ impl Chain {
             }
         }
         Ok(self.update_tip(&NoSignatureCache)?)
+    }
+
+    /// Returns the best rejected block from `height` on, unless an operator has invalidated it.
+    #[must_use]
+    pub fn best_rejected_from(&self, height: Height) -> Option<BlockHash> {
+        let record = &self.tree.entry(self.tree.heaviest_failed()?).record;
+        let BlockStatus::Failed { at, .. } = &record.status else {
+            return None;
+        };
+        let cause = &self.tree.entry(self.tree.find(*at)?).record;
+        let is_by_rule =
+            matches!(&cause.status, BlockStatus::Failed { code, .. } if code != INVALIDATED);
+        (is_by_rule && cause.height >= height).then_some(record.hash)
     }
 
     fn reset_failure(&mut self, id: EntryId) -> Result<(), StorageError> {

@@ -1,6 +1,10 @@
 //! The handshake with a peer, and whether its headers prove what it claims.
 
+use std::collections::BTreeSet;
+
 use synod_api::hex::NodeIdHex;
+use synod_api::node::AmendedTerm;
+use synod_api::p2p::HandshakeResponse;
 use synod_api::p2p::{Handshake, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
 use tokio::time::Instant;
@@ -9,6 +13,22 @@ use super::error::SessionError;
 use super::session::Session;
 use crate::backend::{NodeBackend, Tip};
 use crate::registry::{Origin, PeerState, claimed_tip, penalty};
+
+/// Security: bounds on what is kept of a peer's amendments; no chain spec exceeds them.
+const MAX_AMENDMENTS: usize = 256;
+const MAX_TERM_BYTES: usize = 64;
+
+/// Returns a peer's amendments, including the one that earlier releases state as `amendment_height`.
+fn amendments(response: &HandshakeResponse) -> BTreeSet<AmendedTerm> {
+    let older = response
+        .amendment_height
+        .map(|height| AmendedTerm::new(height, AmendedTerm::STAKE_HISTORY.to_owned()));
+    let listed = response
+        .amendments
+        .iter()
+        .filter(|it| it.term.len() <= MAX_TERM_BYTES);
+    listed.take(MAX_AMENDMENTS).cloned().chain(older).collect()
+}
 
 impl<N: NodeBackend> Session<N> {
     fn own_handshake(&self) -> Handshake {
@@ -36,6 +56,7 @@ impl<N: NodeBackend> Session<N> {
         self.shown_marks = self.context.registry.session_marks(&self.url);
         let started = Instant::now();
         let response = self.client.handshake(&self.own_handshake()).await?;
+        let amendments = amendments(&response);
         let theirs = response.handshake;
         let session = self.check_handshake(&theirs)?;
         let round_trip = started.elapsed();
@@ -55,7 +76,7 @@ impl<N: NodeBackend> Session<N> {
             state.last_error = None;
             state.logged_error = None;
             state.round_trip = Some(round_trip);
-            state.amendment_height = response.amendment_height;
+            state.amendments = amendments;
             state.record_handshake(theirs);
             state
                 .claim

@@ -56,8 +56,8 @@ pub struct PeerState {
     pub member: Option<MemberId>,
     /// Its latest handshake.
     pub handshake: Option<Handshake>,
-    /// The height at which it adopts the stake amendment; unknown for an inbound peer.
-    pub amendment_height: Option<u32>,
+    /// The amendments of its chain spec, if it is an outbound peer.
+    pub amendments: std::collections::BTreeSet<synod_api::node::AmendedTerm>,
     /// Its height when the connection began.
     pub starting_height: Option<u32>,
     /// The bytes of all its handshakes.
@@ -206,7 +206,7 @@ impl<S> Peer<S> {
             is_connected: false,
             member: None,
             handshake: None,
-            amendment_height: None,
+            amendments: std::collections::BTreeSet::new(),
             starting_height: None,
             handshake_bytes: 0,
             round_trip: None,

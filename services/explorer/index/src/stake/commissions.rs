@@ -138,6 +138,7 @@ impl BlockOutputs<'_> {
                 .collect(),
             spent: earlier.map(|output| output.outpoint()).collect(),
             guilty: Vec::new(),
+            pool: None,
             history: is_amended.then(|| HistoryChange {
                 height: Height(height),
                 bootstrap_height,

@@ -4,7 +4,6 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::{ChainParameters, Retarget};
-use synod_chainspec::StakeSettings;
 use synod_service::ApiError;
 
 use crate::http::render::response;
@@ -14,7 +13,7 @@ use crate::state::AppState;
 #[utoipa::path(
     get, path = "/v1/chain/parameters", tag = "chain", operation_id = "getChainParameters",
     summary = "Get the chain's parameters",
-    description = "The difficulty adjustment schedule of the chain spec, and the height of its stake amendment.",
+    description = "The difficulty adjustment schedule of the chain spec, and its amendments.",
     responses(
         (status = 200, description = "The parameters", headers(("ETag" = String, description = "Changes with the response")), body = ChainParameters,
             example = json!({"retarget": {"interval": 36, "spacing_s": 5}})),
@@ -33,8 +32,13 @@ pub(crate) async fn get_parameters(
     let hardest = state.spec.consensus.engine.settings().hardest_bits();
     parameters.hardest_bits = hardest.map(|bits| bits.0.into());
     let stake = state.spec.consensus.engine.settings().stake();
-    parameters.amendment_height = stake.and_then(StakeSettings::amended_from);
-    parameters.shares_rewards = stake.map(|stake| !stake.has_legacy_rules());
+    let terms = state.spec.terms();
+    parameters.amendment_height = terms.first_height(|it| it.has_stake_history).map(|it| it.0);
+    parameters.amendments = crate::amendments::listed(&state.spec);
+    parameters.reward_pool_height = terms
+        .first_height(|it| it.reward_interval_blocks.is_some())
+        .map(|it| it.0);
+    parameters.shares_rewards = stake.map(|_| terms.founding().shares_rewards);
     parameters.bootstrap_height = stake.map(|_| state.spec.bootstrap_height().0);
     let recoveries = state.spec.recoveries.iter();
     parameters.signed_height = recoveries.filter_map(|it| Some(it.signed_height?.0)).max();

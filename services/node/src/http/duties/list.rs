@@ -148,7 +148,7 @@ fn body(state: &AppState, slots: SlotSchedule, keys: &[SealKey], wants_seals: bo
         chain_id: HashHex::from_bytes(state.spec.chain_id().0),
         now_ms,
         slot_ms: slots.slot_ms,
-        epoch_slots: slots.epoch_slots,
+        epoch_slots: slots.cycle_slots,
         cursor,
         seals: open.seals,
         votes: open.votes,

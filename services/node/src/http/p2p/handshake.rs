@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use axum::extract::State;
 use synod_api::hex::NodeIdHex;
+use synod_api::node::AmendedTerm;
 use synod_api::p2p::{Handshake, HandshakeResponse, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
 use synod_gossip::{HandshakeError, NodeIdentity};
@@ -11,9 +12,9 @@ use synod_service::{ApiError, Json};
 
 use super::member_auth::RequestMember;
 use super::session::{SessionToken, SourceAddress};
+use crate::amendments::listed;
 use crate::clock;
 use crate::http::problems::HandshakeProblem;
-use crate::stake::amendment_height;
 use crate::state::AppState;
 
 /// Handles a handshake: refuses peers on another chain, and connects back to those that listen.
@@ -55,7 +56,12 @@ pub(crate) async fn handshake(
         state.peers.registry().set_member(accepted.id, member);
     }
     let mut response = HandshakeResponse::from(own_handshake(&state, address, accepted.session));
-    response.amendment_height = amendment_height(&state.spec);
+    response.amendments = listed(&state.spec);
+    let older = response
+        .amendments
+        .iter()
+        .find(|it| it.term == AmendedTerm::STAKE_HISTORY);
+    response.amendment_height = older.map(|it| it.height);
     Ok(Json(response))
 }
 

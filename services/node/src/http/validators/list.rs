@@ -56,13 +56,7 @@ pub(crate) async fn list_validators(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
-    let is_shared = state
-        .spec
-        .consensus
-        .engine
-        .settings()
-        .stake()
-        .is_some_and(|stake| !stake.has_legacy_rules());
+    let is_shared = state.spec.terms().founding().shares_rewards;
     let overview = state
         .chain
         .query(move |node, _| {
@@ -102,7 +96,7 @@ fn key_records(
             ))
         });
     rules
-        .is_amended(overview.at.height.next())
+        .has_history(overview.at.height.next())
         .then(|| records.collect())
 }
 

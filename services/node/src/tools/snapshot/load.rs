@@ -93,11 +93,11 @@ fn check_trust(spec: &ChainSpec, head: &FileHeader) -> Result<()> {
     Ok(())
 }
 
-/// Fails unless the spec and the snapshot agree on whether its block has the stake amendment, which the chain id does not cover.
+/// Fails unless the spec and the snapshot agree on whether its block has the stake amendment and a reward pool, which the chain id does not cover.
 fn check_amendment(spec: &ChainSpec, head: &FileHeader, state: &Bytes) -> Result<()> {
-    let Some(stake) = spec.consensus.engine.settings().stake() else {
+    if spec.consensus.engine.settings().stake().is_none() {
         return Ok(());
-    };
+    }
     let mut engine = engine_of(spec)?;
     let records = vec![synod_engine::Record {
         key: STATE_RECORD,
@@ -105,8 +105,18 @@ fn check_amendment(spec: &ChainSpec, head: &FileHeader, state: &Bytes) -> Result
     }];
     engine.handle(Millis(clock::now_ms()), Input::Restart { records });
     let is_amended = engine.stake_table().is_some_and(StakeTable::is_amended);
-    let height = head.height.0;
-    match stake.amended_from().filter(|from| *from <= height) {
+    let (height, terms) = (head.height, spec.terms());
+    ensure!(
+        terms.at(height).reward_interval_blocks.is_some()
+            || engine
+                .stake_table()
+                .is_none_or(|table| table.pool().balance_sat() == 0),
+        "the snapshot at height {height} has accrued rewards, but the chain spec lacks that amendment; use the network's current spec"
+    );
+    match terms
+        .first_height(|it| it.has_stake_history)
+        .filter(|from| *from <= height)
+    {
         None if is_amended => bail!(
             "the snapshot at height {height} has the stake amendment, but the chain spec does not adopt it by then; \
              set the network's amendment_height in the chain spec"

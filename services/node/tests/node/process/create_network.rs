@@ -22,7 +22,7 @@ async fn a_founded_network_has_minute_blocks_and_emits_half_of_its_coins_in_four
         rules.subsidy(Height(1)).sat(),
         1_050_000_000_000_000 / (1461 * 24 * 60)
     );
-    assert_eq!(rules.max_future_block_time_s, 30 * 60 / 4);
+    assert_eq!(rules.max_future_s(Height(1)), 30 * 60 / 4);
 
     let node = Process::start_with(&data.path(), &["--network", file]);
     let hashes = async || node.client.chain().await.expect("the chain").difficulty * 2_f64.powi(32);

@@ -73,7 +73,11 @@ fn a_vote_becomes_slashable_unbonding_stake_only_under_rules_version_1() {
     };
     let (unbond, mut rules) = (spend.signed(&owner, StakeTag::Unbond), rules("dpos"));
     assert_eq!(spend.check(&unbond, 100, &rules), Ok(Vec::new()));
-    rules.is_legacy = false;
+    rules.terms = synod_chainspec::Terms {
+        limits_liability: true,
+        ..*rules.terms.founding()
+    }
+    .into();
     assert_eq!(spend.check(&unbond, 100, &rules), Err(StakeError::Tag));
 }
 

@@ -1,6 +1,6 @@
 //! Applies the ledger's rules that need the engine's stake table.
 
-use synod_ledger::{StakeView, check_stake_history, needs_stake_history};
+use synod_ledger::{StakeView, check_reward_pool, check_stake_history, needs_stake_history};
 use synod_primitives::{Block, Height, Transaction, TxIn};
 use synod_seal::StakeTable;
 
@@ -19,17 +19,21 @@ impl StakeView for Chain {
 }
 
 impl Chain {
-    /// Checks the slashings and redelegations of a child of the tip. The ledger rejects those whose coins the tip lacks.
+    /// Checks the reward pool, slashings and redelegations of a child of the tip. The ledger rejects inputs whose coins the tip lacks.
     pub(in crate::chain) fn check_stake_history(
         &mut self,
         block: &Block,
         height: Height,
     ) -> Result<(), NodeError> {
+        if let Some(rules) = &self.rules.stake {
+            check_reward_pool(block, height, &*self, rules)
+                .map_err(|error| Refusal::invalid(error.code(), error.to_string()))?;
+        }
         let Some(rules) = self
             .rules
             .stake
             .clone()
-            .filter(|rules| rules.is_amended(height))
+            .filter(|rules| rules.has_history(height))
         else {
             return Ok(());
         };

@@ -1,5 +1,6 @@
 //! What keeps `pos` and `dpos` chains running, on one node that signs for all online keys.
 
+mod accrual;
 mod amended;
 mod liability;
 mod liveness;
@@ -7,6 +8,7 @@ mod ownership;
 mod renewal;
 mod restarts;
 mod rewards;
+mod terms;
 
 use synod_chainspec::ChainSpec;
 use synod_primitives::{Block, Height, TxOut};

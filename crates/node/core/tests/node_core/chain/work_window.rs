@@ -49,7 +49,11 @@ fn node_with(spec: &ChainSpec, blocks: &[Block]) -> (Node, Disk) {
 
 #[test]
 fn a_fork_at_any_depth_wins_under_both_retargeting_rules() {
-    for rule in ["", "half_life_s = 600"] {
+    for rule in [
+        "",
+        "half_life_s = 600",
+        "half_life_s = 600\n[[amendments]]\nheight = 1\nmax_gap_s = 600",
+    ] {
         let text = format!(
             "base = 'devnet'\nname = 'long'\n[pow]\nstart_bits = '2007ffff'\n{rule}\n[bootstrap]\ntime = {START}"
         );

@@ -1,0 +1,64 @@
+//! `synod-node amend`: writes a chain spec whose terms change from a height on.
+
+use std::io::Write as _;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use synod_primitives::Height;
+
+use super::new_file::create_file;
+use crate::config::resolve_spec;
+
+/// The options of an amendment.
+#[derive(Clone, Debug, Args)]
+pub struct NewAmendment {
+    /// The chain spec that the nodes run with.
+    #[arg(long, value_name = "FILE")]
+    network: String,
+    /// The first block with the new terms. Every node must be restarted with the new spec before it.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    height: u32,
+    /// The terms, separated by commas: seats=N, reward_interval_blocks=N, misses_use_age, stake_history, half_life_s=N,
+    /// max_gap_s=N, or "recommended" for those that the network lacks.
+    #[arg(long, value_delimiter = ',', required = true)]
+    #[expect(clippy::doc_markdown, reason = "the comment is the help text")]
+    terms: Vec<String>,
+    /// The chain spec to create.
+    file: PathBuf,
+}
+
+/// Writes the amended chain spec into a new file; returns a summary.
+///
+/// # Errors
+/// The file exists, or a term does not fit the network.
+pub fn run(amendment: &NewAmendment) -> Result<String> {
+    let NewAmendment {
+        network,
+        height,
+        terms,
+        file,
+    } = amendment;
+    let before = resolve_spec(network, &[])?;
+    let spec = before.clone().amended(Height(*height), terms)?;
+    let added = spec
+        .amendments
+        .iter()
+        .filter(|it| !before.amendments.contains(it));
+    let added = Vec::from_iter(added.map(|it| it.term.to_string()));
+    ensure!(
+        !added.is_empty(),
+        "nothing would change: {network} lacks none of these terms"
+    );
+    let mut new_file = create_file(file)?;
+    new_file.write_all(spec.format().as_bytes())?;
+    new_file
+        .commit()
+        .with_context(|| format!("writing {}", file.display()))?;
+    Ok(format!(
+        "{} amends the network {} from block {height}: {}; before that block, restart every node with --network {0}",
+        file.display(),
+        spec.name,
+        added.join(", "),
+    ))
+}
