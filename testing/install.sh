@@ -74,6 +74,7 @@ lacks c++ && packages+=(g++)
 python3 -c 'import venv, ensurepip' 2>/dev/null || packages+=(python3 python3-venv)
 lacks node && packages+=(nodejs npm)
 testing/acceptance/postgres.sh --check 2>/dev/null || packages+=(postgresql)
+lacks jq && packages+=(jq)
 lacks strace && packages+=(strace)
 lacks openssl && packages+=(openssl)
 # As a pattern, like the browser below: not every distribution has it.
