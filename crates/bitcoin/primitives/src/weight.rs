@@ -6,7 +6,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Weight(pub u64);
 
-/// How much more a byte outside the witness weighs than one inside (BIP141).
+/// The weight of a non-witness byte, and the cost of a non-witness signature operation (BIP141).
 pub const WITNESS_SCALE_FACTOR: u64 = 4;
 
 impl Weight {

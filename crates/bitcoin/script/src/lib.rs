@@ -51,7 +51,5 @@ pub use sighash::{
     LeafPosition, SharedHashes, Sharing, SpendContext, SpentOutputs, TaprootSpend, legacy_sighash,
     segwit_v0_sighash, share_hashes, taproot_sighash,
 };
-pub use sigops::{
-    WITNESS_SCALE_FACTOR, count_sigops, p2sh_sigops, transaction_sigop_cost, witness_sigops,
-};
+pub use sigops::{count_sigops, p2sh_sigops, transaction_sigop_cost, witness_sigops};
 pub use template::{ScriptType, Template, esplora_type, solve};

@@ -22,8 +22,6 @@ pub const SIGHASH_NONE: u32 = 2;
 pub const SIGHASH_SINGLE: u32 = 3;
 /// Commits to no input but its own; added to one of the others.
 pub const SIGHASH_ANYONECANPAY: u32 = 0x80;
-/// Taproot's default, which is like [`SIGHASH_ALL`] and takes no byte.
-pub const SIGHASH_DEFAULT: u8 = 0;
 
 /// The bits that choose the outputs in ECDSA hash types.
 const OUTPUT_MASK: u32 = 0x1f;

@@ -1,5 +1,6 @@
 //! Counts signature operations for the block limit.
 
+use synod_primitives::weight::WITNESS_SCALE_FACTOR;
 use synod_primitives::{Transaction, Witness};
 
 use crate::MAX_KEYS_PER_MULTISIG;
@@ -8,9 +9,6 @@ use crate::form::{WitnessProgram, is_p2sh, redeem_script, witness_program};
 use crate::instruction::Instructions;
 use crate::opcode::Opcode;
 use crate::sighash::SpentOutputs;
-
-/// What one signature operation outside witnesses costs (BIP141).
-pub const WITNESS_SCALE_FACTOR: u64 = 4;
 
 /// Counts the signature operations of a script, up to its first truncated push.
 ///

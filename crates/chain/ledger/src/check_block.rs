@@ -2,6 +2,7 @@
 
 use std::borrow::Borrow;
 
+use synod_primitives::weight::WITNESS_SCALE_FACTOR;
 use synod_primitives::{Block, BlockHash, Transaction, Weight};
 use synod_script::count_sigops;
 
@@ -12,9 +13,6 @@ use crate::rules::Rules;
 
 /// The maximum signature operation cost of a block (BIP141).
 pub const MAX_BLOCK_SIGOP_COST: u64 = 80_000;
-
-/// The weight of a non-witness byte, and the cost of a non-witness signature operation (BIP141).
-const WITNESS_SCALE_FACTOR: u64 = 4;
 
 /// The size of an inner Merkle node. A transaction of this stripped size can be mistaken for one.
 const INNER_NODE_SIZE: usize = 64;

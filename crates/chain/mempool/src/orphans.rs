@@ -253,14 +253,6 @@ impl OrphanPool {
         }
     }
 
-    /// Drops the orphans that only this disconnected peer announced.
-    pub fn forget_peer(&mut self, peer: PeerId) {
-        let wtxids: Vec<Wtxid> = self.by_age.values().copied().collect();
-        for wtxid in wtxids {
-            self.release(&wtxid, peer);
-        }
-    }
-
     /// Drops orphans older than 20 minutes. Runs whenever one is added. `now` is Unix time.
     pub fn expire(&mut self, now: u64) {
         let expired: Vec<Wtxid> = self

@@ -149,18 +149,19 @@ fn m08_orphans_expire_after_20_minutes() {
 }
 
 #[test]
-fn an_orphan_that_two_peers_have_stays_when_one_leaves() {
+fn an_orphan_that_two_peers_have_stays_until_it_is_released_for_both() {
     let mut pool = pool();
     let (shared, single) = (orphan(1, 20), orphan(2, 20));
     pool.add(&shared, PeerId(1), NOW);
     pool.add(&shared, PeerId(2), NOW);
     pool.add(&single, PeerId(1), NOW);
     check(&pool);
-    pool.forget_peer(PeerId(1));
+    pool.release(&shared.wtxid(), PeerId(1));
+    pool.release(&single.wtxid(), PeerId(1));
     assert!(pool.find(&shared.wtxid()).is_some());
     assert!(pool.find(&single.wtxid()).is_none());
     check(&pool);
-    pool.forget_peer(PeerId(2));
+    pool.release(&shared.wtxid(), PeerId(2));
     assert!(pool.is_empty());
     check(&pool);
 }
