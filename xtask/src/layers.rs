@@ -20,7 +20,15 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-script", &["synod-primitives", "synod-sigcheck"]),
     ("synod-blockfile", &["synod-primitives"]),
     ("synod-seal", &["synod-primitives", "synod-sigcheck"]),
-    ("synod-chainspec", &["synod-primitives", "synod-seal"]),
+    (
+        "synod-chainspec",
+        &[
+            "synod-payment-text",
+            "synod-primitives",
+            "synod-script",
+            "synod-seal",
+        ],
+    ),
     (
         "synod-ledger",
         &[
@@ -133,6 +141,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ),
     ("synod-records", &[]),
     ("synod-payment-text", &[]),
+    ("synod-payees", &["synod-payment-text"]),
     ("synod-api", &["synod-payment-text"]),
     (
         "synod-gossip",
@@ -152,6 +161,8 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-node",
         &[
+            "synod-payees",
+            "synod-payment-text",
             "synod-records",
             "synod-primitives",
             "synod-sigcheck",
@@ -261,6 +272,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet",
         &[
+            "synod-payees",
             "synod-api",
             "synod-atomic-file",
             "synod-records",

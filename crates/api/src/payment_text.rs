@@ -1,5 +1,6 @@
 //! Parses amounts, recipients and BIP21 links, for services that must not depend on the wallet.
 
+pub use synod_payment_text::Ticker;
 use synod_payment_text::{AmountError, Payment, PaymentError, parse_btc, parse_sat};
 
 use crate::AmountSat;

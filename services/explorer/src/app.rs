@@ -316,7 +316,7 @@ impl ServerContext {
             .visitor_streams(visitors::streams().with_state(explorer.clone()))
             .routes_of(
                 visitors::class(&self.config.limits),
-                visitors::pages().with_state(explorer.clone()),
+                visitors::pages(explorer).with_state(explorer.clone()),
             )
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
+use synod_api::payment_text::Ticker;
 use synod_service::{Limits, RouteClass};
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
@@ -23,9 +24,10 @@ pub(crate) fn class(limits: &Limits) -> RouteClass {
     }
 }
 
-pub(crate) fn pages() -> OpenApiRouter<Explorer> {
+pub(crate) fn pages(explorer: &Explorer) -> OpenApiRouter<Explorer> {
     let renders = Arc::new(Semaphore::new(MAX_RENDERS));
     crate::pages::routes()
+        .route_layer(from_fn_with_state(explorer.clone(), with_ticker))
         .route_layer(from_fn_with_state(renders, queue))
         .into()
 }
@@ -33,6 +35,11 @@ pub(crate) fn pages() -> OpenApiRouter<Explorer> {
 /// The event stream and the WebSocket.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
     native::streams().nest("/api/v1", v1::streams())
+}
+
+/// Makes a page show and accept the name of this network's coin.
+async fn with_ticker(State(explorer): State<Explorer>, request: Request, next: Next) -> Response {
+    Ticker::scope(explorer.follower.ticker(), next.run(request)).await
 }
 
 async fn queue(State(renders): State<Arc<Semaphore>>, request: Request, next: Next) -> Response {

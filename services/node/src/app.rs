@@ -95,7 +95,12 @@ async fn share_state(
     let certificates = config.tls()?.map(Certificates::load).transpose()?;
     let known = peers.network().addresses().save().addresses;
     let had_peer = known.iter().any(|it| it.last_success.is_some());
+    let payout_warning = crate::stake::payout_warning(config, &opened.spec);
+    if let Some(warning) = payout_warning {
+        tracing::warn!("{warning}");
+    }
     let state = AppState::new(Parts {
+        payout_warning,
         monitor: Monitor::new(&opened.spec, certificates, had_peer),
         coin_stats: CoinStatsIndex::new(opened.reader.clone(), &config.data),
         snapshot: validate_snapshot::load(&opened.reader).await?,

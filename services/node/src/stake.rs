@@ -31,7 +31,7 @@ pub use bootstrap::{BootstrapError, seal_bootstrap};
 pub use engine_driver::EngineDriver;
 pub use evidence_pool::{EVIDENCE_RECORD, EvidencePool, KnownEvidence};
 pub(crate) use handlers::{EvidenceOutcome, handle_evidence, handle_messages, handle_vote};
-pub(crate) use member::member_duties;
+pub(crate) use member::{member_duties, payout_warning};
 pub(crate) use messages::Outgoing;
 pub use messages::{Incoming, decode_message};
 pub use notices::rules_notices;

@@ -55,6 +55,8 @@ pub struct Parts {
     pub(crate) snapshot: SharedSnapshot,
     /// The state behind the warnings for the operator.
     pub(crate) monitor: Monitor,
+    /// The warning of a member without a payout address.
+    pub(crate) payout_warning: Option<&'static str>,
     /// The rounds behind `/v1/chain/committed`.
     pub(crate) read_barrier: ReadBarrier,
     /// Ends long polls and streams.

@@ -36,8 +36,7 @@ pub struct FaucetArgs {
     /// An address, a wallet's name, or a payment link (bitcoin:ADDRESS?amount=0.5).
     address: String,
     /// The amount: in bitcoin (0.5btc) or in satoshis (5000sat); by default the link's amount.
-    #[arg(value_parser = TypedAmount::parse)]
-    amount: Option<TypedAmount>,
+    amount: Option<String>,
     /// The explorer's base URL, instead of the network's.
     #[arg(long)]
     explorer: Option<String>,
@@ -56,7 +55,7 @@ impl FaucetArgs {
     pub(crate) fn new(address: String, amount: AmountSat, network: NetworkArgs) -> Self {
         Self {
             address,
-            amount: Some(amount.into()),
+            amount: Some(format!("{}sat", amount.to_sat())),
             explorer: None,
             wait: false,
             timeout: None,
@@ -64,12 +63,17 @@ impl FaucetArgs {
         }
     }
 
+    fn amount(&self) -> Result<Option<TypedAmount>, Failure> {
+        let parsed = self.amount.as_deref().map(TypedAmount::parse).transpose();
+        parsed.map_err(|error| usage(&error.to_string()))
+    }
+
     /// Returns the address and the amount.
     async fn payment(&self) -> Result<(String, TypedAmount), Failure> {
         let payment =
             PaymentText::parse(&self.address).map_err(|error| usage(&error.to_string()))?;
         let linked = || payment.amount.map(TypedAmount::from);
-        let typed = self.amount.clone().or_else(linked).ok_or_else(|| {
+        let typed = self.amount()?.or_else(linked).ok_or_else(|| {
             usage("no amount was given").hint("give one after the address, such as 0.5btc")
         })?;
         let recipient = match self.explorer {
@@ -126,6 +130,11 @@ impl From<AmountSat> for TypedAmount {
 /// No network runs, or the faucet refuses. Every failure ends with exit code 1, which scripts of the first
 /// release rely on.
 pub async fn run(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
+    if args.explorer.is_none() {
+        args.network.select_ticker();
+    }
+    // A malformed amount keeps the exit code of a usage error.
+    args.amount()?;
     let paid = pay(args).await;
     paid.map_err(|failure| failure.with_exit(Exit::Internal))
 }

@@ -40,6 +40,15 @@ impl NetworkArgs {
         }
     }
 
+    /// Makes a typed command show and accept the name of the network's coin.
+    pub(super) fn select_ticker(&self) {
+        if self.is_typed
+            && let Ok(data) = self.data_directory()
+        {
+            synod_api::payment_text::Ticker::select(synod_wallet::network::ticker_of(&data));
+        }
+    }
+
     /// Names the network of this process.
     pub(crate) fn in_process(data: &Path, local: LocalNetwork) -> Self {
         Self {

@@ -75,6 +75,7 @@ impl RunningNetwork {
     /// None runs there, or it is another user's.
     pub(super) async fn find(args: &NetworkArgs) -> Result<Self, Failure> {
         let data = args.data_directory()?;
+        args.select_ticker();
         let mut process = connect(&data).await?;
         loop {
             match process.next().await {

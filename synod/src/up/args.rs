@@ -8,7 +8,7 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use synod_api::AmountSat;
 use synod_api::miner::MiningPolicy;
-use synod_api::payment_text::{BareNumber, parse_amount};
+use synod_api::payment_text::{BareNumber, Ticker, parse_amount};
 use synod_chainspec::{ChainSpec, EngineKind};
 use synod_miner::MiningSettings;
 use synod_service::WebOrigin;
@@ -130,6 +130,9 @@ pub struct UpArgs {
     /// The longest `OP_RETURN` script that the nodes relay, which limits the size of records [default: 100000, 83 for the preset regtest without --test, or as at the last start].
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(..=i64::from(ChainSpec::MAX_DATA_BYTES)))]
     pub max_data_bytes: Option<u32>,
+    /// The coin's name, 2 to 8 letters, which the explorer and wallets show in place of BTC [default: as at the last start].
+    #[arg(long)]
+    pub ticker: Option<Ticker>,
     /// Lets scripts that were written for another program work; the rules are regtest's by default.
     #[arg(long, value_name = "PROGRAM")]
     pub compat: Option<Compat>,

@@ -95,15 +95,7 @@ impl Network {
         let mut spec = read_spec(&spec_file)?;
         check(&spec, (preset, engine), args, data.path())?;
         check_mining(args, spec.consensus.engine.kind())?;
-        if let Some(bytes) = args.max_data_bytes.filter(|it| *it != spec.max_data_bytes) {
-            ensure!(
-                !ownership::users_files(data.path())?.contains(Path::new(SPEC_FILE)),
-                "--max-data-bytes would overwrite {}, which you provided; set max_data_bytes in it instead",
-                spec_file.display()
-            );
-            spec.max_data_bytes = bytes;
-            secrets::write_private(&spec_file, &spec.format())?;
-        }
+        update_spec(&mut spec, args, data.path())?;
         let existing = count_folders(&data.join(NODES))?;
         let nodes = match (args.nodes, existing) {
             (Some(nodes), _) => nodes,
@@ -154,6 +146,30 @@ impl Network {
         self.nodes = count_folders(&data.join(NODES))?;
         Ok(())
     }
+}
+
+/// Stores the options that are no part of the chain id.
+fn update_spec(spec: &mut ChainSpec, args: &UpArgs, data: &Path) -> Result<()> {
+    let (bytes, ticker) = (
+        args.max_data_bytes.unwrap_or(spec.max_data_bytes),
+        args.ticker.or(spec.ticker),
+    );
+    let (option, key) = if bytes != spec.max_data_bytes {
+        ("--max-data-bytes", "max_data_bytes")
+    } else if ticker != spec.ticker {
+        ("--ticker", "ticker")
+    } else {
+        return Ok(());
+    };
+    let file = data.join(SPEC_FILE);
+    ensure!(
+        !ownership::users_files(data)?.contains(Path::new(SPEC_FILE)),
+        "{option} would overwrite {}, which you provided; set {key} in it instead",
+        file.display()
+    );
+    (spec.max_data_bytes, spec.ticker) = (bytes, ticker);
+    secrets::write_private(&file, &spec.format())?;
+    Ok(())
 }
 
 fn read_spec(path: &Path) -> Result<ChainSpec> {

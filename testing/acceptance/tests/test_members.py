@@ -128,7 +128,7 @@ class Consortium:
         self.spec = folder / "consortium.toml"
         node_program(
             "create-network", "--data", folders[0] / "data", "--engine", engine, *members,
-            "--payout", SHOP, "--block-time", 1, self.spec,
+            "--fee-address", SHOP, "--block-time", 1, self.spec,
         )
         ports = [free_port() for _ in folders]
         peers = [word for port in ports for word in ("--peer", f"http://127.0.0.1:{port}")]

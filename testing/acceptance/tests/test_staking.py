@@ -23,6 +23,7 @@ def test_founders_start_a_long_lived_pos_network(tmp_path):
             assert code == 0, f"{text}\n{output}"
             if "create-network" in text:
                 assert "loses 5 % of its bond and of the stake delegated to it" in (tmp_path / "errors.log").read_text()
+                assert "starts a new unbonding period for the rest" in (tmp_path / "errors.log").read_text()
             if "stake validators" in text:
                 assert output.count("commission 5 %") == 2
     finally:

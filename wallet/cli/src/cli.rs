@@ -322,7 +322,7 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::Contract(command) => contract::run(&hot, &command).await,
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
-        Command::Treasury(args) => treasury::run(hot.session.wallet.as_deref(), args).await,
+        Command::Treasury(args) => treasury::run(&hot, args).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, hot.local.clone()).await,
         Command::Sync(args) => money::sync(&hot, &args).await,

@@ -29,7 +29,11 @@ pub(crate) mod tx;
 
 use std::{io::IsTerminal as _, time::Duration};
 
-use synod_wallet_core::descriptors::Descriptors;
+use synod_wallet_core::{
+    amount::{Ticker, parse_amount},
+    bitcoin::Amount,
+    descriptors::Descriptors,
+};
 use synod_wallet_hot::{
     explorer::Explorer,
     failure::{explorer_failure, failure},
@@ -40,7 +44,7 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use crate::network::Network;
+use crate::network::{Network, ticker_of};
 
 /// What a hot command runs in.
 #[derive(Debug, Clone)]
@@ -63,6 +67,12 @@ impl HotSession {
         timeout: Duration,
         invocation: Invocation,
     ) -> Result<Self, Failure> {
+        // A URL alone means whichever network it serves.
+        let files = network
+            .files
+            .as_deref()
+            .filter(|_| network.expected.is_some());
+        Ticker::select(files.and_then(ticker_of));
         let mut session = args.session()?;
         session.opened = Some(label::take_sealed);
         session.network = Some(network.name.clone());
@@ -129,7 +139,31 @@ impl HotSession {
         } else {
             HotWallet::open_on(directory, name, descriptors, birthday, source).await
         };
-        opened.map_err(failure)
+        let wallet = opened.map_err(failure)?;
+        Ticker::select(wallet.ticker().or_else(|| {
+            ticker_of(
+                self.local
+                    .files
+                    .as_deref()
+                    .filter(|_| self.is_network_wallet())?,
+            )
+        }));
+        Ok(wallet)
+    }
+
+    /// Asks the explorer for the name of the coin. Opening a wallet also finds it.
+    pub(crate) async fn find_ticker(&self) {
+        if let (None, Some(explorer)) = (Ticker::current(), self.network()) {
+            Ticker::select(explorer.ticker().await);
+        }
+    }
+
+    /// Parses an amount before a wallet is open.
+    pub(crate) async fn amount(&self, text: &str) -> Result<Amount, Failure> {
+        if parse_amount(text).is_err() {
+            self.find_ticker().await;
+        }
+        Ok(parse_amount(text)?)
     }
 
     /// Opens the selected wallet and syncs it, unless `--offline` is given.

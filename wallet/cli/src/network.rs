@@ -11,7 +11,7 @@ use std::{
 };
 
 use synod_api::endpoints::EndpointsFile;
-use synod_wallet_core::text::displayable;
+use synod_wallet_core::{amount::Ticker, text::displayable};
 use synod_wallet_hot::explorer::{
     DEFAULT_URL,
     identity::{ExpectedNetwork, Instance, NetworkIdentity},
@@ -27,6 +27,8 @@ pub use synod_wallet_offline::commands::seeded;
 pub const DEFAULT_DATA: &str = ".synod";
 /// The file that lists the services' endpoints.
 pub const ENDPOINTS_FILE: &str = "endpoints.json";
+/// The chain spec in the data directory.
+pub const SPEC_FILE: &str = "network.toml";
 /// The file of the seed in the data directory.
 pub const SEED_FILE: &str = "faucet.seed";
 /// The socket on which a running network accepts connections.
@@ -74,6 +76,13 @@ pub fn files_of(data: &Path) -> PathBuf {
     } else {
         data.to_owned()
     }
+}
+
+/// Returns the name of the coin of the network whose files are in a folder.
+pub fn ticker_of(files: &Path) -> Option<Ticker> {
+    let spec: toml::Table =
+        toml::from_str(&fs::read_to_string(files.join(SPEC_FILE)).ok()?).ok()?;
+    spec.get("ticker")?.as_str()?.parse().ok()
 }
 
 /// The socket's path, and the directory that has to stay open while it is used.

@@ -1,7 +1,7 @@
 //! Parsing and formatting of amounts and fee rates. Internally all amounts are whole satoshis.
 
 use bdk_wallet::bitcoin::{Amount, FeeRate};
-pub use synod_payment_text::{AmountError, MAX_MONEY_SAT, SAT_PER_BTC};
+pub use synod_payment_text::{AmountError, MAX_MONEY_SAT, SAT_PER_BTC, Ticker, format_btc};
 use synod_payment_text::{parse_decimal, parse_sat};
 
 /// Parses an amount: whole numbers and `sat` are satoshis, `btc` are bitcoin with up to 8 decimals. Units
@@ -28,11 +28,6 @@ pub fn parse_fee_rate(text: &str) -> Result<FeeRate, AmountError> {
     Ok(FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4)))
 }
 
-/// Formats satoshis as bitcoin with eight decimals, as in `0.00050000 BTC`.
-pub fn format_btc(sat: u64) -> String {
-    format!("{}.{:08} BTC", sat / SAT_PER_BTC, sat % SAT_PER_BTC)
-}
-
 /// Formats a fee rate given in sat per 1000 virtual bytes as `1.234 sat/vB`.
 pub fn format_rate(sat_per_kvb: u64) -> String {
     format!("{}.{:03} sat/vB", sat_per_kvb / 1000, sat_per_kvb % 1000)
@@ -41,6 +36,22 @@ pub fn format_rate(sat_per_kvb: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_ticker_is_a_unit_only_while_it_is_current() {
+        Ticker::with("Corsat".parse().ok(), || {
+            assert_eq!(format_btc(50_000_000), "0.50000000 CORSAT");
+            for text in ["0.5 CORSAT", "0.5corsat", "0.5btc", "50000000sat"] {
+                assert_eq!(parse_sat(text), Ok(50_000_000), "{text}");
+            }
+            assert!(parse_sat("5mcorsat").is_err());
+        });
+        assert!(parse_sat("5corsat").is_err());
+        assert_eq!(format_btc(1), "0.00000001 BTC");
+        for text in ["sats", "mBTC", "bits", "X", "ABCDEFGHI", "A1", "<b>", "ÄÖ"] {
+            assert!(text.parse::<Ticker>().is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn the_unit_selects_satoshis_or_bitcoin() {

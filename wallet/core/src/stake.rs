@@ -20,7 +20,9 @@ use bdk_wallet::bitcoin::{
 use serde::{Serialize, Serializer};
 
 pub use self::{
-    field::{PREFIX, StakeTag, find_tag, find_terms, tag_field, terms_field},
+    field::{
+        PREFIX, StakeTag, find_tag, find_terms, find_ticker, set_ticker, tag_field, terms_field,
+    },
     registration::{MAX_NAME_BYTES, Registration},
     terms::StakeTerms,
 };

@@ -191,6 +191,7 @@ pub struct HotWallet {
     name: String,
     descriptors: Descriptors,
     store: Store,
+    ticker: Option<synod_wallet_core::amount::Ticker>,
     lock_path: PathBuf,
     state: Mutex<State>,
     /// Warnings that have not been shown to the user yet.
@@ -237,6 +238,7 @@ impl HotWallet {
             store,
             lock_path,
             state,
+            ticker: None,
             notices: Mutex::default(),
             turn: Mutex::default(),
             payouts: payouts::Shared::default(),

@@ -9,6 +9,9 @@ use utoipa::ToSchema;
 pub struct ChainParameters {
     /// The difficulty adjustment schedule; null where the difficulty is constant.
     pub retarget: Option<Retarget>,
+    /// The name of the coin, which is 100,000,000 satoshis; absent if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticker: Option<String>,
     /// The first height with the stake amendment: 0 under stake rules version 3, absent if it is not adopted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amendment_height: Option<u32>,

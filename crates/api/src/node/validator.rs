@@ -79,7 +79,7 @@ pub struct StakeTotals {
     pub bonded_sat: AmountSat,
     /// The weight of those that are active in this epoch or round.
     pub active_sat: AmountSat,
-    /// The coin supply.
+    /// The coins issued so far, including the `burned_sat` of `GET /v1/state`.
     pub supply_sat: AmountSat,
     /// The share of the supply that is bonded, in millionths, rounded down.
     pub turnout_ppm: u32,

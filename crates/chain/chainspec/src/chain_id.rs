@@ -69,6 +69,7 @@ pub(crate) fn encode(consensus: &Consensus) -> Vec<u8> {
         out.extend_from_slice(b"bootstrap_sat");
         out.extend_from_slice(&sat.to_le_bytes());
     }
+    crate::coin::encode_balances(&consensus.balances, &mut out);
     out
 }
 

@@ -46,8 +46,9 @@ pub(crate) fn check(name: &str, consensus: &Consensus) -> Result<(), SpecError> 
     let blocks = consensus.bootstrap.map_or(0, |bootstrap| bootstrap.blocks);
     let allocated = u128::from(subsidy.bootstrap_sat.unwrap_or(0)) * u128::from(blocks);
     refuse(
-        supply + allocated > Amount::MAX_MONEY.sat().cast_unsigned().into(),
-        "the subsidies add up to more than 21 million coins",
+        supply + allocated + crate::coin::checked_total(consensus)?
+            > Amount::MAX_MONEY.sat().cast_unsigned().into(),
+        "the first balances and the subsidies add up to more than 21 million coins",
     )?;
     refuse(
         consensus.is_core_regtest && consensus.engine.kind().is_sealed(),

@@ -6,6 +6,7 @@ use synod_primitives::{BlockHash, Height, hex};
 use crate::amendment::{self, AmendmentFile};
 use crate::bootstrap::{BondFile, bootstrap_seal};
 use crate::check::{check, refuse};
+use crate::coin::{self, BalanceFile};
 use crate::recovery::{self, RecoveryFile};
 use crate::{
     Activations, Bootstrap, ChainSpec, Consensus, EngineKind, EngineSpec, EngineTable, Snapshot,
@@ -27,6 +28,12 @@ struct SpecFile {
     version: i64,
     /// What people call the network: 1 to 64 letters, digits, dots, dashes and underscores.
     name: String,
+    /// What people call its coin: 2 to 8 letters. No part of the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ticker: Option<String>,
+    /// Under `bft`, `raft` and `paxos`, the address that blocks pay, in place of each member's `--payout`. No part of the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fee_address: Option<String>,
     /// Who adds blocks: the name of one of the tables of engines, which is in force then.
     engine: String,
     /// The blocks after which the coins of a block can be spent.
@@ -36,6 +43,9 @@ struct SpecFile {
     max_data_bytes: Option<u32>,
     /// The new coins of each block.
     subsidy: SubsidyFile,
+    /// The first balances, 300 at most, which block 1 must pay in addition to its subsidy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    balances: Vec<BalanceFile>,
     /// The heights from which rules hold.
     activation: ActivationFile,
     /// The first blocks, which give a new network coins at once; every spec but regtest has them.
@@ -341,6 +351,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         is_core_regtest: file.name == "regtest",
         engine,
         subsidy: file.subsidy.into(),
+        balances: coin::read_balances(file.balances)?,
         coinbase_maturity: file.coinbase_maturity,
         activations: file.activation.into(),
         bootstrap: file.bootstrap.map(|it| Bootstrap {
@@ -359,6 +370,8 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         "max_data_bytes must be at most 100000",
     )?;
     Ok(ChainSpec {
+        ticker: coin::read_ticker(file.ticker.as_deref())?,
+        fee_address: coin::read_fee_address(file.fee_address, &consensus)?,
         name: file.name,
         recoveries: recovery::read(&file.recoveries, &consensus)?,
         amendments: amendment::read(&file.amendments)?,
@@ -377,11 +390,14 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
     let file = SpecFile {
         version: VERSION,
         name: spec.name.clone(),
+        ticker: spec.ticker.map(|it| it.to_string()),
+        fee_address: spec.fee_address.clone(),
         engine: consensus.engine.name().to_owned(),
         coinbase_maturity: consensus.coinbase_maturity,
         // The default is omitted, so that releases without this setting can read the file.
         max_data_bytes: Some(spec.max_data_bytes).filter(|it| *it != ChainSpec::CORE_DATA_BYTES),
         subsidy: (&consensus.subsidy).into(),
+        balances: consensus.balances.iter().map(BalanceFile::from).collect(),
         activation: (&consensus.activations).into(),
         bootstrap: consensus.bootstrap.map(|it| BootstrapFile {
             time: it.time,

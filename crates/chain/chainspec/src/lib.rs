@@ -6,12 +6,13 @@
 //!
 //! Parsing takes the list of available engines; `synod-registry` supplies all of them.
 //!
-//! Depends on primitives, and on seal for the seal modes. Has the parameters of rules, but no rules.
+//! Depends on primitives, on seal for the seal modes, on script for addresses, and on payment-text for tickers. Has the parameters of rules, but no rules.
 
 mod amendment;
 mod bootstrap;
 mod chain_id;
 pub mod check;
+mod coin;
 mod engine;
 mod error;
 mod file;
@@ -22,6 +23,7 @@ mod terms;
 pub use amendment::{Amendment, Term};
 pub use bootstrap::{BootstrapBond, BootstrapSeal};
 pub use chain_id::ChainId;
+pub use coin::Balance;
 pub use engine::*;
 pub use error::SpecError;
 pub use genesis::genesis_block;
@@ -35,6 +37,10 @@ use synod_primitives::{BlockHash, Height};
 pub struct ChainSpec {
     /// What people call the network.
     pub name: String,
+    /// What people call its coin.
+    pub ticker: Option<synod_payment_text::Ticker>,
+    /// The address that the blocks of all members pay.
+    pub fee_address: Option<String>,
     /// What all its nodes must agree on.
     pub consensus: Consensus,
     /// The disaster recoveries of the network, oldest first; all its nodes must have the same.
@@ -60,6 +66,8 @@ pub struct Consensus {
     pub is_core_regtest: bool,
     /// New coins per block.
     pub subsidy: Subsidy,
+    /// The first balances.
+    pub balances: Vec<Balance>,
     /// Blocks on top of a coinbase before its outputs can be spent.
     pub coinbase_maturity: u32,
     /// From which height each deployment is in force.

@@ -131,6 +131,15 @@ fn check_coinbase(block: &Block, height: Height, rules: &Rules) -> Result<(), Bl
             return Err(BlockError::CoinbaseHeight);
         }
     }
+    let balances = rules.balances_at(height);
+    if !balances.is_empty()
+        && !coinbase
+            .outputs()
+            .windows(balances.len())
+            .any(|it| it == balances)
+    {
+        return Err(BlockError::CoinbaseBalances);
+    }
     match &rules.chain_id_output {
         Some(id) if height == Height(1) && !carries_chain_id(coinbase, id) => {
             Err(BlockError::CoinbaseChainId)

@@ -184,6 +184,9 @@ pub enum BlockError {
     /// Block 1's coinbase does not carry the chain id in exactly one output.
     #[error("the first coinbase does not carry the chain id in exactly one output")]
     CoinbaseChainId,
+    /// Block 1's coinbase does not pay the first balances of the chain spec.
+    #[error("the first coinbase does not pay the first balances")]
+    CoinbaseBalances,
     /// The coinbase's witness is not exactly one item of 32 bytes (BIP141).
     #[error("the coinbase's witness is not one item of 32 bytes")]
     WitnessNonceSize,
@@ -242,6 +245,7 @@ impl BlockError {
             Self::TooManySigops => "bad-blk-sigops",
             Self::CoinbaseHeight => "bad-cb-height",
             Self::CoinbaseChainId => "bad-cb-chainid",
+            Self::CoinbaseBalances => "bad-cb-balances",
             Self::WitnessNonceSize => "bad-witness-nonce-size",
             Self::WitnessCommitment => "bad-witness-merkle-match",
             Self::UnexpectedWitness => "unexpected-witness",

@@ -1,7 +1,7 @@
 //! The parameters of a network's validation rules.
 
 use synod_chainspec::{ChainSpec, REGTEST_TIMEWARP_INTERVAL, TermSchedule, Terms};
-use synod_primitives::{Amount, Height};
+use synod_primitives::{Amount, Height, TxOut};
 use synod_script::Flags;
 
 use crate::check_header::MAX_FUTURE_BLOCK_TIME_S;
@@ -20,6 +20,8 @@ pub struct Rules {
     pub allocation: Amount,
     /// The last block of the initial allocation.
     pub allocation_height: Height,
+    /// The first balances: new coins that block 1 must pay.
+    pub balances: Vec<TxOut>,
     /// Blocks on top of a coinbase before its outputs can be spent.
     pub coinbase_maturity: u32,
     /// From which height each deployment is in force.
@@ -54,6 +56,7 @@ impl Rules {
             halving_interval: 150,
             allocation: Amount::ZERO,
             allocation_height: Height(0),
+            balances: Vec::new(),
             coinbase_maturity: 100,
             activations: Activations {
                 bip34: Height(1),
@@ -82,7 +85,24 @@ impl Rules {
         if (1..=self.allocation_height.0).contains(&height.0) {
             sat = sat.saturating_add(self.allocation.sat());
         }
-        Amount::from_sat(sat)
+        Amount::from_sat(sat.saturating_add(self.balances_sat(height)))
+    }
+
+    /// Returns the first balances that the coinbase at `height` must pay, in consecutive outputs.
+    #[must_use]
+    pub fn balances_at(&self, height: Height) -> &[TxOut] {
+        if height == Height(1) {
+            &self.balances
+        } else {
+            &[]
+        }
+    }
+
+    fn balances_sat(&self, height: Height) -> i64 {
+        self.balances_at(height)
+            .iter()
+            .map(|it| it.value.sat())
+            .fold(0, i64::saturating_add)
     }
 
     /// Returns the total subsidy of blocks 1 to `height`.
@@ -91,6 +111,7 @@ impl Rules {
         let interval = u64::from(self.halving_interval.max(1));
         let allocating = i64::from(height.min(self.allocation_height).0);
         let mut issued = self.allocation.sat().saturating_mul(allocating);
+        issued = issued.saturating_add(self.balances_sat(height.min(Height(1))));
         let height = u64::from(height.0);
         for halvings in 0..MAX_HALVINGS {
             let first = (u64::from(halvings) * interval).max(1);
@@ -162,6 +183,11 @@ impl From<&ChainSpec> for Rules {
             subsidy_initial: amount(consensus.subsidy.initial_sat),
             allocation: amount(consensus.subsidy.bootstrap_sat.unwrap_or(0)),
             allocation_height: spec.bootstrap_height(),
+            balances: consensus
+                .balances
+                .iter()
+                .map(|it| it.output().clone())
+                .collect(),
             halving_interval: consensus.subsidy.halving_interval,
             coinbase_maturity: consensus.coinbase_maturity,
             activations: consensus.activations,
@@ -190,6 +216,33 @@ mod tests {
             assert_eq!(rules.issued(Height(height)).sat(), sum, "{height}");
         }
         assert!(rules.issued(Height(u32::MAX)) <= Amount::MAX_MONEY);
+    }
+
+    #[test]
+    fn first_balances_count_towards_the_supply_and_the_chain_id() {
+        let spec = |head: &str, sat: i64| {
+            let address = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+            synod_registry::parse_spec(&format!(
+                "{head}\n[[balances]]\naddress = {address:?}\namount_sat = {sat}"
+            ))
+        };
+        let sealed = "base = 'sealed'";
+        let seven = spec(sealed, 7).expect("a spec");
+        assert_eq!(
+            synod_registry::parse_spec(&seven.format()).as_ref(),
+            Ok(&seven)
+        );
+        assert_ne!(
+            seven.chain_id(),
+            spec(sealed, 8).expect("a spec").chain_id()
+        );
+        let named = spec("base = 'sealed'\nticker = 'GOLD'", 7).expect("a spec");
+        assert_eq!(seven.chain_id(), named.chain_id());
+        let issued = [0, 1, 2].map(|height| Rules::from(&seven).issued(Height(height)).sat());
+        assert_eq!(issued, [0, 5_000_000_007, 10_000_000_007]);
+        let most = (21_000_000 - 15_000) * 100_000_000;
+        assert!(spec(sealed, most).is_ok() && spec(sealed, most + 1).is_err());
+        assert!(spec(sealed, -1).is_err() && spec("base = 'regtest'", 7).is_err());
     }
 
     #[test]

@@ -20,6 +20,8 @@ pub(crate) struct LastTemplate {
     chosen: Option<(u64, TemplateLimits, Arc<ChosenTransactions>)>,
 }
 
+const OP_RETURN: u8 = 0x6a;
+
 impl Node {
     /// Builds a template on the tip that pays to `payout`.
     #[must_use]
@@ -89,6 +91,14 @@ impl Node {
                 .stake
                 .as_ref()
                 .map_or_else(Vec::new, |stake| stake.bootstrap_outputs(height)),
+        };
+        let fixed_outputs = [&fixed_outputs[..], rules.balances_at(height)].concat();
+        // Without emission, every idle block would add a worthless coin.
+        let is_spent = reward == fixed_outputs.iter().map(|it| it.value).sum();
+        let payout = if is_spent && rules.subsidy_initial.sat() == 0 {
+            Script::new(vec![OP_RETURN])
+        } else {
+            payout
         };
         TemplateParts {
             height,

@@ -1,5 +1,7 @@
 //! Amounts, parsed exactly.
 
+use crate::Ticker;
+
 /// Satoshis in one bitcoin.
 pub const SAT_PER_BTC: u64 = 100_000_000;
 
@@ -10,10 +12,10 @@ pub const MAX_MONEY_SAT: u64 = 21_000_000 * SAT_PER_BTC;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AmountError {
     /// The text is not a number with a known unit.
-    #[error("'{0}' is not an amount: write 50000, 50000sat or 0.0005btc")]
+    #[error("'{0}' is not an amount: write 50000, 50000sat or 0.0005{unit}", unit = typed_unit())]
     Malformed(String),
     /// A number with a point and no unit: the text, and the satoshis that it is as bitcoin.
-    #[error("'{0}' has no unit: write {0}btc or {1}sat")]
+    #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = typed_unit())]
     NoUnit(String, u64),
     /// More digits after the point than the unit has.
     #[error("'{0}' has too many decimal places for its unit")]
@@ -41,16 +43,31 @@ impl AmountError {
     }
 }
 
-/// Parses `50000`, `50000 sat` or `0.0005btc` into satoshis. Units are case-insensitive.
+fn typed_unit() -> String {
+    Ticker::unit().to_string().to_ascii_lowercase()
+}
+
+/// Formats satoshis as coins with eight decimals, as in `0.00050000 BTC`, or with the current [`Ticker`].
+pub fn format_btc(sat: u64) -> String {
+    format!(
+        "{}.{:08} {}",
+        sat / SAT_PER_BTC,
+        sat % SAT_PER_BTC,
+        Ticker::unit()
+    )
+}
+
+/// Parses `50000`, `50000 sat` or `0.0005btc` into satoshis. Units are case-insensitive, and the current [`Ticker`] equals `btc`.
 ///
 /// # Errors
 /// See [`AmountError`]; zero is refused, and so is a number with a point and no unit.
 pub fn parse_sat(text: &str) -> Result<u64, AmountError> {
     let lower = text.trim().to_ascii_lowercase();
-    let satoshis = ["satoshis", "satoshi", "sats", "sat"];
-    let sat = if let Some(number) = lower.strip_suffix("btc") {
+    let number = lower.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let unit = &lower[number.len()..];
+    let sat = if unit == "btc" || Ticker::is_current(unit) {
         parse_decimal(number.trim_end(), 8, text)?
-    } else if let Some(number) = satoshis.iter().find_map(|unit| lower.strip_suffix(unit)) {
+    } else if ["satoshis", "satoshi", "sats", "sat"].contains(&unit) {
         parse_decimal(number.trim_end(), 0, text)?
     } else if lower.contains('.') {
         match parse_decimal(&lower, 8, text)? {

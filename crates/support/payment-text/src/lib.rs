@@ -3,10 +3,15 @@
 //! `synod-api` and `synod-wallet-core`, which must not depend on each other, wrap it in their own types and test it.
 
 mod amount;
+pub mod encoding;
+mod ticker;
 
 use percent_encoding::percent_decode_str;
 
-pub use amount::{AmountError, MAX_MONEY_SAT, SAT_PER_BTC, parse_btc, parse_decimal, parse_sat};
+pub use amount::{
+    AmountError, MAX_MONEY_SAT, SAT_PER_BTC, format_btc, parse_btc, parse_decimal, parse_sat,
+};
+pub use ticker::{Ticker, TickerError};
 
 /// The scheme of payment links (BIP21).
 const SCHEME: &str = "bitcoin:";

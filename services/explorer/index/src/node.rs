@@ -10,7 +10,7 @@ use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
     BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityProof, FinalityStatus,
-    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, PackageResult, Retarget, Template,
+    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, PackageResult, Template,
     TemplateQuery, Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
@@ -387,17 +387,6 @@ impl Node {
     /// Submits a package of dependent transactions to the node.
     pub async fn submit_package(&self, package: &[String]) -> Result<PackageResult, ClientError> {
         self.client().submit_package(package).await
-    }
-
-    /// Reads the difficulty adjustment schedule; nodes before 0.3.0 report none.
-    pub(crate) async fn retarget(&self) -> Result<Option<Retarget>, NodeError> {
-        match self
-            .request(|node| async move { node.chain_parameters().await })
-            .await
-        {
-            Err(error) if error.status() == Some(404) => Ok(None),
-            parameters => Ok(parameters?.retarget),
-        }
     }
 
     /// Returns whether the node mines blocks on request, as development nodes do.

@@ -200,7 +200,11 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
         },
         chart: chart::line(t.balance, &balances, t, |sat| {
             let coins = text::coins(sat.round() as i64);
-            format!("{} BTC", coins.trim_end_matches('0').trim_end_matches('.'))
+            format!(
+                "{} {}",
+                coins.trim_end_matches('0').trim_end_matches('.'),
+                html::unit()
+            )
         }),
         history: history(explorer, &mut snapshot, &subject, cursor, t).await?,
         coins: Coins::of(explorer, &mut snapshot, &key, &sums, place, t).await?,

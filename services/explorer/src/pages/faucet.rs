@@ -72,7 +72,7 @@ pub(crate) async fn send(State(explorer): State<Explorer>, visit: Visit, body: B
     let request = parse(&body).unwrap_or_default();
     let Some((address, amount)) = payment(&request) else {
         let t = visit.language.texts();
-        let refusal = Err(t.faucet_bad_amount.to_owned());
+        let refusal = Err(super::html::with_unit(t.faucet_bad_amount));
         return show(
             &explorer,
             &visit,

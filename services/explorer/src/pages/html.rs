@@ -88,12 +88,22 @@ pub(crate) fn sentence(pattern: &str, values: &[(&str, Html)]) -> Html {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="amount" title="{{ sats }}">{{ solid }}<span class="faint">{{ zeros }}</span> <abbr>BTC</abbr></span>"#
+    source = r#"<span class="amount" title="{{ sats }}">{{ solid }}<span class="faint">{{ zeros }}</span> <abbr>{{ crate::pages::html::unit() }}</abbr></span>"#
 )]
 struct Amount<'a> {
     sats: String,
     solid: &'a str,
     zeros: &'a str,
+}
+
+/// The name of the coin.
+pub(crate) fn unit() -> String {
+    synod_api::payment_text::Ticker::unit().to_string()
+}
+
+/// Puts the name of the coin into a text.
+pub(crate) fn with_unit(text: &str) -> String {
+    text.replace("BTC", &unit())
 }
 
 /// An amount in coins, its satoshis in the title; trailing zeros are faint.

@@ -106,7 +106,7 @@ fn slot_time(unix: i64, now: i64, t: &Texts) -> Html {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>BTC</abbr></span>"#
+    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>{{ crate::pages::html::unit() }}</abbr></span>"#
 )]
 struct CompactAmount<'a> {
     sats: String,

@@ -26,12 +26,31 @@ pub(crate) fn member_duties(config: &NodeConfig, spec: &ChainSpec) -> Result<Opt
         return Ok(Some(MemberDuties::default()));
     };
     let public = SealKey(key.id().0);
-    let payouts = payouts(&config.payout, &public)?;
+    let common = spec.fee_address.as_deref().map(Payout::to);
+    if common
+        .as_ref()
+        .is_some_and(|it| !config.payout.is_empty() && *it != config.payout)
+    {
+        tracing::warn!("--payout is ignored: blocks pay the fee_address of the chain spec");
+    }
+    let payouts = payouts(common.as_ref().unwrap_or(&config.payout), &public)?;
     let signer = MemberSigner::new(public, move |digest| key.sign(&digest));
     let duties = MemberDuties::new(signer, payouts);
     Ok(Some(
         duties.with_min_round_trip(config.member_round_trip_ms.into()),
     ))
+}
+
+/// Returns a warning if this node's blocks pay its member key.
+pub(crate) fn payout_warning(config: &NodeConfig, spec: &ChainSpec) -> Option<&'static str> {
+    let pays_key = spec.consensus.engine.kind().has_members
+        && spec.fee_address.is_none()
+        && config.payout.address.is_empty()
+        && matches!(find_member_key(&config.data), Ok(Some(_)));
+    pays_key.then_some(
+        "The blocks of this member pay its node key, which is in no backup. Start it with --payout ADDRESS, \
+         and collect earlier coins with `synod-wallet sweep --key-file DATA/member.key`",
+    )
 }
 
 /// Returns what the member's blocks pay. Without an address in the configuration that is the key's own, so

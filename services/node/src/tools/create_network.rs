@@ -3,6 +3,7 @@
 //! The key that seals the first blocks is random and is discarded, so no other first blocks can be sealed. They
 //! pay the coins that the network begins with, and the other nodes get them from this node.
 
+mod coin;
 mod mined;
 mod staked;
 
@@ -15,10 +16,12 @@ use clap::builder::PossibleValuesParser;
 use synod_chainspec::ChainSpec;
 use synod_gossip::{MemberId, MemberKey};
 use synod_node_core::Node;
+use synod_payment_text::Ticker;
 use synod_primitives::{Height, Script};
 use synod_script::{Address, Network};
 use synod_seal::SealKey;
 
+use self::coin::Coin;
 use super::new_file::{check_free, create_file};
 use crate::app::open_node;
 use crate::clock;
@@ -49,13 +52,15 @@ pub struct NewNetwork {
     /// under pow, the mean time between blocks [default: 10s; 1m under pow]
     #[arg(long, value_parser = synod_service::seconds_in(0..=u32::MAX))]
     block_time: Option<u32>,
-    /// Under pow, pos and dpos, the time after which the subsidy is halved [default: 1461d]
-    #[arg(long, value_name = "TIME", conflicts_with = "member", value_parser = synod_service::seconds_in(1..=u32::MAX))]
+    /// The time after which the subsidy is halved; under bft, raft and paxos it needs --emission [default: 1461d]
+    #[arg(long, value_name = "TIME", value_parser = synod_service::seconds_in(1..=u32::MAX))]
     halving: Option<u32>,
     /// Further terms, as `amend` takes them. "recommended" pays rewards daily under pos and dpos, gives offline pos
     /// validators no extra slots, and under pow limits how far an outage lowers the difficulty.
     #[arg(long, value_delimiter = ',')]
     terms: Vec<String>,
+    #[command(flatten)]
+    coin: coin::CoinArgs,
     #[command(flatten)]
     stake: staked::StakeArgs,
     #[command(flatten)]
@@ -83,9 +88,14 @@ impl NewNetwork {
 /// # Errors
 /// Something is missing or malformed, the file exists, or the data directory holds a chain already.
 pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
+    Ticker::scope(network.coin.ticker, Box::pin(create(config, network, file))).await
+}
+
+async fn create(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
     check_free(file)?;
+    let coin = network.coin.read(&config.payout.address)?;
     if network.is_mined() {
-        return create_mined(&config, network, file);
+        return create_mined(&config, network, &coin, file);
     }
     ensure!(
         network.mining == mined::MiningArgs::default(),
@@ -98,7 +108,7 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
                 config.payout.address.is_empty(),
                 "the first blocks pay the founders; remove --payout"
             );
-            let (spec, payouts) = staked::new_spec(kind, network, &key)?;
+            let (spec, payouts) = staked::new_spec(kind, network, &coin, &key)?;
             let summary = format!(
                 "{} founders and the chain id {}",
                 payouts.len(),
@@ -106,10 +116,11 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
             );
             (spec, payouts, summary)
         } else {
-            let spec = permissioned_spec(&config, network, &key)?;
+            let spec = permissioned_spec(&config, network, &coin, &key)?;
+            let payout = Some(config.payout.address.clone()).filter(|it| !it.is_empty());
             (
                 spec,
-                vec![config.payout.address.clone()],
+                Vec::from_iter(payout.or(coin.fee_address.clone())),
                 format!("{} members", config.member.len()),
             )
         };
@@ -129,6 +140,7 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
+    eprintln!("{}", coin::distribution(&spec, &payouts));
     if let Some(terms) = staked::terms(&spec) {
         eprintln!("{terms}");
     }
@@ -137,23 +149,33 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
         file.display(),
         spec.name,
         config.data.display(),
-        payouts.join(", "),
+        if coin.has_balances() {
+            "the first balances".to_owned()
+        } else {
+            payouts.join(", ")
+        },
     ))
 }
 
-fn create_mined(config: &NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
+fn create_mined(
+    config: &NodeConfig,
+    network: &NewNetwork,
+    coin: &Coin,
+    file: &Path,
+) -> Result<String> {
     ensure!(
         config.payout.address.is_empty()
             && config.member.is_empty()
             && network.stake.founder.is_empty(),
-        "--payout, --member and --founder are not for pow, where all coins go to miners"
+        "--payout, --member and --founder are not for pow; give first coins with --balance"
     );
-    let spec = mined::new_spec(network)?.amended(Height(1), &network.terms)?;
+    let spec = mined::new_spec(network, coin)?.amended(Height(1), &network.terms)?;
     let mut new_file = create_file(file)?;
     new_file.write_all(spec.format().as_bytes())?;
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
+    eprintln!("{}", coin::distribution(&spec, &[]));
     Ok(format!(
         "{} has the network {} with the chain id {}; start a node with it, and a miner",
         file.display(),
@@ -180,6 +202,7 @@ fn payout_script(payout: &str) -> Result<Script> {
 fn permissioned_spec(
     config: &NodeConfig,
     network: &NewNetwork,
+    coin: &Coin,
     key: &MemberKey,
 ) -> Result<ChainSpec> {
     ensure!(
@@ -187,7 +210,11 @@ fn permissioned_spec(
         "--founder is for pos and dpos; name members with --member"
     );
     ensure!(
-        !config.payout.address.is_empty(),
+        coin.fee_address.is_some() || !coin.has_balances(),
+        "specify --fee-address, the address that receives the fees"
+    );
+    ensure!(
+        coin.fee_address.is_some() || !config.payout.address.is_empty(),
         "specify --payout, the address that receives the rewards of the first blocks"
     );
     ensure!(
@@ -195,8 +222,8 @@ fn permissioned_spec(
         "name each member with --member; `synod-node member` prints its key"
     );
     ensure!(
-        network.halving.is_none(),
-        "--halving is for pow, pos and dpos"
+        network.halving.is_none() || coin.has_emission(),
+        "--halving is for pow, pos and dpos, or needs --emission"
     );
     let members: Vec<String> = config
         .member
@@ -207,13 +234,24 @@ fn permissioned_spec(
     let time = u32::try_from(clock::now())?.saturating_sub(base);
     let NewNetwork { engine, name, .. } = network;
     let block_time_s = network.sealed_block_time_s();
+    let subsidy = if coin.has_emission() {
+        let interval = period_blocks("--halving", network.halving_s(), block_time_s.max(1))?;
+        format!(
+            "[subsidy]\ninitial_sat = {}\nhalving_interval = {interval}\n",
+            coin.initial_sat(0, interval)?
+        )
+    } else if coin.has_balances() {
+        "[subsidy]\ninitial_sat = 0\n".to_owned()
+    } else {
+        String::new()
+    };
     let text = format!(
         "base = \"sealed\"\nname = {name:?}\nengine = {engine:?}\n[{engine}]\nmembers = [{}]\n\
          block_time_s = {block_time_s}\nallow_time_at_median = true\n[bootstrap]\ntime = {time}\nkey = \"{}\"\n",
         members.join(", "),
         key.id(),
     );
-    Ok(synod_registry::parse_spec(&text)?)
+    coin.complete(&(text + &subsidy))
 }
 
 fn random_key() -> Result<MemberKey> {

@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use serde_json::json;
 use synod_wallet_core::{
-    amount::{format_btc, parse_amount, parse_fee_rate},
+    amount::{format_btc, parse_fee_rate},
     bitcoin::{Amount, FeeRate},
     psbt::Overrides,
     text::counted,
@@ -61,7 +61,10 @@ pub(crate) struct ConsolidateArgs {
 
 pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Output, Failure> {
     let wanted = Consolidation {
-        below: args.below.as_deref().map(parse_amount).transpose()?,
+        below: match &args.below {
+            Some(text) => Some(hot.amount(text).await?),
+            None => None,
+        },
         fee_rate: match (&args.fee_rate, hot.network()) {
             (Some(text), _) => parse_fee_rate(text)?,
             (None, Some(explorer)) => explorer.fee_rate().await.map_err(|e| failure(e.into()))?,

@@ -5,7 +5,7 @@ mod status;
 
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
-    amount::{parse_amount, parse_fee_rate},
+    amount::parse_fee_rate,
     bitcoin::FeeRate,
     contract::{AccountKey, Contract},
     wallet::{Funding, Recipient},
@@ -81,7 +81,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     let contract = open_contract(&hot.session, &args.file)?.contract;
     let recipient = Recipient {
         address: contract.address(),
-        amount: Some(parse_amount(&args.amount)?),
+        amount: Some(hot.amount(&args.amount).await?),
     };
     let wallet = hot.fresh_wallet().await?;
     let request = PayRequest {

@@ -1,13 +1,11 @@
-//! Payees from a CSV file, as spreadsheets save it. A row that cannot be read in exactly one way is an error, never skipped.
+//! Payees from a CSV file.
 
-mod amount;
-mod columns;
 #[cfg(test)]
 mod properties;
-mod units;
-mod vocabulary;
 
+use synod_payees::{LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
+    bitcoin::Amount,
     payment_text::{PaymentText, parse_address},
     text::displayable,
     wallet::MAX_RECIPIENTS,
@@ -16,30 +14,6 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
 };
-
-use self::{
-    amount::{Notation, is_number},
-    columns::Columns,
-    units::Encoding,
-    vocabulary::{is_address_title, words},
-};
-
-/// The largest file, in bytes.
-const MAX_FILE_BYTES: usize = 4 << 20;
-const DELIMITERS: [u8; 4] = *b",;\t|";
-const NAME_COLUMNS: &str =
-    "name the columns in a header row: address, amount_sat or amount_btc, label";
-
-/// A line number, and what is wrong there.
-type LineError = (u64, String);
-
-/// A row that is not empty.
-struct Row {
-    line: u64,
-    cells: Vec<String>,
-    /// The number of cells, including the empty ones at the end.
-    width: usize,
-}
 
 /// Reads the payees of a file, or of standard input for `-`.
 pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
@@ -63,202 +37,21 @@ pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
 
 /// Returns the payees, and a word that might have been meant as their unit.
 fn parse_file(bytes: &[u8]) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
-    let (text, encoding) = Encoding::decode(bytes);
-    // The delimiter is the first under which most rows have an address in a cell of its own.
-    let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(&text, it)));
-    let best = tables.max_by_key(|(_, rows)| {
-        let split = rows
-            .iter()
-            .filter(|row| row.cells.len() > 1 && !row.is_comment());
-        (
-            split.clone().filter(|row| row.address().is_some()).count(),
-            split.count(),
-        )
+    let (payees, doubtful_word) = synod_payees::parse(bytes, |text| {
+        let address = parse_address(text).map_err(|error| error.to_string())?;
+        let dust = address.script_pubkey().minimal_non_dust();
+        Ok((address, dust.to_sat()))
+    })?;
+    if let Some(payee) = payees.get(MAX_RECIPIENTS) {
+        let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
+        return Err((payee.line, reason));
+    }
+    let payments = payees.into_iter().map(|payee| PaymentText {
+        address: payee.address,
+        amount: Some(Amount::from_sat(payee.amount_sat)),
+        label: Some(displayable(&payee.label)).filter(|label| !label.is_empty()),
     });
-    let (delimiter, rows) = best.unwrap_or_default();
-    let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
-    let (columns, data) = table(&rows, &comments, encoding)?;
-    if let Some(row) = data.get(MAX_RECIPIENTS) {
-        return Err((
-            row.line,
-            format!("a payment has at most {MAX_RECIPIENTS} payees; split the file"),
-        ));
-    }
-    if data.is_empty() {
-        return Err((
-            rows.last().map_or(1, |row| row.line),
-            "no payee follows the header".to_owned(),
-        ));
-    }
-    let notation = Notation::detect(data.iter().map(|row| row.cell(columns.amount)), delimiter);
-    let payee = |row: &Row| {
-        columns
-            .payee(row, notation)
-            .map_err(|reason| (row.line, reason))
-    };
-    let payees = data.iter().map(payee).collect::<Result<Vec<_>, _>>()?;
-    Ok((payees, columns.doubtful_word))
-}
-
-/// Finds the columns and the rows with payees.
-fn table<'r>(
-    rows: &'r [Row],
-    comments: &[Row],
-    encoding: Encoding,
-) -> Result<(Columns, &'r [Row]), LineError> {
-    let first = rows.iter().position(Row::has_address);
-    let (before, data) = rows.split_at(first.unwrap_or(rows.len()));
-    let header = before
-        .iter()
-        .rposition(|row| row.cells.len() > 1 && row.column(is_address_title).is_some());
-    let (mut columns, above, data) = match header {
-        Some(at) => (Columns::of_header(&rows[at])?, &rows[..at], &rows[at + 1..]),
-        None => {
-            // Titles have one cell. Anything wider is a header with a unit that is not understood, or a damaged payee.
-            if let Some(row) = before.iter().find(|row| row.cells.len() > 1) {
-                return Err((row.line, format!("this row has no address; {NAME_COLUMNS}")));
-            }
-            let first = data
-                .first()
-                .ok_or((1, "the file has no payees".to_owned()))?;
-            // A header may begin with `#`.
-            let commented = comments
-                .iter()
-                .rev()
-                .filter(|comment| comment.line < first.line)
-                .find_map(|row| Columns::of_header(row).ok());
-            (
-                commented.unwrap_or_else(|| Columns::of_row(first)),
-                before,
-                data,
-            )
-        }
-    };
-    let notes = Vec::from_iter(above.iter().chain(comments));
-    columns.find_other_unit(&notes, data, encoding);
-    Ok((columns, data))
-}
-
-/// Splits a text into rows, without empty rows and empty cells at the end of a row.
-fn rows(text: &str, delimiter: u8) -> Vec<Row> {
-    let mut builder = csv::ReaderBuilder::new();
-    builder
-        .delimiter(delimiter)
-        .has_headers(false)
-        .flexible(true);
-    // Flexible records from valid UTF-8 in memory cannot fail.
-    let records = builder
-        .from_reader(text.as_bytes())
-        .into_records()
-        .flatten();
-    let rows = records.filter_map(|record| {
-        let position = record.position()?;
-        let rest = text
-            .get(usize::try_from(position.byte()).ok()?..)
-            .unwrap_or_default();
-        let blank_lines = rest.bytes().take_while(|byte| *byte == b'\n').count();
-        // Spreadsheets mark text with ="..." or an apostrophe.
-        let plain = |cell: &str| {
-            cell.trim()
-                .trim_start_matches('=')
-                .trim_matches(['"', '\''])
-                .to_owned()
-        };
-        let mut cells: Vec<String> = record.iter().map(plain).collect();
-        cells.truncate(cells.iter().rposition(|cell| !cell.is_empty())? + 1);
-        Some(Row {
-            line: position.line() + blank_lines as u64,
-            cells,
-            width: record.len(),
-        })
-    });
-    rows.collect()
-}
-
-/// Returns whether a cell contains something like an address, valid or not.
-fn has_address(cell: &str) -> bool {
-    let mut words = cell.split(|c: char| !c.is_ascii_alphanumeric());
-    // A hexadecimal word is a txid or another reference.
-    words.any(|word| {
-        (word.len() >= 26 && !word.bytes().all(|byte| byte.is_ascii_hexdigit()))
-            || word.to_ascii_lowercase().starts_with("bcrt1")
-    })
-}
-
-impl Row {
-    fn has_address(&self) -> bool {
-        self.cells.iter().any(|cell| has_address(cell))
-    }
-
-    /// Returns the mark with which a payee may have been commented out.
-    fn comment_mark(&self) -> Option<&'static str> {
-        let first = self.cells.iter().find(|cell| !cell.is_empty())?;
-        ["#", "//", "-- ", ";"]
-            .into_iter()
-            .find(|mark| first.starts_with(mark) && self.has_address())
-    }
-
-    fn is_comment(&self) -> bool {
-        let first = self.cell(0);
-        // A failed formula leaves #N/A or #REF!, or a translation, in place of an address or a name.
-        let is_error_value = first.contains(char::is_alphanumeric)
-            && !first.contains(|c: char| c.is_lowercase() || c.is_whitespace())
-            && self.cells[1..]
-                .iter()
-                .any(|cell| is_number(cell) || cell.starts_with('#'));
-        ["#", "//", "sep="]
-            .into_iter()
-            .any(|mark| first.starts_with(mark))
-            && !is_error_value
-            && !self.has_address()
-    }
-
-    /// Refuses a row that contains other rows, or that may be commented out: `#12` can also be an invoice number.
-    fn check_syntax(&self) -> Result<(), String> {
-        if self
-            .cells
-            .iter()
-            .any(|cell| cell.contains('\n') && has_address(cell))
-        {
-            return Err(
-                "a quotation mark is not closed, so the following lines are part of this one"
-                    .to_owned(),
-            );
-        }
-        match self.comment_mark() {
-            Some(mark) => Err(format!(
-                "the row may be commented out; delete it, or remove the '{mark}' to pay it"
-            )),
-            None => Ok(()),
-        }
-    }
-
-    fn cell(&self, column: usize) -> &str {
-        self.cells.get(column).map_or("", String::as_str)
-    }
-
-    fn address(&self) -> Option<usize> {
-        self.cells
-            .iter()
-            .position(|cell| parse_address(cell).is_ok())
-    }
-
-    fn columns(&self, is_title: impl Fn(&[String]) -> bool) -> Vec<usize> {
-        let columns = 0..self.cells.len();
-        columns
-            .filter(|at| is_title(&words(self.cell(*at))))
-            .collect()
-    }
-
-    fn column(&self, is_title: impl Fn(&[String]) -> bool) -> Option<usize> {
-        self.columns(is_title).first().copied()
-    }
-
-    fn named(&self, names: &[&str]) -> Option<usize> {
-        names
-            .iter()
-            .find_map(|name| self.column(|words| words == [*name]))
-    }
+    Ok((payments.collect(), doubtful_word))
 }
 
 #[cfg(test)]
@@ -274,6 +67,19 @@ mod tests {
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
         let payees = parse(text.replace('@', A).as_bytes())?.into_iter();
         Ok(payees.filter_map(|it| Some(it.amount?.to_sat())).collect())
+    }
+
+    #[test]
+    fn the_ticker_is_a_unit_unless_it_is_a_column_title() {
+        let with = |ticker: &str, text| {
+            synod_wallet_core::amount::Ticker::with(ticker.parse().ok(), || amounts(text))
+        };
+        for text in ["@,2 EUR", "@,2,eur", "address,Amount (EUR)\n@,2", "@,2btc"] {
+            assert_eq!(with("EUR", text), Ok(vec![200_000_000]), "{text}");
+        }
+        assert!(with("GOLD", "@,2 EUR").is_err());
+        assert!(with("GOLD", "Amounts in GOLD\n@,5000").is_err());
+        assert_eq!(with("VALUE", "address,value\n@,5000"), Ok(vec![5000]));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use synod_api::AmountSat;
 use synod_api::wallet::{ProvePrivateReserves, ReservesVerdict};
 use synod_wallet_core::{
-    amount::{format_btc, parse_amount},
+    amount::format_btc,
     message::{
         MAX_PROOF_BYTES, MessageError, Proof,
         private_reserves::{MAX_KEYS, MIN_KEYS, is_private_proof},
@@ -104,7 +104,7 @@ async fn sign(hot: &HotSession, args: &SignArgs) -> Result<Output, Failure> {
 
 async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Output, Failure> {
     let request = ProvePrivateReserves {
-        amount_sat: amount(parse_amount(min)?.to_sat())?,
+        amount_sat: amount(hot.amount(min).await?.to_sat())?,
         message: args.text.read()?,
         anonymity_set: args.anonymity_set,
     };
@@ -134,11 +134,12 @@ fn deliver(
 
 async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> {
     let required = match &args.amount {
-        Some(text) => Some(amount(parse_amount(text)?.to_sat())?),
+        Some(text) => Some(amount(hot.amount(text).await?.to_sat())?),
         None => None,
     };
     let written = read_text(&args.proof, MAX_PROOF_BYTES)?;
     let forms = args.text.read_forms()?;
+    hot.find_ticker().await;
     if is_private_proof(&written) {
         return private::output(&verify_private(online(hot)?, written, forms, required).await?);
     }

@@ -193,6 +193,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
             .validators()
             .await
             .map_err(|error| explorer_failure(&error))?;
+        hot.find_ticker().await;
         return Ok(status::validators(&validators));
     }
     // Stake has one owner: a wallet with several signers is refused before any request or prompt.

@@ -20,7 +20,7 @@ use super::{HotSession, explorer_failure};
 /// Options of `sweep`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct SweepArgs {
-    /// File with private keys (WIF) or private descriptors, one per line, - for standard input [default: prompt]
+    /// File with private keys (WIF) or private descriptors, one per line, or a node's member.key; - for standard input [default: prompt]
     #[arg(long, value_name = "FILE")]
     key_file: Option<String>,
     /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]

@@ -9,13 +9,14 @@ use synod_api::{
     client::WalletClient,
     wallet::{CreateWalletToken, Payout, SurplusSweep, TokenLimits, TokenScope, WalletToken},
 };
-use synod_wallet_core::{amount::parse_amount, dates::utc, text::displayable};
+use synod_wallet_core::{dates::utc, text::displayable};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
     password,
 };
 
+use super::HotSession;
 use super::{
     payout::{format_payout, format_queue},
     tx::parse_state,
@@ -69,8 +70,8 @@ enum TreasuryCommand {
         #[arg(long, value_name = "NAME", required_unless_present = "off")]
         to: Option<String>,
         /// What the wallet keeps beyond its queued payouts
-        #[arg(long, value_name = "AMOUNT", value_parser = amount, required_unless_present = "off")]
-        above: Option<AmountSat>,
+        #[arg(long, value_name = "AMOUNT", required_unless_present = "off")]
+        above: Option<String>,
         /// Keep the surplus
         #[arg(long, conflicts_with_all = ["to", "above"])]
         off: bool,
@@ -86,11 +87,11 @@ struct GrantArgs {
     #[arg(long, value_name = "TEXT")]
     label: Option<String>,
     /// The most that one payout may cost, with fees
-    #[arg(long, value_name = "AMOUNT", value_parser = amount)]
-    per_payment: Option<AmountSat>,
+    #[arg(long, value_name = "AMOUNT")]
+    per_payment: Option<String>,
     /// The most that its payouts may cost in any 24 hours, with fees
-    #[arg(long, value_name = "AMOUNT", value_parser = amount)]
-    per_day: Option<AmountSat>,
+    #[arg(long, value_name = "AMOUNT")]
+    per_day: Option<String>,
     /// Hold payouts to any other address; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     address: Option<Vec<String>>,
@@ -99,9 +100,24 @@ struct GrantArgs {
     hold: Option<u32>,
 }
 
-pub(crate) async fn run(wallet: Option<&str>, args: TreasuryArgs) -> Result<Output, Failure> {
+pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, Failure> {
+    let mut amounts = Amounts::default();
+    match &args.command {
+        TreasuryCommand::Grant(grant) => {
+            amounts.per_payment = amount(hot, grant.per_payment.as_deref()).await?;
+            amounts.per_day = amount(hot, grant.per_day.as_deref()).await?;
+        }
+        TreasuryCommand::Sweep { above, .. } => {
+            amounts.above = amount(hot, above.as_deref()).await?
+        }
+        _ => {}
+    }
     let usage = |message| Failure::new(Exit::Usage, "usage", message);
-    let name = wallet.ok_or_else(|| usage("name the service's wallet with --wallet"))?;
+    let name = hot
+        .session
+        .wallet
+        .as_deref()
+        .ok_or_else(|| usage("name the service's wallet with --wallet"))?;
     let token = match &args.token_file {
         Some(file) => password::from_file(file)?,
         None => std::env::var("SYNOD_TOKEN")
@@ -110,7 +126,7 @@ pub(crate) async fn run(wallet: Option<&str>, args: TreasuryArgs) -> Result<Outp
     };
     let client = WalletClient::new(&args.service).and_then(|it| it.with_token(token.trim()));
     let client = client.map_err(|error| failure(&error))?;
-    send(&client, name, args.command)
+    send(&client, name, args.command, &amounts)
         .await
         .map_err(|error| failure(&error))
 }
@@ -119,11 +135,12 @@ async fn send(
     client: &WalletClient,
     name: &str,
     command: TreasuryCommand,
+    amounts: &Amounts,
 ) -> Result<Output, ClientError> {
     let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
     Ok(match command {
         TreasuryCommand::Grant(args) => {
-            let token = client.create_token(name, &args.request()).await?;
+            let token = client.create_token(name, &args.request(amounts)).await?;
             Output::new(&token, token.token.clone().unwrap_or_default())
         }
         TreasuryCommand::Tokens => list(&client.tokens(name).await?.items, format_token),
@@ -134,8 +151,8 @@ async fn send(
         TreasuryCommand::Held => list(&held(client, name).await?, format_payout),
         TreasuryCommand::Approve { id } => show(client.approve_payout(name, id).await?),
         TreasuryCommand::Reject { id } => show(client.reject_payout(name, id).await?),
-        TreasuryCommand::Sweep { to, above, .. } => {
-            let sweep = to.zip(above).map(|given| {
+        TreasuryCommand::Sweep { to, .. } => {
+            let sweep = to.zip(amounts.above).map(|given| {
                 let mut sweep = SurplusSweep::default();
                 (sweep.to, sweep.above_sat) = given;
                 sweep
@@ -147,9 +164,9 @@ async fn send(
 }
 
 impl GrantArgs {
-    fn request(self) -> CreateWalletToken {
+    fn request(self, amounts: &Amounts) -> CreateWalletToken {
         let (mut token, mut limits) = (CreateWalletToken::new(self.scope), TokenLimits::default());
-        (limits.per_payment_sat, limits.per_day_sat) = (self.per_payment, self.per_day);
+        (limits.per_payment_sat, limits.per_day_sat) = (amounts.per_payment, amounts.per_day);
         (limits.addresses, limits.hold_s) = (self.address, self.hold);
         token.limits = (limits != TokenLimits::default()).then_some(limits);
         token.label = self.label;
@@ -193,9 +210,19 @@ fn format_token(token: &WalletToken) -> String {
     fields.join("  ")
 }
 
-fn amount(text: &str) -> Result<AmountSat, String> {
-    let amount = parse_amount(text).map_err(|error| error.to_string())?;
-    AmountSat::new(amount.to_sat()).map_err(|error| error.to_string())
+/// The amounts of a command, whose unit may be the network's ticker.
+#[derive(Default)]
+struct Amounts {
+    per_payment: Option<AmountSat>,
+    per_day: Option<AmountSat>,
+    above: Option<AmountSat>,
+}
+
+async fn amount(hot: &HotSession, text: Option<&str>) -> Result<Option<AmountSat>, Failure> {
+    let Some(text) = text else { return Ok(None) };
+    let sat = AmountSat::new(hot.amount(text).await?.to_sat());
+    sat.map(Some)
+        .map_err(|error| Failure::new(Exit::Usage, "usage", error))
 }
 
 fn failure(error: &ClientError) -> Failure {

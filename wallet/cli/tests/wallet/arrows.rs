@@ -43,6 +43,7 @@ fn the_wallet_depends_on_no_ledger_crate() {
         "synod-atomic-file",
         "synod-cli-output",
         "synod-keyfile",
+        "synod-payees",
         "synod-payment-text",
         "synod-records",
         "synod-schema",

@@ -173,6 +173,14 @@ pub enum Finding {
         /// Whose key.
         delegate: Delegate,
     },
+    /// Coins become a vote, according to the terms in the PSBT. Security: those may be false, so this is a warning too.
+    #[error("{} become a vote for {delegate}: they are safe only if the network has the stated terms", format_btc(*amount_sat))]
+    Vote {
+        /// Satoshis.
+        amount_sat: u64,
+        /// Whose key.
+        delegate: Delegate,
+    },
 }
 
 impl Finding {
@@ -217,7 +225,7 @@ impl Finding {
             Self::StakeForNobody(_) => "stake-for-nobody",
             Self::RegistrationMissing(_) => "registration-missing",
             Self::RecordOperation(_) => "record-operation",
-            Self::StakeAtRisk { .. } => "stake-at-risk",
+            Self::StakeAtRisk { .. } | Self::Vote { .. } => "stake-at-risk",
         }
     }
 
@@ -234,7 +242,8 @@ impl Finding {
             | Self::FeeShareNotable(..)
             | Self::SamePaymentSigned(_)
             | Self::RecordOperation(_)
-            | Self::StakeAtRisk { .. } => Severity::Warning,
+            | Self::StakeAtRisk { .. }
+            | Self::Vote { .. } => Severity::Warning,
             _ => Severity::Refusal,
         }
     }

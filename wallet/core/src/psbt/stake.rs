@@ -23,7 +23,7 @@ use super::{
 };
 use crate::stake::{
     Delegate, MAX_LOSS_SAT, REGISTRATION_INDEX, Registration, StakeKind, StakeProgram, StakeTag,
-    find_tag,
+    find_tag, find_terms,
 };
 
 /// The registration that accompanies a bond.
@@ -228,6 +228,12 @@ pub(super) fn check_outputs(psbt: &Psbt, outputs: &[OutputView], findings: &mut 
             findings.push(Finding::StakeForNobody(index));
         } else if stake.is_registration && registration(psbt).is_none() {
             findings.push(Finding::RegistrationMissing(index));
+        } else if !stake.is_registration && find_terms(psbt).is_some_and(|it| it.has_liquid_votes())
+        {
+            findings.push(Finding::Vote {
+                amount_sat: output.amount_sat,
+                delegate: stake.delegate,
+            });
         } else {
             findings.push(Finding::StakeAtRisk {
                 amount_sat: output.amount_sat,

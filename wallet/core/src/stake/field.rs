@@ -1,9 +1,10 @@
-//! The proprietary fields that carry stake in a PSBT (BIP174, prefix `synod`).
+//! The proprietary fields of a PSBT (BIP174, prefix `synod`).
 //!
 //! | where | subtype | key | value |
 //! |---|---|---|---|
 //! | input | 0 | | the tag: one byte, how the stake output is spent |
 //! | global | 1 | | the network's terms of stake, JSON: a claim, never a proof |
+//! | global | 2 | | the network's ticker, ASCII: also a claim |
 
 use bdk_wallet::bitcoin::{
     Psbt,
@@ -12,11 +13,13 @@ use bdk_wallet::bitcoin::{
 use serde::Serialize;
 
 use super::StakeTerms;
+use crate::amount::Ticker;
 
 /// The prefix of the fields.
 pub const PREFIX: &[u8] = b"synod";
 const TAG_SUBTYPE: u8 = 0;
 const TERMS_SUBTYPE: u8 = 1;
+const TICKER_SUBTYPE: u8 = 2;
 /// The longest JSON of terms that is read, in bytes.
 const MAX_TERMS_BYTES: usize = 4096;
 
@@ -88,6 +91,20 @@ pub fn find_tag(input: &Input) -> Option<StakeTag> {
 pub fn terms_field(terms: &StakeTerms) -> (ProprietaryKey, Vec<u8>) {
     let json = serde_json::to_vec(terms).expect("terms are plain numbers and a text");
     (key(TERMS_SUBTYPE), json)
+}
+
+/// States the name of the coin, if it has one, for signers without a network.
+pub fn set_ticker(psbt: &mut Psbt, ticker: Option<Ticker>) {
+    psbt.proprietary
+        .extend(ticker.map(|it| (key(TICKER_SUBTYPE), it.to_string().into_bytes())));
+}
+
+/// Finds what a PSBT calls the coin.
+pub fn find_ticker(psbt: &Psbt) -> Option<Ticker> {
+    str::from_utf8(psbt.proprietary.get(&key(TICKER_SUBTYPE))?)
+        .ok()?
+        .parse()
+        .ok()
 }
 
 /// Finds what a PSBT claims of the network's terms.

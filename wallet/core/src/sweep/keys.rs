@@ -1,9 +1,12 @@
-//! The private keys of a sweep: WIF keys and descriptors.
+//! The private keys of a sweep: WIF keys, descriptors, and the `member.key` of a node.
 
 use bdk_wallet::{
     bitcoin::{
-        Address, NetworkKind, PrivateKey, PublicKey, ScriptBuf, Weight, address::NetworkUnchecked,
-        bip32::ChildNumber, key::Secp256k1, secp256k1::All,
+        Address, NetworkKind, PrivateKey, PublicKey, ScriptBuf, Weight,
+        address::NetworkUnchecked,
+        bip32::ChildNumber,
+        key::Secp256k1,
+        secp256k1::{All, Parity, SecretKey},
     },
     miniscript::{
         DefiniteDescriptorKey, Descriptor, DescriptorPublicKey, ForEachKey as _,
@@ -211,6 +214,9 @@ fn descriptor_texts(entry: &str) -> Result<Vec<Zeroizing<String>>, &'static str>
     if entry.len() > MAX_DESCRIPTOR_BYTES {
         return Err("it is too long for a descriptor");
     }
+    if let Ok(secret) = entry.parse::<SecretKey>() {
+        return Ok(vec![member_descriptor(secret)]);
+    }
     if !entry.contains('(') {
         let key = PrivateKey::from_wif(entry)
             .map_err(|_| "it has text that is neither a private key (WIF) nor a descriptor")?;
@@ -240,6 +246,18 @@ fn descriptor_texts(entry: &str) -> Result<Vec<Zeroizing<String>>, &'static str>
         return Err("a multipath step must have 2 to 4 alternatives");
     }
     Ok(texts)
+}
+
+/// Returns what the blocks of a member without a payout address pay: P2WPKH of its X-only key, which has an even Y (BIP340).
+fn member_descriptor(secret: SecretKey) -> Zeroizing<String> {
+    let secret = match secret.x_only_public_key(&Secp256k1::signing_only()).1 {
+        Parity::Even => secret,
+        Parity::Odd => secret.negate(),
+    };
+    Zeroizing::new(format!(
+        "wpkh({})",
+        PrivateKey::new(secret, NetworkKind::Test)
+    ))
 }
 
 /// Replaces each `<a;b>` by one of its alternatives; `None` if a step has fewer.

@@ -64,6 +64,7 @@ impl ContractSpender<'_, '_> {
             secrets: self.secrets,
             height: self.state.clock.height,
         })?;
+        synod_wallet_core::stake::set_ticker(&mut psbt, wallet.ticker());
         let registered = wallet.register_spend(&mut psbt, self.party.contract, branch);
         registered.await.map_err(failure)?;
         let rest = self.state.coins.len() - coins.len();

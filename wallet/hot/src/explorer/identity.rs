@@ -1,6 +1,7 @@
 //! Which network an explorer serves (ADR 29).
 
 use serde::Deserialize;
+use synod_wallet_core::amount::Ticker;
 use synod_wallet_core::bitcoin::{
     BlockHash,
     hashes::{Hash as _, sha256},
@@ -18,6 +19,8 @@ pub struct NetworkIdentity {
     #[serde(rename = "first_block_hash")]
     pub(crate) first_block: Option<String>,
     pub(crate) instance: Option<Instance>,
+    /// The name of its coin, which distinguishes nothing.
+    pub(crate) ticker: Option<String>,
 }
 
 /// A data directory of `synod up`. Two of them can have identical blocks.
@@ -66,6 +69,7 @@ impl NetworkIdentity {
             chain_id: Some(chain_id),
             first_block: None,
             instance: Some(instance),
+            ticker: None,
         }
     }
 
@@ -121,6 +125,11 @@ impl Explorer {
     /// Returns the identity of the network; `None` from a plain Esplora server.
     pub(crate) async fn identity(&self) -> Result<Option<NetworkIdentity>, ExplorerError> {
         NetworkIdentity::read(&self.http.send(BACKEND_INFO, None).await?)
+    }
+
+    /// Returns the name of the network's coin; `None` also if the explorer does not respond.
+    pub async fn ticker(&self) -> Option<Ticker> {
+        self.identity().await.ok()??.ticker?.parse().ok()
     }
 
     /// Returns whether a block is on the active chain.

@@ -3,7 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::descriptors::Descriptors;
+use synod_wallet_core::{amount::Ticker, descriptors::Descriptors};
 
 use super::{HotError, HotWallet, SyncScope, lock_file};
 use crate::{
@@ -40,6 +40,11 @@ enum Reported {
 }
 
 impl HotWallet {
+    /// Returns the name of the coin: the current one, or else that of the network on which the wallet was opened.
+    pub fn ticker(&self) -> Option<Ticker> {
+        Ticker::current().or(self.ticker)
+    }
+
     /// Opens a wallet on a network. If that cannot be identified, it is the one that was last used with its explorer.
     ///
     /// # Errors
@@ -64,7 +69,9 @@ impl HotWallet {
                 Reported::Nothing => source.select(&main, None).await?,
             };
             let store = main.open_network(&path, &key, descriptors).await?;
-            let wallet = Self::with_store(name, descriptors, store, lock_path).await?;
+            let network = store.network().await?;
+            let mut wallet = Self::with_store(name, descriptors, store, lock_path).await?;
+            wallet.ticker = network.and_then(|it| it.identity.ticker?.parse().ok());
             drop(lock);
             if is_online && wallet.store.needs_first_sync().await? {
                 wallet
@@ -118,6 +125,9 @@ impl NetworkSource<'_> {
             selected.key.clear();
         }
         let stored = &mut selected.identity;
+        if identity.chain_id.is_some() {
+            stored.ticker.clone_from(&identity.ticker);
+        }
         stored.chain_id = identity.chain_id.clone().or(stored.chain_id.take());
         stored.first_block = stored
             .first_block

@@ -421,6 +421,7 @@ impl HotWallet {
         self.make_distinct(wallet, order, &mut psbt.unsigned_tx)
             .await?;
         self.descriptors.add_global_xpubs(&mut psbt);
+        synod_wallet_core::stake::set_ticker(&mut psbt, self.ticker());
         let unsigned = &psbt.unsigned_tx;
         wallet.check_size(unsigned)?;
         let preconditions = wallet.preconditions(unsigned, instead_of);

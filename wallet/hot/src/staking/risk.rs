@@ -47,7 +47,10 @@ impl Staking<'_> {
             .div_ceil(100)
         {
             0 => "nothing: votes are never slashed".to_owned(),
-            sat => format!("{} if this key equivocates", format_btc(sat)),
+            sat => format!(
+                "{} if this key equivocates; a slashing starts a new unbonding period for the rest",
+                format_btc(sat)
+            ),
         };
         let mut lines = vec![format!(
             "validator    {key}{name}, {state}{terms}\nat risk      {risk}"

@@ -183,8 +183,8 @@ impl Store {
 
     /// Stores a network as the one that was used last.
     pub(crate) async fn put_network(&self, network: &NetworkRow) -> Result<(), StoreError> {
-        let replace = "REPLACE INTO networks (key, chain_id, first_block, instance, reverts, explorer, last_use) \
-             VALUES (?, ?, ?, ?, ?, ?, (SELECT coalesce(max(last_use), 0) + 1 FROM networks))";
+        let replace = "REPLACE INTO networks (key, chain_id, first_block, instance, reverts, explorer, ticker, last_use) \
+             VALUES (?, ?, ?, ?, ?, ?, ?, (SELECT coalesce(max(last_use), 0) + 1 FROM networks))";
         let identity = &network.identity;
         sqlx::query(replace)
             .bind(&network.key)
@@ -193,6 +193,7 @@ impl Store {
             .bind(identity.instance_id())
             .bind(identity.instance.as_ref().map_or(0, |it| it.reverts))
             .bind(&network.explorer)
+            .bind(&identity.ticker)
             .execute(&mut *self.main().connection().await?)
             .await?;
         Ok(())
@@ -364,7 +365,7 @@ async fn pack(
 }
 
 async fn load(connection: &mut SqliteConnection) -> Result<Vec<NetworkRow>, StoreError> {
-    let query = "SELECT key, chain_id, first_block, instance, reverts, explorer FROM networks ORDER BY last_use";
+    let query = "SELECT * FROM networks ORDER BY last_use";
     sqlx::query(query)
         .fetch_all(connection)
         .await?
@@ -390,6 +391,8 @@ fn read(row: &SqliteRow) -> Result<NetworkRow, StoreError> {
             chain_id: row.try_get("chain_id")?,
             first_block: row.try_get("first_block")?,
             instance: instance.map(|id| Instance { id, reverts }),
+            // A closed wallet is read without being migrated.
+            ticker: row.try_get("ticker").unwrap_or_default(),
         },
         explorer: row.try_get("explorer")?,
     })

@@ -110,5 +110,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "requests",
             include_str!("../../../../migrations/wallet/0021_requests.sql"),
         ),
+        (
+            22,
+            "ticker",
+            include_str!("../../../../migrations/wallet/0022_ticker.sql"),
+        ),
     ],
 );

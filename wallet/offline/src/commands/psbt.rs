@@ -15,9 +15,11 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
+    amount::Ticker,
     bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
     keystore::Revealed,
     psbt::{self, ChainState, Context, Overrides},
+    stake::find_ticker,
 };
 
 pub use self::{
@@ -202,6 +204,11 @@ pub fn wallet_for(session: &Session, psbt: &Psbt) -> Result<Option<PublicWallet>
     }
 }
 
+/// Names the coin as the file does, unless the network has named it.
+fn adopt_ticker(psbts: &[Psbt]) {
+    Ticker::select(Ticker::current().or_else(|| find_ticker(psbts.first()?)));
+}
+
 /// Runs `psbt inspect` on a decoded PSBT or batch.
 ///
 /// # Errors
@@ -212,6 +219,7 @@ pub fn inspect(
     psbts: Vec<Psbt>,
     chain_state: ChainState,
 ) -> Result<Output, Failure> {
+    adopt_ticker(&psbts);
     if psbts.len() > 1 {
         return batch::inspect(session, args, psbts, chain_state);
     }

@@ -342,6 +342,39 @@ fn the_height_is_not_asked_for_before_bip34() {
 }
 
 #[test]
+fn block_1_must_pay_the_first_balances() {
+    let output = |value, opcode| TxOut {
+        value: sat(value),
+        script_pubkey: synod_primitives::Script::new(vec![opcode]),
+    };
+    let mut chain = fresh();
+    let paying = |outputs| {
+        let mut builder = chain.next();
+        builder.coinbase_outputs = outputs;
+        builder.build()
+    };
+    let balances = vec![output(7, 0x52), output(8, 0x53)];
+    let wrong = [
+        vec![],
+        vec![output(7, 0x52)],
+        vec![output(7, 0x52), output(8, 0x54)],
+        vec![output(8, 0x52), output(7, 0x53)],
+    ]
+    .map(paying);
+    let (right, inflating) = (
+        paying(balances.clone()),
+        paying([&balances[..], &balances].concat()),
+    );
+    chain.rules.balances = balances;
+    for block in &wrong {
+        assert_eq!(code(&chain, block), Some("bad-cb-balances"));
+    }
+    assert_eq!(code(&chain, &inflating), Some("bad-cb-amount"));
+    chain.connect(&right).expect("valid");
+    assert_eq!(code(&chain, &chain.next().build()), None);
+}
+
+#[test]
 fn block_1_carries_the_chain_id_in_exactly_one_output() {
     let id = [5; 32];
     let mut chain = fresh();

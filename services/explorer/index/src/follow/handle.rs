@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use synod_api::node::Retarget;
+use synod_api::payment_text::Ticker;
 use synod_primitives::Transaction;
 use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
@@ -116,6 +117,7 @@ pub(super) struct Shared {
     pub(super) progress: watch::Sender<Progress>,
     pub(super) network: ArcSwapOption<Network>,
     pub(super) retarget: ArcSwapOption<Retarget>,
+    pub(super) ticker: ArcSwapOption<Ticker>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
     /// A tip of the index that a quorum of members no longer has.
@@ -149,6 +151,7 @@ impl Shared {
             progress: watch::Sender::default(),
             network: ArcSwapOption::default(),
             retarget: ArcSwapOption::default(),
+            ticker: ArcSwapOption::default(),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
@@ -294,6 +297,11 @@ impl FollowerHandle {
     /// Returns whether the node mines blocks on request.
     pub fn can_mine(&self) -> bool {
         self.shared.can_mine.load(Ordering::Relaxed)
+    }
+
+    /// The name of the network's coin, once the node has responded.
+    pub fn ticker(&self) -> Option<Ticker> {
+        self.shared.ticker.load().as_deref().copied()
     }
 
     /// The network, once the node has responded.

@@ -20,6 +20,9 @@ pub(crate) struct BackendBody {
     version: &'static str,
     /// The network's name.
     network: Option<String>,
+    /// The name of its coin; absent if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ticker: Option<String>,
     /// The network's chain id.
     chain_id: Option<String>,
     /// The consensus engine.
@@ -73,6 +76,7 @@ pub(super) async fn describe(
         backend: "synod-explorer",
         version: env!("CARGO_PKG_VERSION"),
         network: network.as_ref().map(|it| it.name.clone()),
+        ticker: explorer.follower.ticker().map(|it| it.to_string()),
         chain_id: network.as_ref().map(|it| it.chain_id.clone()),
         engine: network.as_ref().map(|it| it.engine.clone()),
         genesis_hash: genesis.map(|record| record.hash.to_string()),

@@ -8,6 +8,7 @@ use synod_api::ControlClient;
 use synod_api::control::{
     MineNetworkBlocks, NodeState, Partition, ReplaceBlocks, SetNodeLink, SetNodeState,
 };
+use synod_api::payment_text::Ticker;
 use synod_service::ApiError;
 
 use super::{experiments, wallet_actions};
@@ -40,7 +41,8 @@ pub(in crate::pages) async fn act(
     // A task of its own, so that leaving the page does not interrupt an action halfway.
     let action = tokio::spawn(async move {
         let (console, form) = (console(&explorer)?, Form::parse(&body));
-        let result = execute(&explorer, console, &form).await;
+        let action = Box::pin(execute(&explorer, console, &form));
+        let result = Ticker::scope(explorer.follower.ticker(), action).await;
         // Two quick actions must not merge into one change of the timeline.
         explorer.sample_network().await;
         result

@@ -119,7 +119,11 @@ impl Sections {
         let (t, step) = (self.t, (second.height - first.height) * SMOOTHING);
         let draw = |title: &str, values: Vec<(i64, f64)>| {
             chart::line(title, &values, t, |sat| {
-                format!("{} BTC", super::trimmed_coins(text::whole(sat)))
+                format!(
+                    "{} {}",
+                    super::trimmed_coins(text::whole(sat)),
+                    crate::pages::html::unit()
+                )
             })
         };
         let totals = periods

@@ -25,6 +25,7 @@ pub(crate) async fn get_parameters(
 ) -> Result<Response, ApiError> {
     let schedule = state.spec.consensus.engine.settings().retarget();
     let mut parameters = ChainParameters::default();
+    parameters.ticker = state.spec.ticker.map(|it| it.to_string());
     parameters.retarget = schedule.map(|(interval, spacing_s)| Retarget {
         interval,
         spacing_s,

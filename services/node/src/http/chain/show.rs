@@ -123,6 +123,7 @@ fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<Strin
     let invalid_chain = view.heavier_invalid.as_ref().filter(|_| !initial_sync);
     all.extend(invalid_chain.map(warnings::invalid_chain));
     all.extend(monitor::warnings(state).into_iter().map(|(_, text)| text));
+    all.extend(state.payout_warning.map(str::to_owned));
     all.extend(missing_blocks::warning(&state.peers));
     all.extend(crate::stake::rules_notices(&state.spec));
     all

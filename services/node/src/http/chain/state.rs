@@ -3,11 +3,13 @@
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use serde::Deserialize;
-use synod_api::HashHex;
+use serde::{Deserialize, Serialize};
 use synod_api::node::StateDigest;
+use synod_api::{AmountSat, HashHex};
+use synod_ledger::Rules;
 use synod_primitives::{BlockHash, Height};
 use synod_service::{ApiError, Query, cache};
+use utoipa::ToSchema;
 
 use crate::coin_stats::MAX_RECENT_BLOCKS;
 use crate::http::error;
@@ -22,6 +24,17 @@ pub(crate) struct StateQuery {
     height: Option<u32>,
 }
 
+/// The statistics of all coins, with the supply.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct StateDetails {
+    #[serde(flatten)]
+    digest: StateDigest,
+    /// The coins issued so far: `total_sat` plus `burned_sat`.
+    supply_sat: AmountSat,
+    /// The coins that no longer exist: slashed, paid to unspendable scripts, or not claimed by their block.
+    burned_sat: AmountSat,
+}
+
 /// Returns statistics of all coins.
 #[utoipa::path(
     get, path = "/v1/state", tag = "chain", operation_id = "getState",
@@ -33,11 +46,13 @@ pub(crate) struct StateQuery {
         ("height" = Option<u32>, Query, description = "The height of another block of the active chain; one of the last 1000 that the node processed", example = 0),
     ),
     responses(
-        (status = 200, description = "The statistics", headers(("ETag" = String, description = "The hash of the tip")), body = StateDigest, example = json!({
+        (status = 200, description = "The statistics", headers(("ETag" = String, description = "The hash of the tip")), body = StateDetails, example = json!({
             "height": 0,
             "best_block_hash": "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206",
             "coins": 0,
             "total_sat": 0,
+            "supply_sat": 0,
+            "burned_sat": 0,
             "muhash": "dd5ad2a105c2d29495f577245c357409002329b9f4d6182c0af3dc2f462555c8",
         })),
         StateProblem,
@@ -64,12 +79,19 @@ pub(crate) async fn get_state(
                 .ok_or_else(|| unknown_height(height))?
         }
     };
-    let body = response::to_json(&StateDigest {
-        height: digest.height.0,
-        best_block_hash: block_hash(digest.hash),
-        coins: digest.coins,
-        total_sat: satoshis(digest.total_sat),
-        muhash: HashHex::from_internal(digest.muhash),
+    let supply_sat = Rules::from(&state.spec)
+        .issued(digest.height)
+        .to_sat_unsigned();
+    let body = response::to_json(&StateDetails {
+        digest: StateDigest {
+            height: digest.height.0,
+            best_block_hash: block_hash(digest.hash),
+            coins: digest.coins,
+            total_sat: satoshis(digest.total_sat),
+            muhash: HashHex::from_internal(digest.muhash),
+        },
+        supply_sat: satoshis(supply_sat),
+        burned_sat: satoshis(supply_sat.saturating_sub(digest.total_sat)),
     })?;
     Ok(cache::revalidated(&headers, &tag(digest.hash), || {
         response::json_bytes(body)

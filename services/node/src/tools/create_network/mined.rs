@@ -1,12 +1,12 @@
-//! The chain spec of a long-lived `pow` network. It has no first blocks: all coins go to miners.
+//! The chain spec of a long-lived `pow` network. It has no first blocks: the miner of block 1 pays the first balances.
 
 use anyhow::{Result, ensure};
 use clap::Args;
 use synod_chainspec::ChainSpec;
-use synod_primitives::{Amount, Target};
+use synod_primitives::Target;
 use synod_service::seconds_in;
 
-use super::{NewNetwork, period_blocks};
+use super::{Coin, NewNetwork, period_blocks};
 use crate::clock;
 
 /// Long enough that few blocks are stale, and that a year's headers fit in memory.
@@ -29,7 +29,7 @@ pub(super) struct MiningArgs {
     half_life: Option<u32>,
 }
 
-pub(super) fn new_spec(network: &NewNetwork) -> Result<ChainSpec> {
+pub(super) fn new_spec(network: &NewNetwork, coin: &Coin) -> Result<ChainSpec> {
     let spacing_s = network.block_time.unwrap_or(DEFAULT_BLOCK_TIME_S);
     ensure!(spacing_s > 0, "--block-time must be at least 1s under pow");
     let interval = period_blocks("--halving", network.halving_s(), spacing_s)?;
@@ -43,7 +43,7 @@ pub(super) fn new_spec(network: &NewNetwork) -> Result<ChainSpec> {
          [pow]\nspacing_s = {spacing_s}\nhalf_life_s = {}\nstart_bits = \"{}\"\ntimewarp_rule = false\n\
          [bootstrap]\ntime = {}\nblocks = 0\n",
         network.name,
-        Amount::MAX_MONEY.sat() / 2 / i64::from(interval),
+        coin.initial_sat(0, interval)?,
         half_life.unwrap_or(
             spacing_s
                 .saturating_mul(HALF_LIFE_BLOCKS)
@@ -52,7 +52,7 @@ pub(super) fn new_spec(network: &NewNetwork) -> Result<ChainSpec> {
         first_target(hash_rate.unwrap_or(DEFAULT_HASH_RATE), spacing_s).to_compact(),
         clock::now(),
     );
-    let spec = synod_registry::parse_spec(&text)?;
+    let spec = coin.complete(&text)?;
     spec.consensus.engine.settings().check_new_chain()?;
     Ok(spec)
 }

@@ -13,11 +13,9 @@ use synod_gossip::MemberKey;
 use synod_ledger::StakeRules;
 use synod_service::seconds_in;
 
-use super::{NewNetwork, period_blocks};
+use super::{Coin, NewNetwork, period_blocks};
 use crate::clock;
 
-/// Half of 21 million coins. The founders get one half, and later blocks emit the other.
-const HALF_SUPPLY_SAT: u64 = 1_050_000_000_000_000;
 /// The part of a founder's allocation that is bonded.
 const BONDED_PERCENT: u64 = 90;
 
@@ -55,6 +53,7 @@ struct Founder {
 pub(super) fn new_spec(
     kind: &EngineKind,
     network: &NewNetwork,
+    coin: &Coin,
     key: &MemberKey,
 ) -> Result<(ChainSpec, Vec<String>)> {
     let count = u32::try_from(network.stake.founder.len())?;
@@ -67,7 +66,7 @@ pub(super) fn new_spec(
         "--block-time must be at least 1s under {}",
         kind.name
     );
-    let share_sat = HALF_SUPPLY_SAT / u64::from(count);
+    let share_sat = coin.allocation_sat / u64::from(count);
     let interval = period_blocks(
         "--halving",
         network.halving_s(),
@@ -80,7 +79,7 @@ pub(super) fn new_spec(
         network.name,
         kind.name,
         engine_table(kind, network, count)?,
-        HALF_SUPPLY_SAT / 2 / u64::from(interval),
+        coin.initial_sat(coin.allocation_sat, interval)?,
         u32::try_from(clock::now())?.saturating_sub(count),
         key.id(),
     );
@@ -96,7 +95,7 @@ pub(super) fn new_spec(
         );
         payouts.push(founder.address);
     }
-    Ok((synod_registry::parse_spec(&text)?, payouts))
+    Ok((coin.complete(&text)?, payouts))
 }
 
 /// Describes what founders and delegators agree to; `None` without stake.
@@ -108,18 +107,15 @@ pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
         "its bond and of the stake delegated to it"
     };
     let days = f64::from(rules.unbonding_blocks) * f64::from(rules.slot_s) / 86_400.0;
-    let subsidy = &spec.consensus.subsidy;
     Some(format!(
         "Slashing: a key that signs conflicting blocks or votes is removed, and loses {} % of {liable}\n\
+         A slashing starts a new unbonding period for the rest, also if that was unbonding already\n\
          Unbonding, and notice of a higher commission: {} blocks ({days:.1} days)\n\
-         Minimum bond: {} sat; minimum delegation: {} sat\n\
-         Subsidy: {} sat per block, halved every {} blocks",
+         Minimum bond: {} sat; minimum delegation: {} sat",
         rules.slash_percent,
         rules.unbonding_blocks,
         rules.min_bond.sat(),
         rules.min_delegation.sat(),
-        subsidy.initial_sat,
-        subsidy.halving_interval,
     ))
 }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use synod_wallet_core::{
-    amount::{format_btc, format_rate},
+    amount::{SAT_PER_BTC, Ticker, format_btc, format_rate},
     psbt::{Finding, InputView, OutputView, Review, Role, Severity},
     text::grouped,
 };
@@ -35,6 +35,13 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
         Some(network) => writeln!(text, "network      regtest ({network})"),
         None => writeln!(text, "network      regtest"),
     };
+    // Security: nothing that is signed commits to the name.
+    if let Some(ticker) = Ticker::current() {
+        let _ = writeln!(
+            text,
+            "unit         1 {ticker} = {SAT_PER_BTC} sat; the name does not identify the network"
+        );
+    }
     for input in &review.inputs {
         text.push_str(&input_text(input, is_terminal));
     }

@@ -27,6 +27,7 @@ pub fn run_sign(
     psbts: Vec<Psbt>,
     chain_state: ChainState,
 ) -> Result<Output, Failure> {
+    super::adopt_ticker(&psbts);
     if psbts.len() > 1 {
         return batch::sign(session, args, psbts, chain_state);
     }

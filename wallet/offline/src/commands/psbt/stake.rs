@@ -38,9 +38,16 @@ pub(super) fn render(review: &Review) -> String {
         let amount = format_btc(output.amount_sat);
         let _ = writeln!(text, "stake        {amount} {}", standing(stake));
     }
+    let created = review
+        .outputs
+        .iter()
+        .filter_map(|output| output.stake.as_ref());
+    let only_delegations = created
+        .chain(spent)
+        .all(|stake| stake.kind == StakeKind::Bonded && !stake.is_registration);
     let concerns_stake = !text.is_empty();
     match &review.claimed_terms {
-        Some(terms) if concerns_stake => text.push_str(&terms_text(terms)),
+        Some(terms) if concerns_stake => text.push_str(&terms_text(terms, only_delegations)),
         None if concerns_stake => {
             text.push_str("terms        not stated in the file; the whole amount may be at risk\n");
         }
@@ -74,17 +81,18 @@ fn standing(stake: &StakeView) -> String {
 }
 
 /// The terms are a claim, and the text says so.
-fn terms_text(terms: &StakeTerms) -> String {
-    let votes = if terms.has_liquid_votes() {
-        " Delegated coins are never slashed and can be withdrawn at any time."
+fn terms_text(terms: &StakeTerms, only_delegations: bool) -> String {
+    let risk = if terms.has_liquid_votes() && only_delegations {
+        "votes are never slashed and can be withdrawn at any time".to_owned()
     } else {
-        ""
+        format!(
+            "withdrawable {} blocks after unbonding, {} % slashed if the key equivocates. A slashing starts a new unbonding period for the rest",
+            terms.unbonding_blocks, terms.slash_percent
+        )
     };
     format!(
-        "terms        as stated in the file, not verified: engine {}, withdrawable {} blocks after unbonding, {} % slashed if the key equivocates.{votes}\n",
-        printable(&terms.engine),
-        terms.unbonding_blocks,
-        terms.slash_percent
+        "terms        as stated in the file, not verified: engine {}, {risk}.\n",
+        printable(&terms.engine)
     )
 }
 

@@ -162,8 +162,16 @@ impl Follower {
             .is_none_or(|known| **known != Network::of(chain))
         {
             identity::check_network(&self.indexer, chain, &self.node).await?;
-            let retarget = self.node.retarget().await?;
-            self.shared.retarget.store(retarget.map(Arc::new));
+            let parameters = self
+                .node
+                .parameters()
+                .await
+                .map_err(crate::node::NodeError::from)?;
+            self.shared
+                .retarget
+                .store(parameters.retarget.map(Arc::new));
+            let ticker = parameters.ticker.and_then(|it| it.parse().ok());
+            self.shared.ticker.store(ticker.map(Arc::new));
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
             self.shared.can_mine.store(can_mine, Ordering::Relaxed);
             self.shared

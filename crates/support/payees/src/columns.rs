@@ -1,12 +1,7 @@
 //! The meaning of a table's columns, and the checks that a row has only one reading.
 
-use synod_wallet_core::{
-    payment_text::{PaymentText, parse_address},
-    text::displayable,
-};
-
 use super::{
-    LineError, NAME_COLUMNS, Row,
+    LineError, NAME_COLUMNS, ParseAddress, Payee, Row,
     amount::{self, Notation, Unit, is_number},
     has_address,
     units::{self, Encoding},
@@ -84,7 +79,7 @@ impl Columns {
     /// Without a header the amount follows the address, or precedes it where the address is last.
     pub(super) fn of_row(row: &Row) -> Self {
         let address = row.cells.iter().position(|cell| has_address(cell));
-        let address = row.address().or(address).unwrap_or(0);
+        let address = row.address.or(address).unwrap_or(0);
         let is_last = address > 0 && address + 1 == row.cells.len();
         let amount = if is_last { address - 1 } else { address + 1 };
         let currency = Unit::parse(row.cell(amount + 1)).map(|_| amount + 1);
@@ -160,7 +155,12 @@ impl Columns {
             .any(|word| LABEL_TITLES.contains(&word.as_str()))
     }
 
-    pub(super) fn payee(&self, row: &Row, notation: Notation) -> Result<PaymentText, String> {
+    pub(super) fn payee<A>(
+        &self,
+        row: &Row,
+        notation: Notation,
+        parse_address: ParseAddress<A>,
+    ) -> Result<Payee<A>, String> {
         row.check_syntax()?;
         if row.cell(self.address).is_empty() {
             return Err(
@@ -168,34 +168,34 @@ impl Columns {
                     .to_owned(),
             );
         }
-        let address = parse_address(row.cell(self.address)).map_err(|error| error.to_string())?;
+        let (address, dust) = parse_address(row.cell(self.address))?;
         self.check_shape(row)?;
         let unit = self.unit(row)?;
         notation.check_split(&row.cells, self.amount, unit)?;
-        let amount = notation.parse(row.cell(self.amount), unit)?;
+        let sat = notation.parse(row.cell(self.amount), unit)?;
         let has_unit = unit.is_some() || amount::has_unit(row.cell(self.amount));
         self.check_other_amounts(row, has_unit)?;
         if !has_unit {
             self.check_default_unit(row)?;
         }
-        let dust = address.script_pubkey().minimal_non_dust();
-        if amount < dust {
-            let (sat, dust) = (amount.to_sat(), dust.to_sat());
+        if sat < dust {
             return Err(format!(
                 "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis"
             ));
         }
-        let label = self.label.map(|at| displayable(row.cell(at)));
-        Ok(PaymentText {
+        Ok(Payee {
+            line: row.line,
             address,
-            amount: Some(amount),
-            label: label.filter(|label| !label.is_empty()),
+            amount_sat: sat,
+            label: self.label.map_or("", |at| row.cell(at)).to_owned(),
         })
     }
 
     /// Returns the unit that the header or the unit column gives a row.
     fn unit(&self, row: &Row) -> Result<Option<Unit>, String> {
-        let other_asset = self.asset.filter(|at| is_other_unit(row.cell(*at)));
+        let other_asset = self
+            .asset
+            .filter(|at| is_other_unit(row.cell(*at)) && Unit::parse(row.cell(*at)).is_none());
         let cell = other_asset.or(self.currency).map_or("", |at| row.cell(at));
         match Unit::parse(cell) {
             _ if cell.is_empty() => Ok(self.unit),

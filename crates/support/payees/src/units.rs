@@ -27,7 +27,7 @@ pub(super) enum Encoding {
 
 impl Encoding {
     pub(super) fn decode(bytes: &[u8]) -> (String, Self) {
-        if let Ok(text) = synod_wallet_core::text::decode(bytes) {
+        if let Ok(text) = synod_payment_text::encoding::decode(bytes) {
             return (text, Self::Unicode);
         }
         let special = |byte: u8| WINDOWS_1252.chars().nth(byte.checked_sub(0x80)?.into());

@@ -1,5 +1,7 @@
 //! The words of column titles and currencies. Each list is separated by spaces.
 
+use synod_payment_text::Ticker;
+
 use super::amount::Unit;
 
 /// Words that name an amount.
@@ -65,6 +67,14 @@ pub(super) fn words(title: &str) -> Vec<String> {
     tokens(&title.replace('#', " # "))
         .map(str::to_lowercase)
         .collect()
+}
+
+/// Returns whether a lowercase word names the network's coin. Security: a column `value` stays in satoshis, whatever the ticker.
+pub(super) fn is_ticker(word: &str) -> bool {
+    Ticker::is_current(word)
+        && ![AMOUNTS, PAYMENTS, FILLERS]
+            .iter()
+            .any(|list| is_in(list, word))
 }
 
 /// Returns whether a text is a currency or unit other than sat and BTC.

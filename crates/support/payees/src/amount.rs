@@ -1,6 +1,8 @@
 //! Amounts as spreadsheets format them: with a decimal point or comma, and with groups of thousands.
 
-use synod_wallet_core::{amount::parse_amount, bitcoin::Amount};
+use synod_payment_text::parse_sat;
+
+use super::vocabulary::is_ticker;
 
 /// Characters that only ever separate groups of thousands.
 const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '\u{2019}'];
@@ -17,7 +19,7 @@ impl Unit {
         match word.to_ascii_lowercase().as_str() {
             "sat" | "sats" | "satoshi" | "satoshis" => Some(Self::Sat),
             "btc" | "bitcoin" | "₿" => Some(Self::Btc),
-            _ => None,
+            word => is_ticker(word).then_some(Self::Btc),
         }
     }
 }
@@ -137,7 +139,7 @@ impl Notation {
     }
 
     /// Reads an amount; `column` is the unit that the file gives it.
-    pub(super) fn parse(self, cell: &str, column: Option<Unit>) -> Result<Amount, String> {
+    pub(super) fn parse(self, cell: &str, column: Option<Unit>) -> Result<u64, String> {
         if cell.is_empty() {
             return Err("the amount is missing".to_owned());
         }
@@ -182,6 +184,6 @@ impl Notation {
         } else {
             "sat"
         };
-        parse_amount(&format!("{number}{suffix}")).map_err(|error| error.to_string())
+        parse_sat(&format!("{number}{suffix}")).map_err(|error| error.to_string())
     }
 }

@@ -1,0 +1,154 @@
+"""First balances, emission, fees and the name of a network's coin."""
+
+import contextlib
+import subprocess
+import tomllib
+
+import pytest
+from network import PATIENCE_S, SOMEBODY, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
+from test_members import node_program
+
+COIN = 100_000_000
+FEES = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
+TAPROOT = "bcrt1p0xlxvlhemja6c4dqv22uapctqupfhlxm9h8z3k2e72q4k9hcz7vqc8gma6"
+
+
+class Founder:
+    """Somebody with a wallet, who creates a network and runs its node and explorer."""
+
+    def __init__(self, folder, running):
+        self.folder, self.running, self.spec = folder, running, folder / "network.toml"
+        self.listen = f"127.0.0.1:{free_port()}"
+        self.api = f"http://{self.listen}/api"
+        self.person = Person(folder, self)
+
+    def create(self, engine, *options, code=0):
+        data = ["--data", self.folder / "data"]
+        if engine != "pow":
+            options += ("--member", node_program("member", *data), "--block-time", "1h")
+        command = [program("synod-node"), "create-network", *data, "--engine", engine, *options, self.spec]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
+        assert done.returncode == code, done.stderr
+        return done.stderr
+
+    def start(self):
+        self.node = Node(self.folder, self.spec, "--dev")
+        self.running.callback(self.node.kill)
+        options = ["--data", self.folder / "explorer", "--node", self.node.url, "--listen", self.listen, "--esplora-listen", "127.0.0.1:0"]
+        self.running.callback(Process([program("synod-explorer"), *options], self.folder / "explorer.log").kill)
+        self.mine(1)
+
+    def mine(self, blocks):
+        self.node.mine(blocks, SOMEBODY)
+        height = self.node.chain()["height"]
+        wait_for("the index", lambda: get(f"{self.api}/block-height/{height}").status == 200)
+
+    def received(self, address):
+        return get(f"{self.api}/address/{address}").json["chain_stats"]["funded_txo_sum"]
+
+
+@pytest.fixture
+def founder(tmp_path):
+    with contextlib.ExitStack() as running:
+        yield Founder(tmp_path, running)
+
+
+def test_a_consortium_has_only_its_first_balances_under_their_name(founder, tmp_path):
+    person = founder.person
+    person.cold("create", "vault")
+    person.cold("export", "watch-only", "-o", "vault.json")
+    person.hot("--offline", "create", "vault", "--watch-only", "vault.json")
+    address = person.hot("--offline", "address", "new").strip()
+    (tmp_path / "first.csv").write_text("Address;Amount (GOLD)\n" + f"{TAPROOT};0,5\n" * 299)
+    options = ["--ticker", "gold", "--balance", f"{address}=850.5gold", "--balances", tmp_path / "first.csv", "--fee-address", FEES]
+    assert "more than 300" in founder.create("raft", *options, "--balance", f"{FEES}=1btc", code=1)
+    printed = founder.create("raft", *options)
+    assert f"850.50000000 GOLD to {address}" in printed and f"Emission: none\nFees: to {FEES}" in printed
+    founder.start()
+    assert founder.node.state()["coins"] == 300
+    assert "payout" not in str(founder.node.chain()["warnings"])
+    for mode in [], ["--offline"]:
+        assert "spendable  850.50000000 GOLD" in person.hot(*mode, "balance")
+
+    person.hot("psbt", "create", "--to", f"{TAPROOT}:2silver", code=2)
+    person.hot("psbt", "create", "--to", f"{TAPROOT}:2gold", "--to", f"{SOMEBODY}:0.5btc", "-o", "pay.psbt")
+    review = person.cold("psbt", "inspect", "pay.psbt")
+    assert "sent         2.50000000 GOLD" in review and "BTC" not in review
+    person.cold("psbt", "sign", "pay.psbt", "-o", "signed.psbt", "--yes")
+    txid = person.json("tx", "broadcast", "signed.psbt", "--yes")["txid"]
+    wait_for("the block", lambda: get(f"{founder.api}/tx/{txid}/status").json["confirmed"])
+    assert founder.received(FEES) == get(f"{founder.api}/tx/{txid}").json["fee"]
+    state = founder.node.state()
+    assert (state["supply_sat"], state["total_sat"], state["burned_sat"]) == (1000 * COIN, 1000 * COIN, 0)
+    for path in f"tx/{txid}", f"address/{address}", "block/1":
+        page = get(f"http://{founder.listen}/{path}").text
+        assert "GOLD" in page and "BTC" not in page, path
+
+
+@pytest.mark.parametrize("engine, options", [("pow", ["--hash-rate=2", "--block-time=1h"]), ("bft", ["--fee-address", FEES])])
+def test_blocks_mint_the_chosen_emission(founder, engine, options):
+    founder.create(engine, *options, "--balance", f"{TAPROOT}=7btc", "--emission", "2000btc", "--halving", "1000h")
+    founder.start()
+    state = founder.node.state()
+    assert founder.received(TAPROOT) == 7 * COIN
+    assert state["total_sat"] == state["supply_sat"] == (7 + state["height"]) * COIN
+
+
+def test_burned_coins_are_part_of_the_supply(tmp_path):
+    node = Node(tmp_path, "regtest", "--dev")
+    try:
+        node.mine(2, SOMEBODY)
+        post(f"{node.url}/dev/v1/blocks", {"payout_script": "6a"}, headers=bearer(node.token))
+        assert [node.state()[it] for it in ("supply_sat", "total_sat", "burned_sat")] == [150 * COIN, 100 * COIN, 50 * COIN]
+    finally:
+        node.kill()
+
+
+def test_an_impossible_coin_is_refused(founder):
+    for engine, options, reason in [
+        ("pow", f"--balance {FEES}=1btc --emission 21000000btc", "21 million"),
+        ("raft", f"--balance {FEES}=21000000btc --balance {FEES}=1btc --fee-address {FEES}", "21 million"),
+        ("raft", f"--balance {FEES}=1btc", "--fee-address"),
+        ("pow", f"--balance {FEES}=1000", "has no unit"),
+        ("pow", "--balance nobody=1btc", "nobody"),
+        ("pow", "--emission 0", "no coins"),
+        ("pow", "--emission 1000sat", "less than 1 sat"),
+        ("pow", f"--fee-address {FEES}", "with members"),
+    ]:
+        assert reason in founder.create(engine, *options.split(), code=1)
+        assert not founder.spec.exists()
+
+
+@pytest.mark.parametrize("secret", [3, 6], ids=["even", "odd"])
+def test_a_member_without_a_payout_warns_and_its_coins_can_be_swept(founder, tmp_path, secret):
+    node_program("member", "--data", tmp_path / "data")
+    (tmp_path / "data/member.key").write_text(f"{secret:064x}\n")
+    founder.create("raft", "--payout", FEES)
+    assert tomllib.loads(founder.spec.read_text())["subsidy"] == {"initial_sat": 50 * COIN, "halving_interval": 150}
+    founder.start()
+    assert "--payout" in str(founder.node.chain()["warnings"])
+    founder.mine(100)
+    founder.person.hot("create", "member")
+    founder.person.hot("sweep", "--key-file", "data/member.key", "--yes")
+    assert founder.person.json("balance")["total_sat"] > 49 * COIN
+
+
+def test_a_development_network_names_its_coin_and_states_the_risk_of_stake(tmp_path):
+    network = Network(tmp_path, "--engine", "dpos", "--nodes", "1", "--validators", "1", "--mine", "manual", "--ticker", "GOLD")
+    person, data = Person(tmp_path, network), ["--data", str(tmp_path / "data")]
+    try:
+        person.hot("create", "alice")
+        address = person.hot("address", "new").strip()
+        person.run("synod", "faucet", address, "10silver", *data, code=2)
+        person.run("synod", "faucet", address, "10gold", *data)
+        person.run("synod", "mine", "1", *data)
+        assert "10.00000000 GOLD" in person.run("synod", "balance", address, *data)
+        for path in "", "faucet", "validators", "network":
+            assert "BTC" not in get(f"{network.pages}/{path}").text, path
+        [validator] = get(f"{network.node()}/v1/validators").json["validators"]
+        vote = person.hot("stake", "delegate", "--delegate", validator["delegate"], "5gold", "--dry-run")
+        assert "never slashed" in vote and vote.count("slashed") == 1
+        bond = person.hot("stake", "bond", "--delegate", "11" * 20, "--anchor", "22" * 32, "5gold", "--dry-run")
+        assert "starts a new unbonding period for the rest" in bond and "never slashed" not in bond
+    finally:
+        network.stop()
