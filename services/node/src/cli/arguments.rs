@@ -89,7 +89,7 @@ pub(super) enum Command {
         #[command(flatten)]
         node: NodeArgs,
         #[command(flatten)]
-        network: NewNetwork,
+        network: Box<NewNetwork>,
         /// The chain spec to create; every node is started with a copy of it.
         file: PathBuf,
     },

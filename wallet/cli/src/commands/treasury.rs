@@ -108,7 +108,7 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
             amounts.per_day = amount(hot, grant.per_day.as_deref()).await?;
         }
         TreasuryCommand::Sweep { above, .. } => {
-            amounts.above = amount(hot, above.as_deref()).await?
+            amounts.above = amount(hot, above.as_deref()).await?;
         }
         _ => {}
     }
