@@ -170,7 +170,6 @@ pub struct InclusionProof {
 
 /// The query of `GET /v1/stores/{store}/record`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RecordQuery {
     /// The key.
@@ -185,7 +184,6 @@ pub struct RecordQuery {
 
 /// The query of `GET /v1/stores/{store}/records`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RecordListQuery {
     /// Lists only keys that begin with this text.
@@ -201,7 +199,6 @@ pub struct RecordListQuery {
 
 /// The query of `GET /v1/stores/{store}/history`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RecordHistoryQuery {
     /// The key.
@@ -218,7 +215,6 @@ pub struct RecordHistoryQuery {
 
 /// The query of `GET /v1/stores/{store}/watch`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RecordWatchQuery {
     /// Reports only keys that begin with this text.

@@ -18,7 +18,6 @@ pub const MAX_STATE_WAIT_MS: u64 = 60_000;
 
 /// Whether `GET /api/state` waits for another state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct StateQuery {
     /// The state that the caller has: the response is sent as soon as there is another one.

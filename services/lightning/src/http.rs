@@ -13,10 +13,9 @@ pub(crate) mod problems;
 
 use axum::extract::State as Extract;
 use axum::response::Response;
-use synod_service::{Token, docs, idempotent};
+use synod_service::{Token, docs, idempotent, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::saved::Saved;
 use crate::state::State;

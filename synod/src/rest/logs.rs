@@ -19,7 +19,6 @@ const MAX_LINES: u32 = 1000;
 /// Selects the log lines.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(super) struct LogQuery {
     /// Only the lines of this service.
     #[param(inline)]

@@ -14,7 +14,6 @@ pub const MAX_DUTY_WAIT_MS: u64 = 30_000;
 
 /// The query of `GET /v1/duties`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct DutiesQuery {
     /// X-only sealing keys in hex, separated by commas; 64 at most.

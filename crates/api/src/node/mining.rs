@@ -82,7 +82,6 @@ pub struct TemplateTransaction {
 
 /// The query of `GET /v1/mining/template`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
 pub struct TemplateQuery {
     /// The address that the coinbase transaction pays.
     pub payout: String,

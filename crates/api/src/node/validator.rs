@@ -21,7 +21,6 @@ pub const MAX_TURNS: usize = 256;
 
 /// The query of `GET /v1/validators`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ValidatorsQuery {
     /// The `next_cursor` of the page before.

@@ -41,7 +41,6 @@ pub struct RecordWrite {
 
 /// The query of `GET /v1/writes/{txid}`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct WriteQuery {
     /// Waits until the write has reached this state. When the time is up, the response has the state that it has then.

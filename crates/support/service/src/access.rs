@@ -19,7 +19,8 @@ use crate::{ApiError, WebOrigin};
 const PREFLIGHT_MAX_AGE: &str = "600";
 /// The headers that any origin may send to public routes. `authorization` is not among them, so no
 /// other site can use a token.
-const PUBLIC_HEADERS: &str = "accept, content-type, if-none-match, last-event-id, x-request-id";
+const PUBLIC_HEADERS: &str =
+    "accept, content-type, if-none-match, last-event-id, prefer, x-request-id";
 /// The methods that an allowed origin may use.
 const ALL_METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 

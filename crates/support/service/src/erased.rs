@@ -3,15 +3,32 @@
 //! axum compiles its routers, services and futures anew for each type of handler, and each function is a type of its
 //! own. Behind [`ErasedHandler`] they are compiled once for each service.
 
+use std::sync::LazyLock;
+
 use axum::extract::Request;
 use axum::handler::Handler;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use futures_util::future::BoxFuture;
+
+use crate::query::{IGNORED, QueryRules};
 
 type ResponseFuture = BoxFuture<'static, Response>;
 
 /// Any function that handles requests with the state `S`.
-pub struct ErasedHandler<S: 'static>(&'static (dyn Fn(Request, S) -> ResponseFuture + Send + Sync));
+pub struct ErasedHandler<S: 'static> {
+    call: &'static (dyn Fn(Request, S) -> ResponseFuture + Send + Sync),
+    rules: Option<&'static LazyLock<QueryRules>>,
+}
+
+impl<S> ErasedHandler<S> {
+    /// For `routes!`: checks queries. The rules are built for the first request that has one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn checking(mut self, rules: &'static LazyLock<QueryRules>) -> Self {
+        self.rules = Some(rules);
+        self
+    }
+}
 
 impl<S> Clone for ErasedHandler<S> {
     fn clone(&self) -> Self {
@@ -21,11 +38,24 @@ impl<S> Clone for ErasedHandler<S> {
 
 impl<S> Copy for ErasedHandler<S> {}
 
-impl<S> Handler<(), S> for ErasedHandler<S> {
+impl<S: Send> Handler<(), S> for ErasedHandler<S> {
     type Future = ResponseFuture;
 
     fn call(self, request: Request, state: S) -> ResponseFuture {
-        (self.0)(request, state)
+        let Some(rules) = self.rules.filter(|_| request.uri().query().is_some()) else {
+            return (self.call)(request, state);
+        };
+        Box::pin(async move {
+            let (request, ignored) = match rules.check(request).await {
+                Ok(checked) => checked,
+                Err(refusal) => return refusal.into_response(),
+            };
+            let mut response = (self.call)(request, state).await;
+            if let Some(names) = ignored {
+                response.headers_mut().insert(IGNORED, names);
+            }
+            response
+        })
     }
 }
 
@@ -37,19 +67,32 @@ where
     // A function item is zero-sized, so nothing is allocated or leaked.
     const { assert!(size_of::<H>() == 0) };
     let call = move |request, state| handler.clone().call(request, state);
-    ErasedHandler(Box::leak(Box::new(call)))
+    ErasedHandler {
+        call: Box::leak(Box::new(call)),
+        rules: None,
+    }
 }
 
-/// As `utoipa_axum::routes!`, with each handler behind [`erase`]. See also [`App::deferred`](crate::App::deferred).
+/// As `utoipa_axum::routes!`, with each handler behind [`erase`] and the check of its query, so `params(...)` must list
+/// every parameter that the handler reads. See also [`App::deferred`](crate::App::deferred).
 #[macro_export]
 macro_rules! routes {
+    ($parent:ident::$module:ident::$handler:ident) => {{
+        use $parent::$module::*;
+        $crate::routes!($handler)
+    }};
     ($($module:ident::$handler:ident),+ $(,)?) => {{
         // With a handler comes its description, which utoipa finds by the handler's name.
         $(#[allow(unused_imports, reason = "a module may have two of the handlers")] use $module::*;)+
         $crate::routes!($($handler),+)
     }};
     ($($handler:ident),+ $(,)?) => {{
-        $(let $handler = $crate::erase($handler);)+
+        $(let $handler = $crate::erase($handler).checking({
+            static RULES: std::sync::LazyLock<$crate::QueryRules> = std::sync::LazyLock::new(|| {
+                $crate::QueryRules::of(&utoipa_axum::paste!([<__path_ $handler>]), env!("CARGO_PKG_NAME"))
+            });
+            &RULES
+        });)+
         if $crate::docs::describes_routes() {
             utoipa_axum::routes!($($handler),+)
         } else {

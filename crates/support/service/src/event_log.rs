@@ -151,7 +151,6 @@ pub struct EventRequest {
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct EventQuery {
     topics: Option<String>,
     last_event_id: Option<u64>,

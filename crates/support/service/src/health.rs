@@ -12,7 +12,6 @@ use prometheus_client::metrics::{MetricType, gauge::ConstGauge};
 use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::ApiError;
 
@@ -161,8 +160,8 @@ pub(crate) struct HealthBody {
 
 pub(crate) fn routes(health: Health) -> OpenApiRouter {
     OpenApiRouter::new()
-        .routes(routes!(live))
-        .routes(routes!(ready))
+        .routes(crate::routes!(live))
+        .routes(crate::routes!(ready))
         .with_state(health)
 }
 

@@ -5,6 +5,7 @@
 //! * [`App`] wraps a service's routes: request ids, traces, Host and Origin checks, CORS,
 //!   overload refusals, time limits, problem documents for every error, health, metrics, OpenAPI.
 //! * [`problems!`] defines a handler's errors and their OpenAPI descriptions in one place.
+//! * [`routes!`] registers handlers, and checks each query against the handler's OpenAPI operation.
 //! * [`extract`] reads paths, queries and bodies and refuses with problem documents.
 //! * [`page`] paginates lists, and [`idempotent`] makes a route accept `Idempotency-Key`.
 //! * [`Token`], [`DataDir`], [`config`], [`logging`], [`EventLog`] and [`cache`] cover the rest.
@@ -43,6 +44,7 @@ pub mod page;
 mod per_address;
 mod problem_kind;
 mod proxy;
+mod query;
 mod rate;
 mod reload;
 mod request_id;
@@ -78,6 +80,7 @@ pub use metrics::Metrics;
 pub use origin::{InvalidOrigin, WebOrigin};
 pub use problem_kind::{ProblemKind, document_problems};
 pub use proxy::TrustedProxy;
+pub use query::QueryRules;
 pub use rate::{Rate, RateLimiter};
 pub use reload::{Reloadable, reload_on_sighup};
 pub use request_id::RequestId;

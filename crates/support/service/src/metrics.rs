@@ -12,7 +12,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::{ApiError, Health};
 
@@ -120,7 +119,7 @@ impl Metrics {
 
 pub(crate) fn routes(metrics: Metrics) -> OpenApiRouter {
     OpenApiRouter::new()
-        .routes(routes!(show))
+        .routes(crate::routes!(show))
         .with_state(metrics)
 }
 

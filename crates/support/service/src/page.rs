@@ -7,15 +7,12 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
 
-use axum::extract::FromRequestParts;
-use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use utoipa::openapi::RefOr;
 use utoipa::{IntoParams, IntoResponses};
 
-use crate::{ApiError, Json, ProblemKind, Query, document_problems};
+use crate::{ApiError, Json, ProblemKind, document_problems};
 
 /// The greatest `limit`.
 pub const MAX_LIMIT: usize = 1000;
@@ -39,7 +36,7 @@ impl IntoResponses for CursorGone {
     }
 }
 
-/// Which page of a list is requested. Other query parameters are ignored.
+/// Which page of a list is requested.
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct PageQuery {
@@ -49,30 +46,6 @@ pub struct PageQuery {
     pub limit: Option<usize>,
     /// The next cursor of the previous page.
     pub cursor: Option<String>,
-}
-
-/// The filters of a list. Any query parameter other than these and those of [`PageQuery`] is refused, because a
-/// misspelled filter would match everything. Released lists ignore such parameters, and use [`Query`].
-#[derive(Debug, Clone, Copy)]
-pub struct Filters<T>(pub T);
-
-impl<T: DeserializeOwned + IntoParams, S: Send + Sync> FromRequestParts<S> for Filters<T> {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
-        let Query(given) = Query::<Vec<(String, String)>>::from_request_parts(parts, state).await?;
-        let known = [T::into_params(|| None), PageQuery::into_params(|| None)].concat();
-        let known: Vec<String> = known.into_iter().map(|it| it.name).collect();
-        if let Some((name, _)) = given.into_iter().find(|(name, _)| !known.contains(name)) {
-            let detail = format!("The query parameter `{name}` is unknown.");
-            let hint = format!("This list takes `{}`.", known.join("`, `"));
-            return Err(ApiError::bad_request(detail)
-                .with("field", name)
-                .with_hint(hint));
-        }
-        let Query(filters) = Query::from_request_parts(parts, state).await?;
-        Ok(Self(filters))
-    }
 }
 
 fn limit<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<usize>, D::Error> {

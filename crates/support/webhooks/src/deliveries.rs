@@ -37,7 +37,6 @@ impl IntoResponses for DeliveryProblems {
 /// Which page of the log.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub struct DeliveryQuery {
     /// Lists messages below this sequence number.
     #[serde(alias = "cursor")]

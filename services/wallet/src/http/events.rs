@@ -28,6 +28,7 @@ use crate::{
     security(("bearer" = [])),
     params(
         ("name" = String, Path, description = "The wallet's name."),
+        ("topics" = Option<String>, Query, description = "The only topic is `wallet`."),
         ("last_event_id" = Option<u64>, Query, description = "Alternative to the header Last-Event-ID."),
     ),
     responses(

@@ -28,7 +28,6 @@ const PAGE_BYTES: usize = 1024 * 1024;
 const FEE_TARGET_BLOCKS: u32 = 6;
 
 #[derive(Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ChangesQuery {
     /// The state that the caller has: the response is sent as soon as there is another one.

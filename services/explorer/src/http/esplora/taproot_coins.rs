@@ -17,7 +17,6 @@ const MAX_PAGE: u32 = 1000;
 /// Which coins.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct CoinQuery {
     /// The smallest amount in satoshis; 0 by default.
     min_sat: Option<u64>,

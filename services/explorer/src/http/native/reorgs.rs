@@ -22,7 +22,6 @@ const MAX_DROPPED: u32 = 200;
 /// Which page of the log.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct ReorgQuery {
     /// The id of the last reorganization seen.
     #[serde(alias = "cursor")]

@@ -38,7 +38,6 @@ pub(crate) enum Detail {
 
 /// The query of a block.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct BlockQuery {
     #[serde(default)]
     transactions: Detail,

@@ -19,7 +19,6 @@ const MAX_BYTES: usize = 1 << 20;
 
 /// The query of the blocks.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct RangeQuery {
     #[serde(default)]
     from: u32,

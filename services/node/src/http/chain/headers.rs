@@ -18,7 +18,6 @@ use crate::state::AppState;
 
 /// The query of the headers.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct HeaderQuery {
     #[serde(default, alias = "cursor")]
     from: u32,

@@ -19,7 +19,6 @@ use crate::state::AppState;
 
 /// The query of the state.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct StateQuery {
     height: Option<u32>,
 }

@@ -16,7 +16,6 @@ use crate::state::AppState;
 
 /// The query of the entries.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct EntriesQuery {
     cursor: Option<Cursor>,
     #[serde(default)]

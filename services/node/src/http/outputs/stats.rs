@@ -14,7 +14,6 @@ use crate::http::{error, render};
 use crate::state::AppState;
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct StatsQuery {
     #[serde(default)]
     muhash: bool,

@@ -16,7 +16,6 @@ use crate::state::AppState;
 /// The query of the route.
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct MemberQuery {
     /// The requesting member's X-only key.
     from: HashHex,

@@ -16,7 +16,6 @@ use crate::state::AppState;
 
 /// The query of a transaction.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct TransactionQuery {
     #[serde(default)]
     raw: bool,

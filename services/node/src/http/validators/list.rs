@@ -29,7 +29,6 @@ use crate::state::AppState;
 
 /// The query of the list.
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct Page {
     cursor: Option<KeyHashHex>,
     #[serde(default)]

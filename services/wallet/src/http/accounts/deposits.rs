@@ -3,10 +3,7 @@
 use axum::extract::State;
 use serde::Deserialize;
 use synod_api::wallet::{DepositPage, DepositState};
-use synod_service::{
-    ApiError, Json, Path, Query,
-    page::{Filters, PageQuery},
-};
+use synod_service::{ApiError, Json, Path, Query, page::PageQuery};
 use synod_wallet_hot::store::AccountFilter;
 use synod_wallet_offline::commands::address::parse_address;
 use utoipa::IntoParams;
@@ -52,7 +49,7 @@ pub(crate) struct DepositQuery {
 pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Filters(query): Filters<DepositQuery>,
+    Query(query): Query<DepositQuery>,
     Query(page): Query<PageQuery>,
 ) -> Result<Json<DepositPage>, ApiError> {
     let address = query.address.as_deref().map(parse_address).transpose();

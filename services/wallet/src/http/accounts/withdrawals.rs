@@ -3,10 +3,7 @@
 use axum::extract::State;
 use serde::Deserialize;
 use synod_api::wallet::{WithdrawalPage, WithdrawalState};
-use synod_service::{
-    ApiError, Json, Path, Query,
-    page::{Filters, PageQuery},
-};
+use synod_service::{ApiError, Json, Path, Query, page::PageQuery};
 use synod_wallet_hot::store::AccountFilter;
 use utoipa::IntoParams;
 
@@ -46,7 +43,7 @@ pub(crate) struct WithdrawalQuery {
 pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    Filters(query): Filters<WithdrawalQuery>,
+    Query(query): Query<WithdrawalQuery>,
     Query(page): Query<PageQuery>,
 ) -> Result<Json<WithdrawalPage>, ApiError> {
     let filter = AccountFilter {

@@ -21,7 +21,6 @@ use crate::{
 /// Which transactions the table has.
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct ExportQuery {
     /// Sort order.
     #[serde(default)]

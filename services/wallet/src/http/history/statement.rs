@@ -16,7 +16,6 @@ use crate::{
 /// The period of a statement.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct StatementQuery {
     /// Sort order.
     #[serde(default)]

@@ -24,7 +24,6 @@ use crate::{
 };
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(super) struct JournalQuery {
     #[serde(default)]
     from: u64,

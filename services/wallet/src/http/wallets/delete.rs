@@ -10,7 +10,6 @@ use crate::{AppState, problems::WalletProblem};
 /// Whether a loss is accepted.
 #[derive(Debug, Clone, Copy, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct Confirmation {
     /// True to delete a wallet with keys, coins or labels.
     #[serde(default)]

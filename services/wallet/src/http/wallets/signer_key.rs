@@ -15,7 +15,6 @@ use crate::{
 /// For which shared wallet.
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct SharedKind {
     /// The address type: `wsh` (default), `sh-wsh` or `tr`.
     #[serde(rename = "type")]

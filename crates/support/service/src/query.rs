@@ -1,0 +1,179 @@
+//! Checks the names in a request's query against its OpenAPI operation (docs/api.md, "Query parameters").
+
+mod rules;
+
+use axum::extract::{Query, Request};
+use axum::http::{HeaderMap, HeaderValue, Uri};
+use serde_json::Value;
+
+use self::rules::Handling;
+pub use self::rules::QueryRules;
+use crate::ApiError;
+use crate::extract::read_body;
+
+/// The response header that names the parameters without effect.
+pub(crate) const IGNORED: &str = "ignored-parameters";
+/// The most names in that header; further ones are left out.
+const MAX_IGNORED: usize = 16;
+/// The most bytes of a name in that header; a longer one is cut.
+const MAX_NAME_BYTES: usize = 64;
+/// No write ignores this parameter, even if its body has no such field.
+const DRY_RUN: &str = "dry_run";
+
+/// One parameter of a query.
+struct Parameter<'a> {
+    /// As it was sent: `NAME=VALUE`, percent-encoded.
+    raw: &'a str,
+    name: String,
+    value: String,
+}
+
+impl QueryRules {
+    /// Returns the request with the operation's own spelling of each filter, and the value of [`IGNORED`].
+    pub(crate) async fn check(
+        &self,
+        mut request: Request,
+    ) -> Result<(Request, Option<HeaderValue>), ApiError> {
+        if self.handling == Handling::Unchecked {
+            return Ok((request, None));
+        }
+        let uri = request.uri().clone();
+        let mut given = parse(&uri)?;
+        if let Some(query) = self.respell(&mut given) {
+            let target = format!("{}?{query}", uri.path());
+            *request.uri_mut() = target.parse().map_err(ApiError::internal)?;
+        }
+        given.retain(|it| !self.parameters.contains_key(&it.name));
+        let Some(first) = given.first() else {
+            return Ok((request, None));
+        };
+        if !request.method().is_safe() {
+            request = self.compare_with_body(request, &given).await?;
+        }
+        if self.handling == Handling::Strict || prefers_strict(request.headers()) {
+            return Err(self.unknown(&first.name));
+        }
+        Ok((request, ignored_header(&given)))
+    }
+
+    /// Replaces synonyms; returns the new query if there were any.
+    fn respell(&self, given: &mut [Parameter<'_>]) -> Option<String> {
+        let mut query = None;
+        for (synonym, name) in &self.synonyms {
+            let position = |name: &str| given.iter().position(|it| it.name == name);
+            let Some(index) = position(name).or_else(|| position(synonym)) else {
+                continue;
+            };
+            let value = given[index].raw.split_once('=').map_or("", |it| it.1);
+            let pair = format!("{name}={}", self.own_value(name, value));
+            if pair != given[index].raw {
+                query.get_or_insert_with(|| {
+                    Vec::from_iter(given.iter().map(|it| it.raw.to_owned()))
+                })[index] = pair;
+                given[index].name = (*name).to_owned();
+            }
+        }
+        query.map(|pairs| pairs.join("&"))
+    }
+
+    /// Refuses a parameter that is meant as a field of the body, unless the body has the same value.
+    async fn compare_with_body(
+        &self,
+        request: Request,
+        unknown: &[Parameter<'_>],
+    ) -> Result<Request, ApiError> {
+        let is_field =
+            |it: &&Parameter<'_>| it.name == DRY_RUN || self.fields.contains_key(&it.name);
+        let fields = Vec::from_iter(unknown.iter().filter(is_field));
+        if fields.is_empty() {
+            return Ok(request);
+        }
+        let (parts, body) = request.into_parts();
+        let bytes = read_body(Request::from_parts(parts.clone(), body)).await?;
+        let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        for Parameter { name, value, .. } in fields {
+            let pointers = self.fields.get(name);
+            let sent = pointers
+                .into_iter()
+                .flatten()
+                .find_map(|it| body.pointer(it));
+            let sent = sent.or((name == DRY_RUN).then_some(&Value::Bool(false)));
+            if !sent.is_some_and(|it| is_same(it, value)) {
+                return Err(pointers.map_or_else(|| self.unknown(name), |_| misplaced(name)));
+            }
+        }
+        Ok(Request::from_parts(parts, bytes.into()))
+    }
+
+    fn unknown(&self, name: &str) -> ApiError {
+        let known = Vec::from_iter(self.parameters.keys().map(String::as_str));
+        let hint = match known.as_slice() {
+            [] => "This route takes no query parameters.".to_owned(),
+            known => format!("This route takes `{}`.", known.join("`, `")),
+        };
+        ApiError::bad_request(format!("The query parameter `{name}` is unknown."))
+            .with("field", name)
+            .with_hint(hint)
+    }
+}
+
+fn misplaced(name: &str) -> ApiError {
+    let detail = format!(
+        "This route takes no query parameters in place of its body, which lacks this value of `{name}`."
+    );
+    ApiError::bad_request(detail)
+        .with("field", name)
+        .with_hint("Send the values as fields of a JSON body.")
+}
+
+fn parse(uri: &Uri) -> Result<Vec<Parameter<'_>>, ApiError> {
+    let Query(decoded) = Query::<Vec<(String, String)>>::try_from_uri(uri)
+        .map_err(|it| ApiError::bad_request(it.body_text()))?;
+    let raw = uri.query().unwrap_or_default().split('&');
+    let pairs = raw.filter(|it| !it.is_empty()).zip(decoded);
+    Ok(pairs
+        .map(|(raw, (name, value))| Parameter { raw, name, value })
+        .collect())
+}
+
+fn is_same(field: &Value, text: &str) -> bool {
+    match field {
+        Value::String(field) => field == text,
+        Value::Number(field) => text.parse().ok() == field.as_f64(),
+        _ => serde_json::from_str::<Value>(text).is_ok_and(|it| it == *field),
+    }
+}
+
+/// Returns whether the request has `Prefer: handling=strict` (RFC 7240).
+fn prefers_strict(headers: &HeaderMap) -> bool {
+    let lines = headers
+        .get_all("prefer")
+        .iter()
+        .filter_map(|it| it.to_str().ok());
+    lines
+        .flat_map(|it| it.split(','))
+        .filter_map(|it| it.split(';').next()?.split_once('='))
+        .find(|(name, _)| name.trim().eq_ignore_ascii_case("handling"))
+        .is_some_and(|(_, value)| value.trim().trim_matches('"') == "strict")
+}
+
+/// Lists the names, percent-encoded.
+fn ignored_header(ignored: &[Parameter<'_>]) -> Option<HeaderValue> {
+    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    let mut names: Vec<String> = Vec::new();
+    for parameter in ignored {
+        let name = parameter
+            .name
+            .bytes()
+            .take(MAX_NAME_BYTES)
+            .map(encode)
+            .collect();
+        if names.len() < MAX_IGNORED && !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names.join(", ").try_into().ok()
+}

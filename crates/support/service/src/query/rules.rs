@@ -1,0 +1,156 @@
+//! What the query check needs to know about one OpenAPI operation.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use utoipa::__dev::SchemaReferences;
+use utoipa::openapi::path::Operation;
+use utoipa::openapi::{RefOr, Schema};
+
+use super::DRY_RUN;
+
+/// The operations that are not strict.
+const EXEMPTIONS: &str = include_str!("../../../../../openapi/query-exemptions.txt");
+/// Filters with two spellings. An operation that has all names of one accepts the other, so a lone `from`, which is a
+/// height, has no synonym.
+const SPELLINGS: [[&[&str]; 2]; 2] = [
+    [&["since", "until"], &["from", "to"]],
+    [&["state"], &["status"]],
+];
+/// The two names of the state before a block.
+const PENDING: [&str; 2] = ["pending", "unconfirmed"];
+/// How many levels of a body are searched for fields, as in `recipients[0].address`.
+const MAX_DEPTH: usize = 3;
+
+/// What an operation does with an unknown parameter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Handling {
+    /// It refuses the request.
+    Strict,
+    /// It names the parameter in a header.
+    Lenient,
+    /// Nothing, because another protocol defines the route.
+    Unchecked,
+}
+
+impl Handling {
+    fn of(package: &str, id: &str) -> Self {
+        let kind = EXEMPTIONS.lines().find_map(|line| {
+            let mut words = line.split(' ');
+            let kind = words.next()?;
+            (words.next()? == package && words.any(|it| it == id)).then_some(kind)
+        });
+        match kind {
+            Some("lenient") => Self::Lenient,
+            Some("unchecked") => Self::Unchecked,
+            _ => Self::Strict,
+        }
+    }
+}
+
+/// For `routes!`: the names that an operation accepts.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct QueryRules {
+    pub(super) handling: Handling,
+    /// Its query parameters, with the values of those that are enumerations.
+    pub(super) parameters: BTreeMap<String, Vec<Value>>,
+    /// Other names of its parameters, each with the operation's own.
+    pub(super) synonyms: Vec<(&'static str, &'static str)>,
+    /// The JSON pointers to the fields of its body, by name, the outermost first.
+    pub(super) fields: BTreeMap<String, Vec<String>>,
+}
+
+impl QueryRules {
+    /// Reads the description of a handler of a Cargo package.
+    pub fn of<P: utoipa::Path + SchemaReferences>(_operation: &P, package: &str) -> Self {
+        Self::new(&P::operation(), P::schemas, package)
+    }
+
+    fn new(operation: &Operation, add_schemas: fn(&mut Schemas), package: &str) -> Self {
+        let mut schemas = Vec::new();
+        add_schemas(&mut schemas);
+        let mut rules = Self {
+            handling: Handling::of(
+                package,
+                operation.operation_id.as_deref().unwrap_or_default(),
+            ),
+            parameters: BTreeMap::new(),
+            synonyms: Vec::new(),
+            fields: BTreeMap::new(),
+        };
+        for parameter in items(&json!(operation.parameters)).filter(|it| it["in"] == "query") {
+            let parts = parts(&parameter["schema"], &schemas);
+            let values = parts.iter().flat_map(|it| items(&it["enum"])).cloned();
+            let name = parameter["name"].as_str().unwrap_or_default();
+            rules.parameters.insert(name.to_owned(), values.collect());
+        }
+        let has = |name: &&str| rules.parameters.contains_key(*name);
+        for (own, other) in SPELLINGS.into_iter().flat_map(|[a, b]| [(a, b), (b, a)]) {
+            if own.iter().all(has) && !other.iter().any(has) {
+                rules
+                    .synonyms
+                    .extend(other.iter().copied().zip(own.iter().copied()));
+            }
+        }
+        if let Some(body) = json!(operation.request_body)["content"].get("application/json") {
+            rules
+                .fields
+                .insert(DRY_RUN.to_owned(), vec![format!("/{DRY_RUN}")]);
+            rules.add_fields(&body["schema"], &schemas);
+        }
+        rules
+    }
+
+    fn add_fields(&mut self, body: &Value, schemas: &Schemas) {
+        let mut level = vec![(String::new(), body.clone())];
+        for _ in 0..MAX_DEPTH {
+            for (pointer, schema) in std::mem::take(&mut level) {
+                for part in parts(&schema, schemas) {
+                    level.extend(
+                        part.get("items")
+                            .map(|it| (format!("{pointer}/0"), it.clone())),
+                    );
+                    for (name, field) in part["properties"].as_object().into_iter().flatten() {
+                        let pointer = format!("{pointer}/{name}");
+                        self.fields
+                            .entry(name.clone())
+                            .or_default()
+                            .push(pointer.clone());
+                        level.push((pointer, field.clone()));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the operation's spelling of a filter's value.
+    pub(super) fn own_value<'a>(&self, name: &str, value: &'a str) -> &'a str {
+        let has = |value: &&str| self.parameters[name].iter().any(|it| it == value);
+        if has(&value) || !PENDING.contains(&value) {
+            return value;
+        }
+        PENDING.into_iter().find(has).unwrap_or(value)
+    }
+}
+
+type Schemas = Vec<(String, RefOr<Schema>)>;
+
+fn items(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+/// Returns a schema and those that it is composed of, with references resolved.
+fn parts(schema: &Value, schemas: &Schemas) -> Vec<Value> {
+    if let Some((_, name)) = schema["$ref"].as_str().and_then(|it| it.rsplit_once('/')) {
+        let named = schemas.iter().find(|it| it.0 == name);
+        return named.map_or_else(Vec::new, |it| parts(&json!(it.1), schemas));
+    }
+    let inner = ["allOf", "oneOf", "anyOf"]
+        .into_iter()
+        .flat_map(|it| items(&schema[it]));
+    inner
+        .flat_map(|it| parts(it, schemas))
+        .chain([schema.clone()])
+        .collect()
+}
