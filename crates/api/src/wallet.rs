@@ -8,6 +8,7 @@ mod contracts;
 pub mod journal;
 mod payments;
 mod payouts;
+mod preview;
 mod psbts;
 pub mod raw;
 mod records;
@@ -47,6 +48,7 @@ pub use self::payouts::{
     ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutDecision, PayoutHold, PayoutPage,
     PayoutQueue, PayoutSettings, PayoutState, SurplusSweep,
 };
+pub use self::preview::{PreviewOutput, SpendPreview};
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,
     SignedPsbt, SignerKeyBody,

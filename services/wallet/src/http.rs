@@ -27,10 +27,10 @@ use synod_service::{body_limit, routes};
 use synod_wallet_core::labels::MAX_LABEL_FILE_BYTES;
 use utoipa_axum::router::OpenApiRouter;
 
-use super::{AppState, idempotency::replayable};
+use super::{AppState, dry_run, idempotency::replayable};
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
-    OpenApiRouter::new()
+    let routes = OpenApiRouter::new()
         .routes(routes!(wallets::show, wallets::delete))
         .routes(routes!(wallets::rename))
         .routes(routes!(wallets::rescan))
@@ -79,7 +79,8 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(payments::list, payments::create))
         .routes(routes!(payments::show, payments::give_up))
         .routes(routes!(payments::amend))
-        .routes(replayable(routes!(payments::amend_psbt)))
+        .routes(replayable(routes!(payments::amend_psbt)));
+    dry_run::document(routes)
 }
 
 fn label_files() -> OpenApiRouter<AppState> {

@@ -22,8 +22,8 @@ use utoipa::openapi::{
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::{
-    AppState, Wallets, auth::wallet_name, bodies::idempotency_key, payouts::update_batch,
-    webhooks::store_error,
+    AppState, Wallets, auth::wallet_name, bodies::idempotency_key, dry_run::SpendOptions,
+    payouts::update_batch, webhooks::store_error,
 };
 
 const DESCRIPTION: &str = "A unique text of up to 128 printable characters. A repeated request gets the first \
@@ -65,6 +65,9 @@ async fn run_once(
     };
     let (mut parts, body) = request.into_parts();
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
+    if SpendOptions::is_dry_run(&body) {
+        return Ok(next.run(Request::from_parts(parts, body.into())).await);
+    }
     let key = RequestKey {
         route: route.as_str().to_owned(),
         id: key,

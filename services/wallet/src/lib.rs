@@ -11,6 +11,7 @@ mod auth;
 mod bodies;
 mod coins;
 mod contracts;
+mod dry_run;
 mod error;
 mod examples;
 mod feed;

@@ -8,7 +8,11 @@ use futures_util::future::BoxFuture;
 use synod_api::wallet::{PayoutBatch, PayoutQueue};
 use synod_service::ApiError;
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
-use synod_wallet_hot::{explorer::Explorer, hot::HotError, responses::payment_body};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{Batch, HotError},
+    responses::payment_body,
+};
 use tokio::time::{Duration, sleep_until, timeout, timeout_at};
 
 pub(crate) use self::{
@@ -119,4 +123,19 @@ pub(crate) fn pay_batch<'a>(
         body.payouts = batch.payouts;
         Ok(body)
     })
+}
+
+/// Syncs a wallet, then selects a batch and describes it without paying it.
+pub(crate) async fn preview_batch(
+    state: &AppState,
+    wallet: &OpenWallet,
+    batch: BoxFuture<'_, Result<Option<Batch<'_>>, HotError>>,
+) -> Result<PayoutBatch, ApiError> {
+    wallet.refresh(state.wallets.explorer()).await?;
+    let mut body = PayoutBatch::default();
+    if let Some(batch) = batch.await.map_err(of_hot)? {
+        body.preview = Some(wallet.hot().dry_run(&batch.order).await.map_err(of_hot)?);
+        body.payouts = batch.payouts;
+    }
+    Ok(body)
 }

@@ -2,7 +2,10 @@
 
 mod merge;
 
-use axum::http::{HeaderMap, StatusCode};
+use axum::{
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
 use futures_util::future::BoxFuture;
 use synod_api::records::{RecordState, RecordWrite};
 use synod_records::Payload;
@@ -26,7 +29,7 @@ use super::{
 };
 
 /// The response to a write.
-pub(crate) type Written = Result<(StatusCode, Json<RecordWrite>), ApiError>;
+pub(crate) type Written = Result<Response, ApiError>;
 
 /// Combines a payload with the options that all writes have.
 pub(crate) fn write_request(
@@ -46,12 +49,27 @@ pub(crate) fn write_request(
     })
 }
 
-/// Sends a write and waits for its outcome.
-pub(crate) async fn submit(state: &AppState, name: &str, request: WriteRequest) -> Written {
+/// Sends a write and waits for its outcome, or previews it.
+pub(crate) async fn submit(
+    state: &AppState,
+    name: &str,
+    request: WriteRequest,
+    is_dry_run: bool,
+) -> Written {
     let deadline = broadcast_deadline(state).deadline();
     let wallet = state.wallets.find(name).await?;
+    if is_dry_run {
+        return Box::pin(preview(state, &wallet, request)).await;
+    }
     let write = send(state, &wallet, request, deadline).await?;
-    Ok((StatusCode::CREATED, Json(write)))
+    Ok((StatusCode::CREATED, Json(write)).into_response())
+}
+
+async fn preview(state: &AppState, wallet: &OpenWallet, request: WriteRequest) -> Written {
+    let (explorer, given) = (state.wallets.explorer(), request.given_fee_rate);
+    let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(refusal)?;
+    writing.set_fee_rate(sync_and_estimate(wallet, explorer, given).await?);
+    Ok(Json(writing.dry_run().await.map_err(refusal)?).into_response())
 }
 
 fn send<'a>(

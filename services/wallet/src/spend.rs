@@ -1,5 +1,6 @@
 //! The steps that all spending routes share.
 
+use axum::response::{IntoResponse, Response};
 use futures_util::future::BoxFuture;
 use synod_service::ApiError;
 use synod_wallet_hot::{
@@ -9,7 +10,12 @@ use synod_wallet_hot::{
 };
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
+use super::{
+    AppState, OpenWallet,
+    bodies::{broadcast_deadline, paid_body},
+    dry_run::preview,
+    error::of_hot,
+};
 
 /// A request to spend from a wallet.
 pub(crate) struct Spend<'a> {
@@ -32,6 +38,21 @@ impl<'a> Spend<'a> {
     /// Syncs and pays through another client, such as that of [`Explorer::expecting_fee_rate`].
     pub(crate) fn with_explorer(self, explorer: &'a Explorer) -> Self {
         Self { explorer, ..self }
+    }
+
+    /// Responds with the payment, or in a dry run with its preview.
+    pub(crate) fn respond(
+        self,
+        order: BoxFuture<'a, Result<Order, ApiError>>,
+        is_dry_run: bool,
+    ) -> BoxFuture<'a, Result<Response, ApiError>> {
+        Box::pin(async move {
+            if !is_dry_run {
+                return Ok(paid_body(&self.pay(order).await?).into_response());
+            }
+            self.wallet.refresh(self.explorer).await?;
+            preview(self.wallet, &order.await?).await
+        })
     }
 
     /// Returns the payment of a repeated request, or else syncs the wallet and pays the order.

@@ -2,9 +2,8 @@
 
 pub(crate) mod bodies;
 
-use axum::http::{HeaderMap, StatusCode};
-use synod_api::wallet::FullPaymentBody;
-use synod_service::{ApiError, Json};
+use axum::{http::HeaderMap, response::Response};
+use synod_service::ApiError;
 use synod_wallet_core::psbt::{MAX_BATCH_PSBTS, Overrides, Review};
 use synod_wallet_hot::{
     request::Request,
@@ -16,7 +15,7 @@ use synod_wallet_offline::exit::Failure;
 use self::bodies::Operation;
 use super::{
     AppState,
-    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key, paid_body},
+    bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key},
     error::{of_failure, of_hot},
     problems::StakeProblem,
     spend::Spend,
@@ -31,14 +30,15 @@ pub(crate) struct StakeQuery {
     force: bool,
 }
 
-/// Builds, signs, stores and broadcasts the transaction of a request.
+/// Builds, signs, stores and broadcasts the transaction of a request, or previews it.
 pub(crate) async fn submit(
     state: &AppState,
     name: &str,
     headers: &HeaderMap,
     operation: Operation,
     query: StakeQuery,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    is_dry_run: bool,
+) -> Result<Response, ApiError> {
     let Operation {
         request,
         fee_rate_sat_vb,
@@ -58,9 +58,9 @@ pub(crate) async fn submit(
             .map(|(order, _)| order)
             .map_err(refusal)
     });
-    Ok(paid_body(
-        &Spend::new(state, &wallet, stored).pay(order).await?,
-    ))
+    Spend::new(state, &wallet, stored)
+        .respond(order, is_dry_run)
+        .await
 }
 
 /// Builds the PSBTs of a request.

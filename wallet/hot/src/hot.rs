@@ -15,6 +15,7 @@ mod contracts;
 mod data;
 mod delivery;
 mod double_spend;
+mod dry_run;
 mod exposure;
 mod history;
 mod labels;

@@ -5,7 +5,10 @@ mod order;
 mod request;
 mod writers;
 
-use synod_api::records::{RecordState, RecordWrite, StoreDetails, WriteOutcome};
+use synod_api::{
+    records::{RecordState, RecordWrite, StoreDetails, WriteOutcome},
+    wallet::SpendPreview,
+};
 use synod_records::Payload;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
@@ -158,6 +161,15 @@ impl<'a> Writing<'a> {
             }
         }
         Err(failure(HotError::Busy))
+    }
+
+    /// Checks the write and describes its transaction, without waiting for earlier writes.
+    pub async fn dry_run(&mut self) -> Result<SpendPreview, Failure> {
+        self.next_step(false).await?;
+        self.wallet
+            .dry_run_record(&self.order)
+            .await
+            .map_err(failure)
     }
 
     /// Like [`Self::send`] for a write without a request id, but returns `None` instead of waiting for earlier writes.

@@ -278,4 +278,7 @@ pub struct PayoutBatch {
     pub payment: Option<FullPaymentBody>,
     /// Its PSBT, if the wallet is watch-only or has several signers.
     pub draft: Option<PsbtBody>,
+    /// Its transaction, with `dry_run`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preview: Option<super::SpendPreview>,
 }

@@ -36,6 +36,8 @@ pub(crate) struct SpendRequest {
     pub(crate) fee_rate_sat_vb: Option<f64>,
     /// Whether coins that unconfirmed transactions spend are taken too.
     pub(crate) is_replacing: bool,
+    /// Whether the transaction is only built.
+    pub(crate) is_dry_run: bool,
 }
 
 /// What came of a request.
@@ -69,6 +71,14 @@ impl SpendRequest {
     ) -> Result<Spent, ApiError> {
         let party = ContractParty::new(&self.contract, account);
         let explorer = state.wallets.explorer();
+        if self.is_dry_run {
+            let (_, unsigned) = self.build(&party, (wallet, explorer)).await?;
+            return Ok(Spent {
+                unsigned,
+                transaction: None,
+                for_others: None,
+            });
+        }
         let draft = self.draft(&party, (wallet, explorer)).await?;
         let is_new = draft.is_new;
         let spent = finish(state, wallet, &party, draft, self).await;

@@ -7,7 +7,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use axum::http::StatusCode;
+use axum::{http::StatusCode, response::IntoResponse};
 use synod_api::records::RecordWrite;
 use synod_records::{MAX_CHANGES, Payload};
 use synod_service::{ApiError, Json};
@@ -145,7 +145,7 @@ pub(crate) async fn submit_merged(state: &AppState, name: &str, request: WriteRe
     let can_merge = request.request_id.is_none() && request.payload.conditions().is_empty();
     let bytes = match request.payload.to_script() {
         Ok(script) if can_merge && script.len() < MAX_MERGED_BYTES => script.len(),
-        _ => return submit(state, name, request).await,
+        _ => return submit(state, name, request, false).await,
     };
     let deadline = broadcast_deadline(state).deadline();
     let wallet = state.wallets.find(name).await?;
@@ -153,7 +153,7 @@ pub(crate) async fn submit_merged(state: &AppState, name: &str, request: WriteRe
         Some(write) => write?,
         None => send(state, &wallet, request, deadline).await?,
     };
-    Ok((StatusCode::CREATED, Json(write)))
+    Ok((StatusCode::CREATED, Json(write)).into_response())
 }
 
 /// Queues a write until another request has sent it, or until its own turn.

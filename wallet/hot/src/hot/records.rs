@@ -2,6 +2,7 @@
 
 use std::future::Future;
 
+use synod_api::wallet::SpendPreview;
 use synod_records::Payload;
 use synod_wallet_core::{
     bitcoin::{FeeRate, OutPoint, Script, ScriptBuf},
@@ -64,6 +65,20 @@ impl HotWallet {
     ) -> Result<Option<OutPoint>, HotError> {
         let _turn = self.begin_spend(Some(explorer)).await?;
         self.read_recent(Wallet::record_marker).await
+    }
+
+    /// Describes a record transaction without sending it.
+    pub(crate) async fn dry_run_record(
+        &self,
+        record: &RecordOrder,
+    ) -> Result<SpendPreview, HotError> {
+        let has_marker = self.read_recent(Wallet::record_marker).await?.is_some();
+        let mut preview = self.dry_run(&record.order(has_marker)).await?;
+        if !has_marker {
+            let note = "The wallet's first write costs more: another transaction creates its marker coin, which this one then spends.";
+            preview.notes.push(note.to_owned());
+        }
+        Ok(preview)
     }
 
     /// Sends a record transaction; before the wallet's first one, also the transaction that creates its marker.

@@ -23,6 +23,7 @@ use crate::{
     AppState,
     bodies::idempotency_key,
     contracts::{SpendRequest, Spent, read_contract, refusal},
+    dry_run::SpendBody,
     problems::{ContractProblem, WalletProblem},
 };
 
@@ -53,7 +54,7 @@ pub(crate) struct SpendQuery {
     ),
     request_body = SpendContract,
     responses(
-        (status = 200, description = "More signatures are needed: the PSBT and the missing signers.", body = SpentContract),
+        (status = 200, description = "More signatures are needed: the PSBT and the missing signers. With `dry_run`: only the amounts.", body = SpentContract),
         (status = 201, description = "The transaction, which was broadcast.", body = SpentContract),
         WalletProblem,
         ContractProblem,
@@ -64,10 +65,12 @@ pub(crate) async fn spend(
     Path(name): Path<String>,
     Query(query): Query<SpendQuery>,
     headers: HeaderMap,
-    Json(body): Json<SpendContract>,
+    SpendBody(body, is_dry_run): SpendBody<SpendContract>,
 ) -> Result<(StatusCode, Json<SpentContract>), ApiError> {
     let file = read_contract(&body.contract)?;
-    state.wallets.record_contract(&file).await;
+    if !is_dry_run {
+        state.wallets.record_contract(&file).await;
+    }
     let request = SpendRequest {
         id: idempotency_key(&headers)?,
         secrets: read_secrets(body.secrets)?,
@@ -76,6 +79,7 @@ pub(crate) async fn spend(
         branch: body.branch,
         fee_rate_sat_vb: body.fee_rate_sat_vb,
         is_replacing: query.replace,
+        is_dry_run,
     };
     let wallet = state.wallets.find(&name).await?;
     let account = account_of(wallet.hot().descriptors()).map_err(|e| refusal(&e))?;

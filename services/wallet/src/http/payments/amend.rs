@@ -1,20 +1,18 @@
 //! `POST /v1/wallets/{name}/payments/{txid}/{mending}`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap, response::Response};
 use synod_api::{
     HashHex,
     wallet::{FeeBumpKind, FullPaymentBody, MendPayment},
 };
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::Request;
 
 use crate::{
     AppState,
-    bodies::{idempotency_key, paid_body},
+    bodies::idempotency_key,
     coins::amend_request,
+    dry_run::SpendBody,
     error::of_hot,
     problems::{AmendProblem, WalletProblem},
     spend::Spend,
@@ -50,14 +48,14 @@ pub(crate) async fn amend(
     State(state): State<AppState>,
     Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     headers: HeaderMap,
-    Json(body): Json<MendPayment>,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<MendPayment>,
+) -> Result<Response, ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     let purpose = hot.amendment_purpose(&request).await.map_err(of_hot)?;
     let stored = Request::new(idempotency_key(&headers)?, purpose);
     let order = Box::pin(async { hot.amendment(explorer, &request).await.map_err(of_hot) });
-    Ok(paid_body(
-        &Spend::new(&state, &wallet, stored).pay(order).await?,
-    ))
+    Spend::new(&state, &wallet, stored)
+        .respond(order, is_dry_run)
+        .await
 }

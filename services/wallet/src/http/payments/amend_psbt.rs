@@ -1,16 +1,20 @@
 //! `POST /v1/wallets/{name}/payments/{txid}/{mending}/psbt`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    response::{IntoResponse, Response},
+};
 use synod_api::{
     HashHex,
     wallet::{FeeBumpKind, MendPayment, PsbtBody},
 };
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Path};
 
 use crate::{
     AppState,
     bodies::draft_body,
     coins::amend_request,
+    dry_run::{SpendBody, preview},
     error::of_hot,
     idempotency::Key,
     problems::{AmendProblem, WalletProblem},
@@ -41,8 +45,8 @@ pub(crate) async fn amend_psbt(
     State(state): State<AppState>,
     key: Key,
     Path(payment): Path<(String, HashHex, FeeBumpKind)>,
-    Json(body): Json<MendPayment>,
-) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<MendPayment>,
+) -> Result<Response, ApiError> {
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let explorer = Some(state.wallets.explorer());
@@ -51,7 +55,10 @@ pub(crate) async fn amend_psbt(
         .amendment(explorer, &request)
         .await
         .map_err(of_hot)?;
+    if is_dry_run {
+        return preview(&wallet, &order).await;
+    }
     order.response_key = key.map(|key| key.0);
-    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
-    draft_body(&preview.review)
+    let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    Ok(draft_body(&draft.review)?.into_response())
 }

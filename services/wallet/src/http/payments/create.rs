@@ -2,21 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap, response::Response};
 use serde::Deserialize;
 use serde_json::json;
 use synod_api::wallet::{FullPaymentBody, Recipient};
-use synod_service::{ApiError, Json, Path, Query};
+use synod_service::{ApiError, Path, Query};
 use synod_wallet_hot::{explorer::Explorer, hot::PayRequest, request::Request};
 use utoipa::ToSchema;
 
 use crate::{
     AppState, OpenWallet,
-    bodies::{given_fee_rate, idempotency_key, label, paid_body, pay_request, recipients},
+    bodies::{given_fee_rate, idempotency_key, label, pay_request, recipients},
     coins::funding,
+    dry_run::SpendBody,
     error::of_hot,
     problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
     spend::Spend,
@@ -148,12 +146,12 @@ pub(crate) async fn create(
     Path(name): Path<String>,
     Query(query): Query<PaymentQuery>,
     headers: HeaderMap,
-    Json(body): Json<CreatePayment>,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<CreatePayment>,
+) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
     let request = body.request(idempotency_key(&headers)?)?;
-    if query.restored == Some(true) {
+    if query.restored == Some(true) && !is_dry_run {
         if request.key.is_none() {
             return Err(ApiError::bad_request(
                 "`restored` needs an Idempotency-Key.",
@@ -168,10 +166,8 @@ pub(crate) async fn create(
         order.ignores_restore = query.restored == Some(false);
         Ok(order)
     });
-    Ok(paid_body(
-        &Spend::new(&state, &wallet, request)
-            .with_explorer(explorer)
-            .pay(order)
-            .await?,
-    ))
+    Spend::new(&state, &wallet, request)
+        .with_explorer(explorer)
+        .respond(order, is_dry_run)
+        .await
 }

@@ -3,6 +3,7 @@
 use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
 };
 use synod_api::wallet::{CreatePayout, Payout};
 use synod_service::{ApiError, Json, Path};
@@ -13,14 +14,17 @@ use synod_wallet_offline::commands::address::parse_address;
 use crate::{
     AppState,
     bodies::{idempotency_key, label},
+    dry_run::SpendBody,
     error::{of_failure, of_hot},
+    payouts::preview_batch,
     problems::{LabelProblem, PayoutProblem, WalletProblem},
 };
 
 /// Queue a payout
 ///
 /// The payout is stored before the response, also while the wallet is locked or lacks the funds. It is paid together with
-/// others when the queue is due. With the header `Idempotency-Key` a repeated request gets the same payout.
+/// others when the queue is due. With the header `Idempotency-Key` a repeated request gets the same payout. `dry_run` previews a
+/// batch of this payout alone.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/payouts",
@@ -43,8 +47,8 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<CreatePayout>,
-) -> Result<(StatusCode, Json<Payout>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<CreatePayout>,
+) -> Result<Response, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let request = NewPayout {
         request_id: idempotency_key(&headers)?,
@@ -54,6 +58,15 @@ pub(crate) async fn create(
         label: label(body.label)?,
         metadata: body.metadata,
     };
+    if is_dry_run {
+        let explorer = state.wallets.explorer();
+        let batch = wallet
+            .hot()
+            .payouts()
+            .trial_batch(Some(request), explorer, wallet.funding());
+        let batch = preview_batch(&state, &wallet, batch).await?;
+        return Ok(Json(batch.preview).into_response());
+    }
     let payout = wallet
         .hot()
         .payouts()
@@ -61,5 +74,5 @@ pub(crate) async fn create(
         .await
         .map_err(of_hot)?;
     state.payouts.wake(name).await;
-    Ok((StatusCode::ACCEPTED, Json(payout)))
+    Ok((StatusCode::ACCEPTED, Json(payout)).into_response())
 }

@@ -6,8 +6,9 @@ use synod_service::{ApiError, Json, Path};
 
 use crate::{
     AppState,
+    dry_run::SpendOptions,
     idempotency::Key,
-    payouts::{Selection, pay_batch},
+    payouts::{Selection, pay_batch, preview_batch},
     problems::WalletProblem,
 };
 
@@ -24,6 +25,7 @@ use crate::{
     params(
         ("name" = String, Path, description = "The wallet's name."),
     ),
+    request_body(content = SpendOptions, example = json!({"dry_run": false})),
     responses(
         (status = 200, description = "The batch; without payouts if the queue was empty.", body = PayoutBatch),
         WalletProblem,
@@ -33,8 +35,17 @@ pub(crate) async fn flush(
     State(state): State<AppState>,
     key: Key,
     Path(name): Path<String>,
+    options: SpendOptions,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
+    if options.dry_run {
+        let explorer = state.wallets.explorer();
+        let batch = wallet
+            .hot()
+            .payouts()
+            .trial_batch(None, explorer, wallet.funding());
+        return preview_batch(&state, &wallet, batch).await.map(Json);
+    }
     pay_batch(&state, &wallet, Selection::Queued, key)
         .await
         .map(Json)

@@ -7,8 +7,9 @@ use synod_service::{ApiError, Json};
 use super::path::PayoutPath;
 use crate::{
     AppState,
+    dry_run::SpendOptions,
     idempotency::Key,
-    payouts::{Selection, pay_batch},
+    payouts::{Selection, pay_batch, preview_batch},
     problems::WalletProblem,
 };
 
@@ -26,6 +27,7 @@ use crate::{
         ("name" = String, Path, description = "The wallet's name."),
         ("payout" = i64, Path, description = "The payout's id."),
     ),
+    request_body(content = SpendOptions, example = json!({"dry_run": false})),
     responses(
         (status = 200, description = "The new attempt.", body = PayoutBatch),
         WalletProblem,
@@ -35,8 +37,19 @@ pub(crate) async fn retry(
     State(state): State<AppState>,
     key: Key,
     PayoutPath { name, id }: PayoutPath,
+    options: SpendOptions,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
+    if options.dry_run {
+        let explorer = state.wallets.explorer();
+        let batch = wallet
+            .hot()
+            .payouts()
+            .retry_batch(id, Some(explorer), wallet.funding());
+        return preview_batch(&state, &wallet, Box::pin(async { batch.await.map(Some) }))
+            .await
+            .map(Json);
+    }
     pay_batch(&state, &wallet, Selection::Retry(id), key)
         .await
         .map(Json)

@@ -1,12 +1,16 @@
 //! `POST /v1/wallets/{name}/psbts`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    response::{IntoResponse, Response},
+};
 use synod_api::wallet::PsbtBody;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Path};
 
 use crate::{
     AppState,
     bodies::draft_body,
+    dry_run::{SpendBody, preview},
     error::of_hot,
     http::payments::CreatePayment,
     idempotency::Key,
@@ -41,8 +45,8 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     key: Key,
     Path(name): Path<String>,
-    Json(CreatePsbt(body)): Json<CreatePsbt>,
-) -> Result<(StatusCode, Json<PsbtBody>), ApiError> {
+    SpendBody(CreatePsbt(body), is_dry_run): SpendBody<CreatePsbt>,
+) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let request = body.request(key.as_ref().map(|key| key.id.clone()))?;
     wallet.refresh(explorer).await?;
@@ -51,7 +55,10 @@ pub(crate) async fn create(
         .await?
         .order()
         .with_request(request);
+    if is_dry_run {
+        return preview(&wallet, &order).await;
+    }
     order.response_key = key.map(|key| key.0);
-    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
-    draft_body(&preview.review)
+    let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    Ok(draft_body(&draft.review)?.into_response())
 }

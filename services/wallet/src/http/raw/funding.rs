@@ -1,9 +1,6 @@
 //! `POST /v1/wallets/{name}/transactions[/fund|/sign]`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap, response::Response};
 use synod_api::{
     HexBytes,
     wallet::{
@@ -30,7 +27,8 @@ use synod_wallet_hot::{
 use super::synced;
 use crate::{
     AppState,
-    bodies::{fee_rate, idempotency_key, label, paid_body},
+    bodies::{fee_rate, idempotency_key, label},
+    dry_run::SpendBody,
     error::of_hot,
     problems::{LabelProblem, PaymentProblem, WalletProblem},
     spend::Spend,
@@ -62,8 +60,8 @@ pub(super) async fn send(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<SendTransaction>,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<SendTransaction>,
+) -> Result<Response, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.test_keys()?;
     let mut order = Order::raw(decode(&body.fund.raw)?, funding(&body.fund)?);
@@ -89,9 +87,9 @@ pub(super) async fn send(
         fetch_ancestors(&state, wallet.hot(), fund).await?;
         Ok(order)
     });
-    Ok(paid_body(
-        &Spend::new(&state, &wallet, request).pay(order).await?,
-    ))
+    Spend::new(&state, &wallet, request)
+        .respond(order, is_dry_run)
+        .await
 }
 
 /// Add inputs and change to a raw transaction

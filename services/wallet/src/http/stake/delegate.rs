@@ -1,14 +1,12 @@
 //! `POST /v1/wallets/{name}/stake/delegate`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap, response::Response};
 use synod_api::wallet::{DelegateStake, FullPaymentBody};
-use synod_service::{ApiError, Json, Path, Query};
+use synod_service::{ApiError, Path, Query};
 
 use crate::{
     AppState,
+    dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
     stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
@@ -41,7 +39,7 @@ pub(crate) async fn delegate(
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
-    Json(body): Json<DelegateStake>,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
-    submit(&state, &name, &headers, body.parse()?, query).await
+    SpendBody(body, is_dry_run): SpendBody<DelegateStake>,
+) -> Result<Response, ApiError> {
+    submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
 }

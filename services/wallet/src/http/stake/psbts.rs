@@ -1,18 +1,23 @@
 //! `POST /v1/wallets/{name}/stake/psbts`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode},
+    response::{IntoResponse, Response},
+};
 use synod_api::wallet::PsbtBody;
 use synod_service::{ApiError, Json, Path, Query};
 
 use crate::{
     AppState,
     bodies::draft_body,
+    dry_run::SpendBody,
     idempotency::Key,
     problems::{StakeProblem, WalletProblem},
     stake::{
         StakeQuery,
         bodies::{CreateStakePsbts, StakeBody as _},
-        draft,
+        draft, submit,
     },
 };
 
@@ -46,12 +51,16 @@ pub(crate) async fn create_psbts(
     key: Key,
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
-    Json(body): Json<CreateStakePsbts>,
-) -> Result<(StatusCode, Json<StakePsbts>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<CreateStakePsbts>,
+) -> Result<Response, ApiError> {
+    let operation = body.parse()?;
+    if is_dry_run {
+        return submit(&state, &name, &HeaderMap::new(), operation, query, true).await;
+    }
     let mut psbts = Vec::new();
-    for review in Box::pin(draft(&state, &name, body.parse()?, query, key.as_deref())).await? {
+    for review in Box::pin(draft(&state, &name, operation, query, key.as_deref())).await? {
         let (_, Json(psbt)) = draft_body(&review)?;
         psbts.push(psbt);
     }
-    Ok((StatusCode::CREATED, Json(StakePsbts { psbts })))
+    Ok((StatusCode::CREATED, Json(StakePsbts { psbts })).into_response())
 }

@@ -1,14 +1,12 @@
 //! `POST /v1/wallets/{name}/stake/withdraw`.
 
-use axum::{
-    extract::State,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{extract::State, http::HeaderMap, response::Response};
 use synod_api::wallet::{FullPaymentBody, WithdrawStake};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Path};
 
 use crate::{
     AppState,
+    dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
     stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
@@ -39,14 +37,15 @@ pub(crate) async fn withdraw(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<WithdrawStake>,
-) -> Result<(StatusCode, Json<FullPaymentBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<WithdrawStake>,
+) -> Result<Response, ApiError> {
     submit(
         &state,
         &name,
         &headers,
         body.parse()?,
         StakeQuery::default(),
+        is_dry_run,
     )
     .await
 }

@@ -2,7 +2,8 @@
 
 use axum::{
     extract::State,
-    http::{HeaderMap, StatusCode},
+    http::HeaderMap,
+    response::{IntoResponse, Response},
 };
 use synod_api::wallet::{CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt};
 use synod_service::{ApiError, Json, Path};
@@ -24,6 +25,7 @@ use super::parse_digest;
 use crate::{
     AppState,
     bodies::{fee_rate_or_estimate, given_fee_rate, idempotency_key, paid_body},
+    dry_run::SpendBody,
     problems::{PaymentProblem, WalletProblem},
     spend::Spend,
 };
@@ -54,11 +56,11 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<CreateStamp>,
-) -> Result<(StatusCode, Json<StampBody>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<CreateStamp>,
+) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let (digests, key) = (parse_digests(&body.digests)?, idempotency_key(&headers)?);
-    let batch = match &key {
+    let batch = match key.as_ref().filter(|_| !is_dry_run) {
         Some(key) => Batch::for_request(&digests, key, wallet.keys()?.as_ref()),
         None => Batch::new(&digests),
     }
@@ -74,6 +76,9 @@ pub(crate) async fn create(
         order.request.label = Some(format!("timestamp of {}", counted(digests.len(), "file")));
         Ok(order)
     });
+    if is_dry_run {
+        return spend.respond(order, true).await;
+    }
     let paid = spend.pay(order).await?;
     let input = paid
         .transaction
@@ -85,7 +90,7 @@ pub(crate) async fn create(
         StampReceipt::new(digest.to_string(), STANDARD.encode(receipt.encode()))
     });
     let (status, Json(payment)) = paid_body(&paid);
-    Ok((status, Json(StampBody::new(payment, receipts.collect()))))
+    Ok((status, Json(StampBody::new(payment, receipts.collect()))).into_response())
 }
 
 fn parse_digests(texts: &[String]) -> Result<Vec<sha256::Hash>, ApiError> {

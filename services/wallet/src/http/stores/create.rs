@@ -3,11 +3,12 @@
 use axum::{extract::State, http::HeaderMap};
 use synod_api::records::{CreateStore, RecordWrite};
 use synod_records::Payload;
-use synod_service::{Json, Path};
+use synod_service::Path;
 use synod_wallet_hot::records::scripts;
 
 use crate::{
     AppState,
+    dry_run::SpendBody,
     problems::{RecordProblem, WalletProblem},
     records::{Written, refusal, submit, write_request},
 };
@@ -36,12 +37,18 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     Path(name): Path<String>,
     headers: HeaderMap,
-    Json(body): Json<CreateStore>,
+    SpendBody(body, is_dry_run): SpendBody<CreateStore>,
 ) -> Written {
     let options = (body.wait, body.fee_rate_sat_vb);
     let payload = Payload::Create {
         store: body.store,
         writers: scripts(&body.writers).map_err(refusal)?,
     };
-    submit(&state, &name, write_request(&headers, payload, options)?).await
+    submit(
+        &state,
+        &name,
+        write_request(&headers, payload, options)?,
+        is_dry_run,
+    )
+    .await
 }

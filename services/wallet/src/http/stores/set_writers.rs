@@ -3,11 +3,12 @@
 use axum::{extract::State, http::HeaderMap};
 use synod_api::records::{ChangeWriters, RecordWrite};
 use synod_records::Payload;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Path};
 use synod_wallet_hot::records::{WritersEdit, scripts};
 
 use crate::{
     AppState,
+    dry_run::SpendBody,
     problems::{RecordProblem, WalletProblem},
     records::{Written, refusal, submit, write_request},
 };
@@ -38,7 +39,7 @@ pub(crate) async fn set_writers(
     State(state): State<AppState>,
     Path((name, store)): Path<(String, String)>,
     headers: HeaderMap,
-    Json(body): Json<ChangeWriters>,
+    SpendBody(body, is_dry_run): SpendBody<ChangeWriters>,
 ) -> Written {
     let options = (body.wait, body.fee_rate_sat_vb);
     let edit = WritersEdit {
@@ -54,5 +55,5 @@ pub(crate) async fn set_writers(
     let writers = scripts(&body.writers.unwrap_or_default()).map_err(refusal)?;
     let mut request = write_request(&headers, Payload::SetWriters { store, writers }, options)?;
     request.edit = edit;
-    submit(&state, &name, request).await
+    submit(&state, &name, request, is_dry_run).await
 }

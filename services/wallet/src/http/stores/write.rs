@@ -2,11 +2,12 @@
 
 use axum::{extract::State, http::HeaderMap};
 use synod_api::records::{MergeQuery, RecordWrite, WriteRecords};
-use synod_service::{Json, Path, Query};
+use synod_service::{Path, Query};
 use synod_wallet_hot::records::batch;
 
 use crate::{
     AppState,
+    dry_run::SpendBody,
     problems::{RecordProblem, WalletProblem},
     records::{Written, submit, submit_merged, write_request},
 };
@@ -39,13 +40,13 @@ pub(crate) async fn write(
     Path((name, store)): Path<(String, String)>,
     Query(query): Query<MergeQuery>,
     headers: HeaderMap,
-    Json(body): Json<WriteRecords>,
+    SpendBody(body, is_dry_run): SpendBody<WriteRecords>,
 ) -> Written {
     let options = (body.wait, body.fee_rate_sat_vb);
     let request = write_request(&headers, batch(store, body), options)?;
-    if query.merge == Some(true) {
+    if query.merge == Some(true) && !is_dry_run {
         submit_merged(&state, &name, request).await
     } else {
-        submit(&state, &name, request).await
+        submit(&state, &name, request, is_dry_run).await
     }
 }

@@ -11,7 +11,9 @@ use synod_wallet_core::{
 };
 use tokio::sync::MutexGuard;
 
-use super::{PayoutError, capped_fee_rate, rescue::Rescue, selection::Selector};
+use super::{
+    PayoutError, capped_fee_rate, intake::check_payout, rescue::Rescue, selection::Selector,
+};
 use crate::{
     explorer::Explorer,
     hot::{
@@ -19,7 +21,7 @@ use crate::{
         attempts::{Attempt, current},
     },
     request::{BatchRequest, Purpose, lost_spend::match_payout, state::State},
-    store::PayoutRow,
+    store::{NewPayout, PayoutRow},
 };
 
 /// Payouts that one transaction is to pay. Storing that transaction, signed or as a PSBT, assigns them to it.
@@ -45,12 +47,7 @@ impl<'w> Payouts<'w> {
         Box::pin(async move {
             let batching = self.shared.batching.lock().await;
             self.review_holds().await?;
-            let oldest = || {
-                self.hot
-                    .store
-                    .queued_payouts(0, Amount::ZERO..=Amount::MAX_MONEY, 1)
-            };
-            if oldest().await?.is_empty() {
+            if self.oldest_queued().await?.is_empty() {
                 let held = self.hot.store.held_payouts(false).await?;
                 if !held.is_empty() {
                     self.check_reconciled().await?;
@@ -68,7 +65,7 @@ impl<'w> Payouts<'w> {
                     Selector::new(self.hot, terms.clone(), settings.batch_size).await?;
                 let payouts = match selector.select().await? {
                     Some(payouts) => payouts,
-                    None => oldest().await?,
+                    None => self.oldest_queued().await?,
                 };
                 if payouts.is_empty() {
                     return Ok(None);
@@ -87,6 +84,45 @@ impl<'w> Payouts<'w> {
                 }
             }
         })
+    }
+
+    /// Returns a batch for a dry run, without holding or setting aside any payout: that of a payout that is not queued, or else
+    /// the next one.
+    ///
+    /// # Errors
+    /// When the payout is invalid, or the explorer or the database fails.
+    pub fn trial_batch(
+        self,
+        payout: Option<NewPayout>,
+        explorer: &'w Explorer,
+        funding: Funding,
+    ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
+        Box::pin(async move {
+            let batching = self.shared.batching.lock().await;
+            let settings = self.queue().await?.settings;
+            let mut terms = self.batch_terms(Some(explorer), settings, funding).await?;
+            let payouts = if let Some(payout) = payout {
+                check_payout(&payout)?;
+                vec![PayoutRow::new(payout, 0)]
+            } else {
+                let _turn = self.hot.turn().await?;
+                let mut selector = Selector::new(self.hot, terms, settings.batch_size).await?;
+                selector.is_dry_run = true;
+                let selected = selector.select().await?;
+                terms = selector.terms;
+                match selected {
+                    Some(payouts) => payouts,
+                    None => self.oldest_queued().await?,
+                }
+            };
+            Ok((!payouts.is_empty())
+                .then(|| Batch::new(batching, &terms, &payouts, Vec::new(), Vec::new())))
+        })
+    }
+
+    async fn oldest_queued(self) -> Result<Vec<PayoutRow>, HotError> {
+        let amounts = Amount::ZERO..=Amount::MAX_MONEY;
+        Ok(self.hot.store.queued_payouts(0, amounts, 1).await?)
     }
 
     /// Returns a new attempt of the batch of a failed payout. Its order fails unless it can exclude all earlier attempts.

@@ -61,7 +61,7 @@ impl Payouts<'_> {
 }
 
 /// Refuses a payout that is too large, or would make the network reject its batch.
-fn check_payout(payout: &NewPayout) -> Result<(), PayoutError> {
+pub(super) fn check_payout(payout: &NewPayout) -> Result<(), PayoutError> {
     if !matches!(
         payout.address.address_type(),
         Some(P2pkh | P2sh | P2wpkh | P2wsh | P2tr)

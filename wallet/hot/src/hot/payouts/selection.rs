@@ -41,6 +41,8 @@ pub(super) struct Selector<'w> {
     budget: Amount,
     /// The value of the coins that are left out to keep the headroom.
     crowded: Amount,
+    /// Whether the reasons for skipping payouts are not stored.
+    pub(super) is_dry_run: bool,
 }
 
 impl<'w> Selector<'w> {
@@ -57,6 +59,7 @@ impl<'w> Selector<'w> {
             floor: Amount::ZERO,
             budget,
             crowded: Amount::ZERO,
+            is_dry_run: false,
         })
     }
 
@@ -92,7 +95,9 @@ impl<'w> Selector<'w> {
         } else {
             self.budget + self.crowded
         };
-        self.hot.store.set_aside(self.floor..=largest).await?;
+        if !self.is_dry_run {
+            self.hot.store.set_aside(self.floor..=largest).await?;
+        }
         if found.is_none() && !affordable.is_empty() && self.crowded > Amount::ZERO {
             return Err(PayoutError::ChainFull.into());
         }
