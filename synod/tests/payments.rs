@@ -1,5 +1,7 @@
 //! A payment through real services under each engine. A separate program, so that `./test.sh` compiles no other.
 
+#![allow(deprecated, reason = "the released client calls must keep working")]
+
 use synod_api::AmountSat;
 use synod_api::wallet::{CreatePayment, Recipient};
 use synod_client::{Network, NetworkError};

@@ -35,5 +35,6 @@ pub use lightning::LightningClient;
 pub use miner::MinerClient;
 pub use node::NodeClient;
 pub use proxy::{InvalidProxy, http_builder_for};
+pub use reqwest::Method;
 pub use validator::ValidatorClient;
 pub use wallet::WalletClient;

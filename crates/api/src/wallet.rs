@@ -4,7 +4,9 @@ mod accounts;
 mod backups;
 mod codes;
 mod coins;
+mod consolidation;
 mod contracts;
+mod deprecated;
 pub mod journal;
 mod payments;
 mod payouts;
@@ -12,9 +14,11 @@ mod preview;
 mod psbts;
 pub mod raw;
 mod records;
+mod requests;
 mod reserves;
 mod signers;
 mod stake;
+mod stake_requests;
 mod stamps;
 mod tokens;
 mod webhooks;
@@ -35,11 +39,14 @@ pub use self::codes::{
 /// The earlier name of [`FeeBumpKind`].
 pub use self::coins::FeeBumpKind as Mending;
 pub use self::coins::{CoinBody, CoinPage, FeeBumpKind, MAX_NAMED_COINS, MendPayment, NameCoins};
+pub use self::consolidation::{ConsolidateCoins, ConsolidationReport, ConsolidationTransaction};
 pub use self::contracts::{
     CompileContract, ContractBranch, ContractCoinBody, ContractFileBody, ContractFileBranch,
     ContractKeyBody, ContractSpendBody, ContractStatus, ContractWait, LookUpContract,
     MAX_CONTRACT_SECRETS, SpendContract, SpentContract,
 };
+#[expect(deprecated, reason = "programs may still use them")]
+pub use self::deprecated::{BondStake, CreatePayment, CreatePsbt, NewAddress, UnbondStake};
 pub use self::payments::{
     FullPaymentBody, FullWalletEvent, FullWalletPayment, FullWalletPaymentPage, PaymentDirection,
     PaymentRecipient, WalletPayment, WalletPaymentPage, WalletPaymentState,
@@ -57,6 +64,7 @@ pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,
     WalletEvent, WalletEventKind,
 };
+pub use self::requests::{AddressRequest, PaymentRequest, RescanWallet};
 pub use self::reserves::{
     PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport, PrivateReservesStatus,
     PrivateReservesVerification, ProvePrivateReserves, ProveReserves, ReservesProof,
@@ -64,9 +72,11 @@ pub use self::reserves::{
 };
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{
-    BondStake, DelegateStake, StakeNotice, UnbondStake, UnspentReward, UnspentRewards,
-    WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
-    WithdrawStake,
+    DelegateStake, StakeNotice, UnspentReward, UnspentRewards, WalletSlashedStake, WalletStake,
+    WalletStakeOutput, WalletStakeReport, WalletStakeTerms, WithdrawStake,
+};
+pub use self::stake_requests::{
+    BondRequest, CreateStakePsbts, RedelegateStake, RenewStake, StakePsbts, UnbondRequest,
 };
 pub use self::stamps::{
     CreateStamp, MAX_STAMPED_DIGESTS, StampBody, StampReceipt, StampStatus, StampVerification,
@@ -74,7 +84,7 @@ pub use self::stamps::{
 pub use self::tokens::{
     CreateWalletToken, TokenLimits, TokenName, TokenScope, WalletToken, WalletTokenList,
 };
-pub use self::webhooks::{WalletWebhook, WalletWebhookPage};
+pub use self::webhooks::{AddWalletWebhook, WalletWebhook, WalletWebhookPage};
 use crate::{AmountSat, HashHex};
 
 /// The most recipients of one payment.
@@ -170,16 +180,6 @@ impl std::fmt::Debug for CreateWallet {
             .field("birthday", &self.birthday)
             .finish_non_exhaustive()
     }
-}
-
-/// Requests an address: `POST /v1/wallets/{name}/addresses`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NewAddress {
-    /// Its label.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(max_length = 255)]
-    pub label: Option<String>,
 }
 
 /// An address of a wallet.
@@ -295,28 +295,6 @@ pub struct Recipient {
     pub amount_sat: AmountSat,
 }
 
-/// Requests an unsigned payment: `POST /v1/wallets/{name}/psbts`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CreatePsbt {
-    /// The recipients, at most 250.
-    #[schema(max_items = 250)]
-    pub recipients: Vec<Recipient>,
-    /// The fee rate in sat/vB; the network's estimate, when absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fee_rate_sat_vb: Option<f64>,
-    /// Spends exactly these coins, as `TXID:VOUT`, frozen and unconfirmed ones too; the wallet chooses, when absent.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(max_items = 1000)]
-    pub from: Vec<String>,
-    /// Lets the wallet choose unconfirmed coins from others too; the payment fails if a sender takes one back.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub unconfirmed: bool,
-    /// Takes the fee from what the recipients get: the same share from each, the remainder from the first.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub fee_from_amount: bool,
-}
-
 /// A partially signed transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PsbtBody {
@@ -328,32 +306,6 @@ pub struct PsbtBody {
     pub fee_sat: AmountSat,
     /// True when nothing is missing to broadcast it.
     pub is_complete: bool,
-}
-
-/// Pays: `POST /v1/wallets/{name}/payments`; with the header `Idempotency-Key` at most once.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CreatePayment {
-    /// The recipients, at most 250.
-    #[schema(max_items = 250)]
-    pub recipients: Vec<Recipient>,
-    /// The fee rate in sat/vB; the network's estimate, when absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fee_rate_sat_vb: Option<f64>,
-    /// Its label.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(max_length = 255)]
-    pub label: Option<String>,
-    /// Spends exactly these coins, as `TXID:VOUT`, frozen and unconfirmed ones too; the wallet chooses, when absent.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(max_items = 1000)]
-    pub from: Vec<String>,
-    /// Lets the wallet choose unconfirmed coins from others too; the payment fails if a sender takes one back.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub unconfirmed: bool,
-    /// Takes the fee from what the recipients get: the same share from each, the remainder from the first.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub fee_from_amount: bool,
 }
 
 /// Unlocks a wallet: `POST /v1/wallets/{name}/unlock`.

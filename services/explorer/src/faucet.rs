@@ -5,7 +5,7 @@ use std::fmt;
 use std::pin::Pin;
 
 use synod_api::problem::Problem;
-use synod_api::wallet::{CoinBody, CreatePayment, PaymentBody, Recipient, TransactionState};
+use synod_api::wallet::{CoinBody, PaymentBody, PaymentRequest, Recipient, TransactionState};
 use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
 use tokio::sync::Mutex;
 
@@ -55,7 +55,7 @@ impl WalletFaucet {
     /// accept, each other coin gets its turn.
     async fn send(
         &self,
-        mut payment: CreatePayment,
+        mut payment: PaymentRequest,
         amount: AmountSat,
     ) -> Result<HashHex, ClientError> {
         let mut turns = self.turns.lock().await;
@@ -66,8 +66,8 @@ impl WalletFaucet {
             if let Some(error) = too_long.take_if(|_| !is_named) {
                 return Err(needs_block(error));
             }
-            let error = match self.client.pay(&self.wallet, &payment, None).await {
-                Ok(paid) => return sent(&paid),
+            let error = match self.client.send_payment(&self.wallet, &payment, None).await {
+                Ok(paid) => return sent(&paid.payment),
                 Err(error) => error,
             };
             let is_too_long = error.to_string().contains(CHAIN_TOO_LONG);
@@ -108,14 +108,11 @@ impl Faucet for WalletFaucet {
         amount: AmountSat,
     ) -> Pin<Box<dyn Future<Output = Result<HashHex, ClientError>> + Send + 'f>> {
         Box::pin(async move {
-            let payment = CreatePayment {
-                recipients: vec![Recipient {
-                    address: address.to_owned(),
-                    amount_sat: amount,
-                }],
-                label: Some("faucet".to_owned()),
-                ..CreatePayment::default()
-            };
+            let mut payment = PaymentRequest::new(vec![Recipient {
+                address: address.to_owned(),
+                amount_sat: amount,
+            }]);
+            payment.label = Some("faucet".to_owned());
             self.send(payment, amount).await
         })
     }

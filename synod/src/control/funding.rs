@@ -3,7 +3,7 @@
 //! Mempools limit the descendants of an unconfirmed transaction to 25 and 101 kvB. So each group of coins comes from a
 //! transaction of its own, which spends a confirmed coin of the faucet.
 
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_api::{AmountSat, ClientError, WalletClient};
 use synod_wallet_core::NETWORK;
 use synod_wallet_core::bitcoin::consensus::deserialize;
@@ -35,16 +35,14 @@ pub(super) async fn fund(
     let wallets = wallets.map_err(unpaid)?;
     let mut outpoints = Vec::new();
     for (group, coin) in groups.iter().zip(confirmed_coins(&wallets, groups).await?) {
-        let payment = CreatePayment {
-            recipients: group.iter().map(recipient).collect::<Result<_, _>>()?,
-            fee_rate_sat_vb: Some(sat_per_vb),
-            from: vec![coin],
-            ..CreatePayment::default()
-        };
-        let paid = wallets.pay(FAUCET_WALLET, &payment, None).await;
+        let mut payment =
+            PaymentRequest::new(group.iter().map(recipient).collect::<Result<_, _>>()?);
+        payment.fee_rate_sat_vb = Some(sat_per_vb);
+        payment.from = vec![coin];
+        let paid = wallets.send_payment(FAUCET_WALLET, &payment, None).await;
         let raw = network
             .first_node()?
-            .transaction_raw(paid.map_err(unpaid)?.txid);
+            .transaction_raw(paid.map_err(unpaid)?.payment.txid);
         let paid: Transaction = deserialize(&raw.await.map_err(unpaid)?).map_err(malformed)?;
         let txid = paid.compute_txid();
         for output in group {

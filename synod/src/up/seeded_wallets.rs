@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_api::endpoints::TokenEndpoint;
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
@@ -113,16 +113,15 @@ pub(super) async fn fund(services: &Services, args: &UpArgs, data: &DataDir) -> 
     if unpaid.is_empty() {
         return Ok(());
     }
-    let payment = CreatePayment {
-        recipients: unpaid.values().cloned().collect(),
-        ..CreatePayment::default()
-    };
+    let payment = PaymentRequest::new(unpaid.values().cloned().collect());
     // A start that is interrupted here does not pay twice.
     let key = hex::encode(tagged_hash(
         "synod/up/funds",
         &[&serde_json::to_vec(&payment)?],
     ));
-    let paid = client.pay(FAUCET_WALLET, &payment, Some(&key)).await;
+    let paid = client
+        .send_payment(FAUCET_WALLET, &payment, Some(&key))
+        .await;
     paid.context("the faucet cannot fund the wallets")?;
     if let Some(TokenEndpoint { url, token }) = services.miners.first() {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;

@@ -67,7 +67,7 @@ pub use self::{
     accounts::{AccountIndex, Accounts},
     amend::{AmendRequest, MAX_ANCESTORS},
     coins::{HeldCoin, Holds},
-    consolidation::{ConsolidationReport, ConsolidationRun, ConsolidationTransaction},
+    consolidation::ConsolidationRun,
     delivery::Deliveries,
     labels::Labels,
     networks::NetworkSource,

@@ -9,8 +9,9 @@ use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
 use reqwest::{Method, RequestBuilder, Response, Url};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
-use super::{ClientError, RequestContext};
+use super::{ClientError, RequestContext, SLOW_TIMEOUT};
 use crate::problem::{self, Problem};
 
 /// The most bytes of a problem document that are read.
@@ -137,6 +138,50 @@ impl Http {
         if !query.is_empty() {
             url.query_pairs_mut().extend_pairs(query);
         }
+        self.request_to(method, url)
+    }
+
+    /// Calls a route by its encoded path and query. A response that is not JSON is a string, and an empty one is null.
+    pub(super) async fn call(
+        &self,
+        method: Method,
+        target: &str,
+        body: Option<&Value>,
+        idempotency_key: Option<&str>,
+    ) -> Result<Value, ClientError> {
+        // Security: after the slash no target can change the host, which gets the token.
+        let url = format!("{}/{}", self.root(), target.trim_start_matches('/'));
+        let url = Url::parse(&url).map_err(|_| ClientError::Url { url })?;
+        let request = self
+            .request_to(method, url)
+            .timeout(self.options.timeout.max(SLOW_TIMEOUT));
+        let mut request = match body {
+            Some(Value::String(text)) => request
+                .header(CONTENT_TYPE, "text/plain")
+                .body(text.clone()),
+            Some(body) => request.json(body),
+            None => request,
+        };
+        if let Some(key) = idempotency_key {
+            request = request.header("idempotency-key", key);
+        }
+        let response = check(request.send().await?).await?;
+        let kind = response
+            .headers()
+            .get(CONTENT_TYPE)
+            .and_then(|it| it.to_str().ok()?.split(';').next());
+        let is_json = kind == Some("application/json");
+        match &*collect(response, self.options.max_response_bytes).await? {
+            [] => Ok(Value::Null),
+            bytes if is_json => serde_json::from_slice(bytes).map_err(|error| error.to_string()),
+            bytes => str::from_utf8(bytes)
+                .map(Value::from)
+                .map_err(|error| error.to_string()),
+        }
+        .map_err(ClientError::Body)
+    }
+
+    fn request_to(&self, method: Method, url: Url) -> RequestBuilder {
         let mut request = self
             .client
             .request(method, url)
@@ -274,6 +319,21 @@ macro_rules! constructors {
                 source: impl Fn() -> String + Send + Sync + 'static,
             ) -> Result<Self, crate::ClientError> {
                 Ok(Self { http: self.http.with_token(source)? })
+            }
+
+            /// Calls any route by its percent-encoded path and query, such as `/v1/wallets?limit=1`, and returns its JSON.
+            /// A string stands for a text body, in both directions, and null for an empty response.
+            ///
+            /// # Errors
+            /// The service's problem document, a transport error, or a binary response.
+            pub async fn call(
+                &self,
+                method: crate::client::Method,
+                target: &str,
+                body: Option<&serde_json::Value>,
+                idempotency_key: Option<&str>,
+            ) -> Result<serde_json::Value, crate::ClientError> {
+                self.http.call(method, target, body, idempotency_key).await
             }
 
             /// Returns the service's root without a trailing slash.

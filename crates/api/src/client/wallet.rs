@@ -3,6 +3,7 @@
 mod accounts;
 mod backups;
 mod contracts;
+mod deprecated;
 mod messages;
 mod payments;
 mod payouts;
@@ -17,14 +18,16 @@ mod tokens;
 mod webhooks;
 
 use reqwest::RequestBuilder;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::http::{Http, constructors};
 use super::{ClientError, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::wallet::{
-    AddressBody, AddressPage, BalanceBody, CoinPage, CreatePayment, CreatePsbt, CreateWallet,
-    FeeBumpKind, HistoryPage, MendPayment, NameCoins, NewAddress, PaymentBody, PsbtBody,
-    UnlockWallet, WalletBody, WalletList,
+    AddressBody, AddressPage, AddressRequest, BalanceBody, CoinPage, ConsolidateCoins,
+    ConsolidationReport, CreateWallet, FeeBumpKind, HistoryPage, MendPayment, NameCoins,
+    PaymentBody, PsbtBody, RescanWallet, UnlockWallet, WalletBody, WalletList,
 };
 
 /// A client of the wallet service's routes; all of them need the token.
@@ -79,7 +82,8 @@ impl WalletClient {
         name: &str,
         label: Option<&str>,
     ) -> Result<AddressBody, ClientError> {
-        let body = NewAddress {
+        let body = AddressRequest {
+            min_index: None,
             label: label.map(str::to_owned),
         };
         self.http
@@ -116,30 +120,6 @@ impl WalletClient {
         self.http
             .json(self.http.get(&["v1", "wallets", name, "history"], &query))
             .await
-    }
-
-    /// Builds an unsigned payment by `POST /v1/wallets/{name}/psbts`.
-    pub async fn create_psbt(
-        &self,
-        name: &str,
-        psbt: &CreatePsbt,
-    ) -> Result<PsbtBody, ClientError> {
-        self.http
-            .json(self.http.post(&["v1", "wallets", name, "psbts"], psbt))
-            .await
-    }
-
-    /// Pays by `POST /v1/wallets/{name}/payments`; a key makes a repeat harmless.
-    pub async fn pay(
-        &self,
-        name: &str,
-        payment: &CreatePayment,
-        idempotency_key: Option<&str>,
-    ) -> Result<PaymentBody, ClientError> {
-        let request = self
-            .http
-            .post(&["v1", "wallets", name, "payments"], payment);
-        self.http.json(once(request, idempotency_key)).await
     }
 
     /// Reads a page of `GET /v1/wallets/{name}/coins`.
@@ -198,6 +178,62 @@ impl WalletClient {
     pub async fn ready(&self) -> Result<(), ClientError> {
         self.http
             .empty(self.http.get(&["health", "ready"], &[]))
+            .await
+    }
+
+    /// Requests an address, also after a restore, by `POST /v1/wallets/{name}/addresses`.
+    pub async fn issue_address(
+        &self,
+        name: &str,
+        body: &AddressRequest,
+        idempotency_key: Option<&str>,
+    ) -> Result<AddressBody, ClientError> {
+        self.post(name, "addresses", body, idempotency_key).await
+    }
+
+    /// Merges coins by `POST /v1/wallets/{name}/coins/consolidate`.
+    pub async fn consolidate(
+        &self,
+        name: &str,
+        body: &ConsolidateCoins,
+        idempotency_key: Option<&str>,
+    ) -> Result<ConsolidationReport, ClientError> {
+        self.post(name, "coins/consolidate", body, idempotency_key)
+            .await
+    }
+
+    /// Reads the history of all addresses again by `POST /v1/wallets/{name}/rescan`.
+    pub async fn rescan(&self, name: &str, body: &RescanWallet) -> Result<WalletBody, ClientError> {
+        self.post(name, "rescan", body, None).await
+    }
+
+    /// Previews the spend at a route below the wallet, such as `payments` or `stake/unbond`.
+    ///
+    /// `T` is [`SpendPreview`](crate::wallet::SpendPreview), except for sweeps, consolidations, contract spends and payout
+    /// batches, which have their usual response.
+    pub async fn dry_run<T: DeserializeOwned>(
+        &self,
+        name: &str,
+        route: &str,
+        body: &impl Serialize,
+    ) -> Result<T, ClientError> {
+        let fields = serde_json::to_value(body).and_then(serde_json::from_value);
+        let mut fields: serde_json::Map<_, _> =
+            fields.map_err(|error| ClientError::Body(error.to_string()))?;
+        fields.insert("dry_run".to_owned(), true.into());
+        self.post(name, route, &fields, None).await
+    }
+
+    async fn post<T: DeserializeOwned>(
+        &self,
+        name: &str,
+        route: &str,
+        body: &impl Serialize,
+        idempotency_key: Option<&str>,
+    ) -> Result<T, ClientError> {
+        let path = Vec::from_iter(["v1", "wallets", name].into_iter().chain(route.split('/')));
+        self.http
+            .json(once(self.http.post(&path, body), idempotency_key))
             .await
     }
 }

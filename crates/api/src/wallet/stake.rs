@@ -147,24 +147,6 @@ pub struct WalletSlashedStake {
     pub height: Option<u32>,
 }
 
-/// Registers a validator or candidate: `POST /v1/wallets/{name}/stake/bond`.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BondStake {
-    /// The amount, at least the network's `min_bond_sat`.
-    pub amount_sat: AmountSat,
-    /// The sealing key (64 hex digits) or its hash (40), as `synod-validator key new` prints them.
-    pub delegate: String,
-    /// The anchor of the key's hash chain (64 hex digits), as `synod-validator key new` prints it.
-    pub anchor: String,
-    /// The candidate's name, under `dpos`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// The fee rate in sat/vB; the network's estimate, when absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fee_rate_sat_vb: Option<f64>,
-}
-
 /// Delegates coins to a registered key, or votes for it under `dpos`: `POST /v1/wallets/{name}/stake/delegate`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -174,22 +156,6 @@ pub struct DelegateStake {
     /// The sealing key (64 hex digits) or its hash (40), as the node's `GET /v1/validators` lists them.
     pub delegate: String,
     /// The fee rate in sat/vB; the network's estimate, when absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fee_rate_sat_vb: Option<f64>,
-}
-
-/// Starts the unbonding period: `POST /v1/wallets/{name}/stake/unbond`. Exactly one of `outputs` and `delegate` is required.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct UnbondStake {
-    /// Stake outputs as `TXID:VOUT`, all of one delegate.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(max_items = 100)]
-    pub outputs: Vec<String>,
-    /// Unbonds all of the wallet's stake with this sealing key or hash.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub delegate: Option<String>,
-    /// The fee rate in sat/vB; the network's estimate, when absent. The fee is deducted from the stake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee_rate_sat_vb: Option<f64>,
 }

@@ -3,7 +3,7 @@
 mod deliveries;
 
 use axum::{extract::State, http::StatusCode};
-use serde::{Deserialize, Serialize};
+use synod_api::wallet::{AddWalletWebhook, WalletWebhook, WalletWebhookPage};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{ALL, CursorGone, PageQuery, Paged},
@@ -11,7 +11,6 @@ use synod_service::{
 };
 use synod_wallet_hot::store::Webhook;
 use synod_webhooks::{check_confirmations, check_signing_secret, check_url, generate_secret};
-use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{
@@ -35,89 +34,44 @@ pub(super) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(deliveries::skip))
 }
 
-/// A new subscription.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct AddWalletWebhook {
-    /// Where messages are posted, beginning with `http://` or `https://`.
-    url: String,
-    /// The signing secret: `whsec_` and 24 to 64 bytes in base64; it is generated if left out.
-    secret: Option<String>,
-    /// The confirmations of a payment that are reported; 6 by default.
-    #[schema(minimum = 1, maximum = 100)]
-    confirmations: Option<u32>,
-    /// The events that are posted: any of `payment`, `deposit`, `withdrawal` and `payout`; only `payment` by default.
-    topics: Option<Vec<String>>,
+fn describe(webhook: Webhook) -> WalletWebhook {
+    let mut body = WalletWebhook::default();
+    body.id = webhook.id;
+    body.confirmations = webhook.confirmations;
+    body.pending = webhook.pending().unsigned_abs();
+    body.url = webhook.url;
+    body.topics = webhook.topics;
+    body
 }
 
-/// A subscription to all payments of a wallet.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct WalletWebhook {
-    /// Its id.
-    id: i64,
-    /// Where messages are posted.
-    url: String,
-    /// Confirmations of a payment that are reported.
-    confirmations: u32,
-    /// The kinds of objects whose events are posted.
-    topics: Vec<String>,
-    /// Messages that wait for delivery.
-    pending: i64,
-    /// The signing secret, only in the response that generated it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    secret: Option<String>,
-}
-
-/// A wallet's webhooks.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct WalletWebhookPage {
-    /// The webhooks.
-    items: Vec<WalletWebhook>,
-}
-
-impl From<Webhook> for WalletWebhook {
-    fn from(webhook: Webhook) -> Self {
-        Self {
-            id: webhook.id,
-            confirmations: webhook.confirmations,
-            pending: webhook.pending(),
-            url: webhook.url,
-            topics: webhook.topics,
-            secret: None,
-        }
+fn validate(body: AddWalletWebhook) -> Result<Webhook, ApiError> {
+    let invalid = |detail: &str| WebhookProblem::Invalid.error(detail);
+    let secret = body
+        .secret
+        .map_or_else(generate_secret, Ok)
+        .map_err(ApiError::internal)?;
+    check_url(&body.url).map_err(invalid)?;
+    check_signing_secret(&secret).map_err(invalid)?;
+    let topics = body.topics.unwrap_or_else(|| vec!["payment".to_owned()]);
+    if !(1..=TOPICS.len()).contains(&topics.len())
+        || !topics.iter().all(|topic| TOPICS.contains(&topic.as_str()))
+    {
+        return Err(invalid(&format!(
+            "`topics` must list some of {}.",
+            TOPICS.join(", ")
+        )));
     }
-}
-
-impl AddWalletWebhook {
-    fn validate(self) -> Result<Webhook, ApiError> {
-        let invalid = |detail: &str| WebhookProblem::Invalid.error(detail);
-        let secret = self
-            .secret
-            .map_or_else(generate_secret, Ok)
-            .map_err(ApiError::internal)?;
-        check_url(&self.url).map_err(invalid)?;
-        check_signing_secret(&secret).map_err(invalid)?;
-        let topics = self.topics.unwrap_or_else(|| vec!["payment".to_owned()]);
-        if !(1..=TOPICS.len()).contains(&topics.len())
-            || !topics.iter().all(|topic| TOPICS.contains(&topic.as_str()))
-        {
-            return Err(invalid(&format!(
-                "`topics` must list some of {}.",
-                TOPICS.join(", ")
-            )));
-        }
-        let random = getrandom::u64().map_err(ApiError::internal)?;
-        Ok(Webhook {
-            id: (random >> (u64::BITS - ID_BITS)).cast_signed(),
-            url: self.url,
-            secret,
-            confirmations: check_confirmations(self.confirmations).map_err(invalid)?,
-            queued: 0,
-            finished: 0,
-            topics,
-            account_sequence: 0,
-        })
-    }
+    let random = getrandom::u64().map_err(ApiError::internal)?;
+    Ok(Webhook {
+        id: (random >> (u64::BITS - ID_BITS)).cast_signed(),
+        url: body.url,
+        secret,
+        confirmations: check_confirmations(body.confirmations).map_err(invalid)?,
+        queued: 0,
+        finished: 0,
+        topics,
+        account_sequence: 0,
+    })
 }
 
 /// Add a webhook to a wallet
@@ -148,12 +102,10 @@ pub(crate) async fn create(
     Json(body): Json<AddWalletWebhook>,
 ) -> Result<(StatusCode, Json<WalletWebhook>), ApiError> {
     let is_generated = body.secret.is_none();
-    let webhook = body.validate()?;
+    let webhook = validate(body)?;
     let wallet = state.wallets.find(&name).await?;
-    let body = WalletWebhook {
-        secret: is_generated.then(|| webhook.secret.clone()),
-        ..webhook.clone().into()
-    };
+    let mut body = describe(webhook.clone());
+    body.secret = is_generated.then(|| webhook.secret.clone());
     let response = key.map(|key| key.created(&body));
     wallet
         .add_webhook(&webhook, response.as_ref(), state.wallets.explorer())
@@ -190,12 +142,10 @@ pub(crate) async fn list(
         tracing::debug!(wallet = name, %error, "webhooks listed without a sync");
     }
     let webhooks = wallet.hot().webhooks().list().await.map_err(store_error)?;
-    let page = query.select(
-        webhooks.into_iter().map(WalletWebhook::from),
-        ALL,
-        |webhook| webhook.id,
-    )?;
-    Ok(Json(page.into_body(|items| WalletWebhookPage { items })))
+    let page = query.select(webhooks.into_iter().map(describe), ALL, |webhook| {
+        webhook.id
+    })?;
+    Ok(Json(page.into_body(WalletWebhookPage::new)))
 }
 
 /// Remove a wallet's webhook

@@ -6,7 +6,7 @@ use anyhow::{Result, anyhow};
 use futures_util::future::try_join_all;
 use synod_api::endpoints::{LightningEndpoint, TokenEndpoint};
 use synod_api::lightning::{ChannelState, OpenChannel};
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_api::{AmountSat, MinerClient, WalletClient};
 use tokio::time::{sleep, timeout};
 
@@ -72,11 +72,8 @@ async fn fund(context: &LightningContext<'_>, nodes: &[LightningEndpoint]) -> Re
     }
     let TokenEndpoint { url, token } = context.wallet;
     let wallets = WalletClient::new(url)?.with_token(token)?;
-    let payment = CreatePayment {
-        recipients,
-        ..CreatePayment::default()
-    };
-    wallets.pay(FAUCET_WALLET, &payment, None).await?;
+    let payment = PaymentRequest::new(recipients);
+    wallets.send_payment(FAUCET_WALLET, &payment, None).await?;
     if let Some(TokenEndpoint { url, token }) = context.miner {
         MinerClient::new(url)?.with_token(token)?.mine(1).await?;
     }

@@ -3,9 +3,8 @@
 
 use std::collections::VecDeque;
 
-use serde::Serialize;
 use serde_json::json;
-use synod_api::HashHex;
+use synod_api::wallet::{ConsolidationReport, ConsolidationTransaction};
 use synod_wallet_core::{
     bitcoin::{FeeRate, Transaction},
     psbt::{
@@ -14,7 +13,6 @@ use synod_wallet_core::{
     },
     wallet::{Consolidation, Merge},
 };
-use utoipa::ToSchema;
 
 use super::{HotError, HotWallet, Order, Paid};
 use crate::{
@@ -23,39 +21,6 @@ use crate::{
     responses::txid_hex,
     store::{Envelope, RequestKey},
 };
-
-/// What a consolidation has done, and what is left.
-#[derive(Debug, Default, Serialize, ToSchema)]
-#[non_exhaustive]
-pub struct ConsolidationReport {
-    /// The transactions that were signed.
-    pub transactions: Vec<ConsolidationTransaction>,
-    /// The transactions that are to be signed elsewhere. Their coins are reserved for a day.
-    pub psbts: Vec<ConsolidationTransaction>,
-    /// The number of coins that are still to be merged.
-    pub remaining_coins: usize,
-    /// The number of transactions that they need.
-    pub remaining_transactions: usize,
-    /// The fees of those transactions.
-    pub remaining_fee_sat: u64,
-}
-
-/// One transaction of a consolidation.
-#[derive(Debug, Serialize, ToSchema)]
-#[non_exhaustive]
-pub struct ConsolidationTransaction {
-    /// Its id.
-    pub txid: HashHex,
-    /// The payment's number.
-    pub payment: i64,
-    /// The number of coins that it spends.
-    pub coins: usize,
-    /// Its fee.
-    pub fee_sat: u64,
-    /// The unsigned PSBT in Base64; only in `psbts`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub psbt: Option<String>,
-}
 
 /// A consolidation in progress.
 #[derive(Debug)]
@@ -84,12 +49,10 @@ impl<'w> ConsolidationRun<'w> {
         if !overrides.high_fee {
             skip_costly(&mut merges);
         }
-        let report = ConsolidationReport {
-            remaining_coins: merges.iter().map(|merge| merge.coins.len()).sum(),
-            remaining_transactions: merges.len(),
-            remaining_fee_sat: merges.iter().map(|merge| merge.fee.to_sat()).sum(),
-            ..ConsolidationReport::default()
-        };
+        let mut report = ConsolidationReport::default();
+        report.remaining_coins = merges.iter().map(|merge| merge.coins.len()).sum();
+        report.remaining_transactions = merges.len();
+        report.remaining_fee_sat = merges.iter().map(|merge| merge.fee.to_sat()).sum();
         Ok(Self {
             wallet,
             fee_rate: wanted.fee_rate,
@@ -166,10 +129,9 @@ impl<'w> ConsolidationRun<'w> {
         let drafted = self.wallet.draft_order(&self.next_order(true)).await;
         if let Some((preview, row)) = self.advance(drafted)? {
             let psbt = preview.review.psbt();
-            self.report.psbts.push(ConsolidationTransaction {
-                psbt: Some(encode_base64(psbt)),
-                ..describe(&psbt.unsigned_tx, row.id, preview.review.fee_sat)
-            });
+            let mut draft = describe(&psbt.unsigned_tx, row.id, preview.review.fee_sat);
+            draft.psbt = Some(encode_base64(psbt));
+            self.report.psbts.push(draft);
         }
         Ok(())
     }
@@ -252,11 +214,10 @@ fn describe(
     payment: i64,
     fee_sat: Option<u64>,
 ) -> ConsolidationTransaction {
-    ConsolidationTransaction {
-        txid: txid_hex(transaction.compute_txid()),
+    ConsolidationTransaction::new(
+        txid_hex(transaction.compute_txid()),
         payment,
-        coins: transaction.input.len(),
-        fee_sat: fee_sat.unwrap_or(0),
-        psbt: None,
-    }
+        transaction.input.len(),
+        fee_sat.unwrap_or(0),
+    )
 }

@@ -1,13 +1,14 @@
 //! Payments, events and pages of any list over the wallet service.
 
+use reqwest::Method;
 use serde::de::DeserializeOwned;
 
 use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, EventStream};
 use crate::wallet::{
-    FeeBumpKind, FullWalletEvent, FullWalletPaymentPage, MendPayment, PaymentBody, WalletPayment,
-    WalletPaymentPage,
+    FeeBumpKind, FullPaymentBody, FullWalletEvent, FullWalletPaymentPage, MendPayment, PaymentBody,
+    PaymentRequest, PsbtBody, WalletPayment, WalletPaymentPage,
 };
 
 /// # Errors
@@ -75,5 +76,41 @@ impl WalletClient {
         let next = body["next_cursor"].as_str().map(str::to_owned);
         let page = serde_json::from_value(body).map_err(|it| ClientError::Body(it.to_string()))?;
         Ok((page, next))
+    }
+
+    /// Pays by `POST /v1/wallets/{name}/payments`.
+    pub async fn send_payment(
+        &self,
+        name: &str,
+        body: &PaymentRequest,
+        idempotency_key: Option<&str>,
+    ) -> Result<FullPaymentBody, ClientError> {
+        self.post(name, "payments", body, idempotency_key).await
+    }
+
+    /// Builds an unsigned payment by `POST /v1/wallets/{name}/psbts`.
+    pub async fn draft_payment(
+        &self,
+        name: &str,
+        body: &PaymentRequest,
+        idempotency_key: Option<&str>,
+    ) -> Result<PsbtBody, ClientError> {
+        self.post(name, "psbts", body, idempotency_key).await
+    }
+
+    /// Repeats a payment that a restored wallet may have lost (`restored=true`). It pays only if no spend since the backup matches.
+    pub async fn recover_payment(
+        &self,
+        name: &str,
+        body: &PaymentRequest,
+        idempotency_key: &str,
+    ) -> Result<FullPaymentBody, ClientError> {
+        let path = ["v1", "wallets", name, "payments"];
+        let request = self
+            .http
+            .request(Method::POST, &path, &[("restored", "true")]);
+        self.http
+            .json(once(request.json(body), Some(idempotency_key)))
+            .await
     }
 }

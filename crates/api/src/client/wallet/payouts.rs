@@ -111,4 +111,30 @@ impl WalletClient {
             .json(self.http.request(Method::POST, &path, &[]))
             .await
     }
+
+    /// Stops the payout queue as the restore of a backup does (`restored=true`).
+    pub async fn begin_reconciliation(&self, name: &str) -> Result<PayoutQueue, ClientError> {
+        self.mark_queue(name, ("restored", "true")).await
+    }
+
+    /// Confirms that all requests since the backup were repeated (`reconciled=true`); the queue then pays again.
+    pub async fn finish_reconciliation(&self, name: &str) -> Result<PayoutQueue, ClientError> {
+        self.mark_queue(name, ("reconciled", "true")).await
+    }
+
+    /// Declares that one of the queue's `unexplained_spends` has paid no request.
+    pub async fn dismiss_spend(
+        &self,
+        name: &str,
+        txid: crate::HashHex,
+    ) -> Result<PayoutQueue, ClientError> {
+        self.mark_queue(name, ("dismiss", &txid.to_string())).await
+    }
+
+    async fn mark_queue(&self, name: &str, mark: (&str, &str)) -> Result<PayoutQueue, ClientError> {
+        let path = ["v1", "wallets", name, "payout-queue"];
+        self.http
+            .json(self.http.request(Method::PUT, &path, &[mark]))
+            .await
+    }
 }

@@ -3,8 +3,8 @@
 use super::{WalletClient, once};
 use crate::client::ClientError;
 use crate::wallet::{
-    BondStake, DelegateStake, PaymentBody, UnbondStake, WalletStake, WalletStakeReport,
-    WithdrawStake,
+    BondRequest, CreateStakePsbts, DelegateStake, FullPaymentBody, PaymentBody, RedelegateStake,
+    RenewStake, StakePsbts, UnbondRequest, WalletStake, WalletStakeReport, WithdrawStake,
 };
 
 /// # Errors
@@ -21,35 +21,6 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Registers a validator or candidate by `POST /v1/wallets/{name}/stake/bond`; a key makes a repeat harmless.
-    pub async fn bond(
-        &self,
-        name: &str,
-        body: &BondStake,
-        idempotency_key: Option<&str>,
-    ) -> Result<PaymentBody, ClientError> {
-        let request = self
-            .http
-            .post(&["v1", "wallets", name, "stake", "bond"], body);
-        self.http.json(once(request, idempotency_key)).await
-    }
-
-    /// As [`Self::bond`], and declares the percentage of its delegators' rewards that the validator keeps.
-    pub async fn bond_with_commission(
-        &self,
-        name: &str,
-        body: &BondStake,
-        commission_percent: u8,
-        idempotency_key: Option<&str>,
-    ) -> Result<PaymentBody, ClientError> {
-        let mut body = serde_json::json!(body);
-        body["commission_percent"] = commission_percent.into();
-        let request = self
-            .http
-            .post(&["v1", "wallets", name, "stake", "bond"], &body);
-        self.http.json(once(request, idempotency_key)).await
-    }
-
     /// Delegates or votes by `POST /v1/wallets/{name}/stake/delegate`; a key makes a repeat harmless.
     pub async fn delegate(
         &self,
@@ -60,19 +31,6 @@ impl WalletClient {
         let request = self
             .http
             .post(&["v1", "wallets", name, "stake", "delegate"], body);
-        self.http.json(once(request, idempotency_key)).await
-    }
-
-    /// Starts the unbonding period by `POST /v1/wallets/{name}/stake/unbond`; a key makes a repeat harmless.
-    pub async fn unbond(
-        &self,
-        name: &str,
-        body: &UnbondStake,
-        idempotency_key: Option<&str>,
-    ) -> Result<PaymentBody, ClientError> {
-        let request = self
-            .http
-            .post(&["v1", "wallets", name, "stake", "unbond"], body);
         self.http.json(once(request, idempotency_key)).await
     }
 
@@ -87,5 +45,56 @@ impl WalletClient {
             .http
             .post(&["v1", "wallets", name, "stake", "withdraw"], body);
         self.http.json(once(request, idempotency_key)).await
+    }
+
+    /// Registers a validator or candidate by `POST /v1/wallets/{name}/stake/bond`.
+    pub async fn bond_stake(
+        &self,
+        name: &str,
+        body: &BondRequest,
+        idempotency_key: Option<&str>,
+    ) -> Result<FullPaymentBody, ClientError> {
+        self.post(name, "stake/bond", body, idempotency_key).await
+    }
+
+    /// Starts the unbonding period by `POST /v1/wallets/{name}/stake/unbond`.
+    pub async fn unbond_stake(
+        &self,
+        name: &str,
+        body: &UnbondRequest,
+        idempotency_key: Option<&str>,
+    ) -> Result<FullPaymentBody, ClientError> {
+        self.post(name, "stake/unbond", body, idempotency_key).await
+    }
+
+    /// Moves delegations or votes by `POST /v1/wallets/{name}/stake/redelegate`.
+    pub async fn redelegate(
+        &self,
+        name: &str,
+        body: &RedelegateStake,
+        idempotency_key: Option<&str>,
+    ) -> Result<FullPaymentBody, ClientError> {
+        self.post(name, "stake/redelegate", body, idempotency_key)
+            .await
+    }
+
+    /// Registers a key again by `POST /v1/wallets/{name}/stake/renew`.
+    pub async fn renew(
+        &self,
+        name: &str,
+        body: &RenewStake,
+        idempotency_key: Option<&str>,
+    ) -> Result<FullPaymentBody, ClientError> {
+        self.post(name, "stake/renew", body, idempotency_key).await
+    }
+
+    /// Builds the PSBTs of an operation by `POST /v1/wallets/{name}/stake/psbts`.
+    pub async fn draft_stake(
+        &self,
+        name: &str,
+        body: &CreateStakePsbts,
+        idempotency_key: Option<&str>,
+    ) -> Result<StakePsbts, ClientError> {
+        self.post(name, "stake/psbts", body, idempotency_key).await
     }
 }

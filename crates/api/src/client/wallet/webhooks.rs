@@ -1,12 +1,11 @@
 //! The webhooks of a wallet.
 
 use reqwest::Method;
-use serde_json::json;
 
 use super::WalletClient;
 use crate::client::ClientError;
 use crate::explorer::{Delivery, DeliveryPage};
-use crate::wallet::{WalletWebhook, WalletWebhookPage};
+use crate::wallet::{AddWalletWebhook, WalletWebhook, WalletWebhookPage};
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
@@ -18,9 +17,11 @@ impl WalletClient {
         url: &str,
         confirmations: Option<u32>,
     ) -> Result<WalletWebhook, ClientError> {
-        let path = ["v1", "wallets", name, "webhooks"];
-        let body = json!({"url": url, "confirmations": confirmations});
-        self.http.json(self.http.post(&path, &body)).await
+        let body = AddWalletWebhook {
+            confirmations,
+            ..AddWalletWebhook::new(url)
+        };
+        self.create_webhook(name, &body, None).await
     }
 
     /// Lists a wallet's webhooks.
@@ -100,5 +101,15 @@ impl WalletClient {
         self.http
             .empty(self.http.request(Method::DELETE, &path, &[]))
             .await
+    }
+
+    /// Adds a webhook with any options by `POST /v1/wallets/{name}/webhooks`.
+    pub async fn create_webhook(
+        &self,
+        name: &str,
+        body: &AddWalletWebhook,
+        idempotency_key: Option<&str>,
+    ) -> Result<WalletWebhook, ClientError> {
+        self.post(name, "webhooks", body, idempotency_key).await
     }
 }

@@ -2,8 +2,8 @@
 
 use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_api::wallet::{
-    CreatePayment, CreateWallet, DelegateStake, FeeBumpKind, MendPayment, Recipient, UnbondStake,
-    UnlockWallet, WithdrawStake,
+    CreateWallet, DelegateStake, FeeBumpKind, MendPayment, PaymentRequest, Recipient,
+    UnbondRequest, UnlockWallet, WithdrawStake,
 };
 use synod_api::{AmountSat, HashHex, WalletClient};
 use synod_service::ApiError;
@@ -88,15 +88,16 @@ async fn pay(
     amount_sat: AmountSat,
 ) -> Result<HashHex, ApiError> {
     let address = wallets.wallet(payee).await?.first_address;
-    let payment = CreatePayment {
-        recipients: vec![Recipient {
-            address,
-            amount_sat,
-        }],
-        unconfirmed: true,
-        ..CreatePayment::default()
-    };
-    Ok(wallets.pay(payer, &payment, None).await?.txid)
+    let mut payment = PaymentRequest::new(vec![Recipient {
+        address,
+        amount_sat,
+    }]);
+    payment.unconfirmed = true;
+    Ok(wallets
+        .send_payment(payer, &payment, None)
+        .await?
+        .payment
+        .txid)
 }
 
 /// Creates, names and funds the wallets that do not exist yet.
@@ -163,11 +164,9 @@ async fn stake(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), 
             wallets.delegate(wallet, &stake, None).await?
         }
         "unbond" => {
-            let stake = UnbondStake {
-                outputs,
-                ..UnbondStake::default()
-            };
-            wallets.unbond(wallet, &stake, None).await?
+            let mut stake = UnbondRequest::default();
+            stake.outputs = outputs;
+            wallets.unbond_stake(wallet, &stake, None).await?.payment
         }
         "withdraw" => {
             let stake = WithdrawStake {

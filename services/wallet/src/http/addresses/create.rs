@@ -1,7 +1,7 @@
 //! `POST /v1/wallets/{name}/addresses`.
 
 use axum::{extract::State, http::StatusCode};
-use synod_api::wallet::AddressBody;
+use synod_api::wallet::{AddressBody, AddressRequest};
 use synod_service::{ApiError, Json, Path};
 
 use crate::{
@@ -11,18 +11,6 @@ use crate::{
     idempotency::Key,
     problems::{AddressProblem, LabelProblem, WalletProblem},
 };
-
-/// Requests an address: `POST /v1/wallets/{name}/addresses`.
-// The type of this name in `synod-api` cannot get new fields.
-#[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct NewAddress {
-    /// Its label. An address with a label is never the wallet's `first_address`.
-    #[schema(max_length = 255)]
-    label: Option<String>,
-    /// The lowest `index` that it may have. The wallet watches all lower addresses from now on, and never issues them.
-    min_index: Option<u32>,
-}
 
 /// Generate a new receiving address
 ///
@@ -35,7 +23,7 @@ pub(crate) struct NewAddress {
     tag = "wallets",
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name.")),
-    request_body = NewAddress,
+    request_body = AddressRequest,
     responses(
         (status = 201, description = "The address.", body = AddressBody),
         WalletProblem,
@@ -47,7 +35,7 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     key: Key,
     Path(name): Path<String>,
-    Json(body): Json<NewAddress>,
+    Json(body): Json<AddressRequest>,
 ) -> Result<(StatusCode, Json<AddressBody>), ApiError> {
     let label = label(body.label)?;
     let wallet = state.wallets.find(&name).await?;

@@ -1,16 +1,15 @@
 //! `POST /v1/wallets/{name}/coins/consolidate`.
 
 use axum::{extract::State, http::StatusCode};
-use serde::Deserialize;
+use synod_api::wallet::{ConsolidateCoins, ConsolidationReport};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::{
     bitcoin::Amount,
     psbt::Overrides,
     wallet::{Consolidation, MAX_NAMED_COINS},
 };
-use synod_wallet_hot::hot::{ConsolidationReport, ConsolidationRun};
+use synod_wallet_hot::hot::ConsolidationRun;
 use tokio::time::{Instant, sleep_until};
-use utoipa::ToSchema;
 
 use crate::{
     AppState, OpenWallet, WalletsError,
@@ -22,25 +21,6 @@ use crate::{
 
 /// The most PSBTs of one response; each has up to 4 MiB.
 const MAX_PSBTS: usize = 10;
-
-/// Merges coins: `POST /v1/wallets/{name}/coins/consolidate`.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ConsolidateCoins {
-    /// Merges only coins below this amount.
-    below_sat: Option<u64>,
-    /// The fee rate in sat/vB; the network's estimate, when absent.
-    fee_rate_sat_vb: Option<f64>,
-    /// The most coins in one transaction; 1000, when absent.
-    #[schema(minimum = 2, maximum = 1000)]
-    max_inputs: Option<usize>,
-    /// Returns up to 10 unsigned PSBTs instead of sending; needs no keys.
-    #[serde(default)]
-    psbt: bool,
-    /// Returns only the totals, and changes nothing.
-    #[serde(default)]
-    dry_run: bool,
-}
 
 /// Consolidate coins
 ///

@@ -4,7 +4,7 @@ use axum::{
     extract::State,
     response::{IntoResponse, Response},
 };
-use synod_api::wallet::PsbtBody;
+use synod_api::wallet::{PaymentRequest, PsbtBody};
 use synod_service::{ApiError, Path};
 
 use crate::{
@@ -12,14 +12,14 @@ use crate::{
     bodies::draft_body,
     dry_run::{SpendBody, preview},
     error::of_hot,
-    http::payments::CreatePayment,
+    http::payments::{stored_request, terms},
     idempotency::Key,
     problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
 };
 
 /// Requests an unsigned payment: `POST /v1/wallets/{name}/psbts`.
 #[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
-pub(crate) struct CreatePsbt(#[schema(inline)] CreatePayment);
+pub(crate) struct CreatePsbt(#[schema(inline)] PaymentRequest);
 
 /// Create an unsigned PSBT
 ///
@@ -48,10 +48,9 @@ pub(crate) async fn create(
     SpendBody(CreatePsbt(body), is_dry_run): SpendBody<CreatePsbt>,
 ) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
-    let request = body.request(key.as_ref().map(|key| key.id.clone()))?;
+    let request = stored_request(&body, key.as_ref().map(|key| key.id.clone()))?;
     wallet.refresh(explorer).await?;
-    let mut order = body
-        .terms(&wallet, explorer)
+    let mut order = terms(&body, &wallet, explorer)
         .await?
         .order()
         .with_request(request);

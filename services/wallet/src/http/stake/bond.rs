@@ -1,18 +1,14 @@
 //! `POST /v1/wallets/{name}/stake/bond`.
 
 use axum::{extract::State, http::HeaderMap, response::Response};
-use synod_api::wallet::FullPaymentBody;
+use synod_api::wallet::{BondRequest, FullPaymentBody};
 use synod_service::{ApiError, Path, Query};
 
 use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{
-        StakeQuery,
-        bodies::{BondStake, StakeBody as _},
-        submit,
-    },
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Bond coins to a sealing key
@@ -30,7 +26,7 @@ use crate::{
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
         StakeQuery,
     ),
-    request_body = BondStake,
+    request_body = BondRequest,
     responses(
         (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
         (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
@@ -43,7 +39,7 @@ pub(crate) async fn bond(
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
-    SpendBody(body, is_dry_run): SpendBody<BondStake>,
+    SpendBody(body, is_dry_run): SpendBody<BondRequest>,
 ) -> Result<Response, ApiError> {
     submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
 }

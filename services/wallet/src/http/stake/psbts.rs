@@ -5,7 +5,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
-use synod_api::wallet::PsbtBody;
+use synod_api::wallet::{CreateStakePsbts, StakePsbts};
 use synod_service::{ApiError, Json, Path, Query};
 
 use crate::{
@@ -14,19 +14,8 @@ use crate::{
     dry_run::SpendBody,
     idempotency::Key,
     problems::{StakeProblem, WalletProblem},
-    stake::{
-        StakeQuery,
-        bodies::{CreateStakePsbts, StakeBody as _},
-        draft, submit,
-    },
+    stake::{StakeQuery, bodies::StakeBody as _, draft, submit},
 };
-
-/// The PSBTs of a stake operation.
-#[derive(serde::Serialize, utoipa::ToSchema)]
-pub(crate) struct StakePsbts {
-    /// One PSBT, or for a withdrawal as many as it takes.
-    psbts: Vec<PsbtBody>,
-}
 
 /// Create the unsigned PSBTs of a stake operation
 ///
@@ -62,5 +51,5 @@ pub(crate) async fn create_psbts(
         let (_, Json(psbt)) = draft_body(&review)?;
         psbts.push(psbt);
     }
-    Ok((StatusCode::CREATED, Json(StakePsbts { psbts })).into_response())
+    Ok((StatusCode::CREATED, Json(StakePsbts::new(psbts))).into_response())
 }

@@ -1,18 +1,14 @@
 //! `POST /v1/wallets/{name}/stake/redelegate`.
 
 use axum::{extract::State, http::HeaderMap, response::Response};
-use synod_api::wallet::FullPaymentBody;
+use synod_api::wallet::{FullPaymentBody, RedelegateStake};
 use synod_service::{ApiError, Path, Query};
 
 use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{
-        StakeQuery,
-        bodies::{RedelegateStake, StakeBody as _},
-        submit,
-    },
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Move delegations or votes to another key

@@ -1,18 +1,14 @@
 //! `POST /v1/wallets/{name}/stake/renew`.
 
 use axum::{extract::State, http::HeaderMap, response::Response};
-use synod_api::wallet::FullPaymentBody;
+use synod_api::wallet::{FullPaymentBody, RenewStake};
 use synod_service::{ApiError, Path, Query};
 
 use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{
-        StakeQuery,
-        bodies::{RenewStake, StakeBody as _},
-        submit,
-    },
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Unjail a key, or change its commission

@@ -1,18 +1,14 @@
 //! `POST /v1/wallets/{name}/stake/unbond`.
 
 use axum::{extract::State, http::HeaderMap, response::Response};
-use synod_api::wallet::FullPaymentBody;
+use synod_api::wallet::{FullPaymentBody, UnbondRequest};
 use synod_service::{ApiError, Path, Query};
 
 use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{
-        StakeQuery,
-        bodies::{StakeBody as _, UnbondStake},
-        submit,
-    },
+    stake::{StakeQuery, bodies::StakeBody as _, submit},
 };
 
 /// Start unbonding stake
@@ -31,7 +27,7 @@ use crate::{
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
         StakeQuery,
     ),
-    request_body = UnbondStake,
+    request_body = UnbondRequest,
     responses(
         (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
         (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
@@ -44,7 +40,7 @@ pub(crate) async fn unbond(
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
-    SpendBody(body, is_dry_run): SpendBody<UnbondStake>,
+    SpendBody(body, is_dry_run): SpendBody<UnbondRequest>,
 ) -> Result<Response, ApiError> {
     submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
 }

@@ -1,11 +1,9 @@
 //! `POST /v1/wallets/{name}/rescan`.
 
 use axum::extract::State;
-use serde::Deserialize;
-use synod_api::wallet::WalletBody;
+use synod_api::wallet::{RescanWallet, WalletBody};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::psbt::RECOVERY_GAP;
-use utoipa::ToSchema;
 
 use crate::{
     AppState,
@@ -15,15 +13,6 @@ use crate::{
 
 /// The largest gap limit, which keeps a scan within the request timeout.
 const MAX_GAP: u32 = 10_000;
-
-/// Options of a rescan.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct RescanWallet {
-    /// The unused addresses in a row after which the scan stops; 500 by default.
-    #[schema(minimum = 1, maximum = 10_000)]
-    gap_limit: Option<u32>,
-}
 
 /// Rescan a wallet
 ///
