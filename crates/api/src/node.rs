@@ -27,7 +27,8 @@ mod validator_details;
 mod validator_history;
 
 pub use block::{
-    BlockBody, BlockTransactions, FinalityProof, HeaderBody, SubmitBlock, SubmitStatus,
+    BlockBody, BlockTransactions, FinalityProof, FullFinalityProof, HeaderBody, SubmitBlock,
+    SubmitStatus,
 };
 pub use chain::{
     BlockProduction, BlockRef, ChainStatus, ChainTip, ChainTips, Finalized, HeaderPage,

@@ -101,6 +101,7 @@ async fn share_state(
     }
     let state = AppState::new(Parts {
         payout_warning,
+        member_history: Default::default(),
         monitor: Monitor::new(&opened.spec, certificates, had_peer),
         coin_stats: CoinStatsIndex::new(opened.reader.clone(), &config.data),
         snapshot: validate_snapshot::load(&opened.reader).await?,

@@ -9,7 +9,7 @@ mod events;
 mod evidence;
 mod fees;
 mod finality;
-mod members;
+pub(crate) mod members;
 mod mempool;
 mod mining;
 mod outputs;

@@ -39,6 +39,8 @@ pub struct Parts {
     pub peers: Arc<PeerNetwork<GossipAdapter>>,
     /// The events of `/v1/events`.
     pub events: EventLog,
+    /// The membership changes that have been read from the chain.
+    pub(crate) member_history: crate::http::members::history::SharedScan,
     /// Templates that miners work on.
     pub templates: Templates,
     /// The first extra nonce of blocks that the node mines itself; random where there is none.

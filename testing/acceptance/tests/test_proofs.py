@@ -109,6 +109,10 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
         put("after")
         assert "took effect" in check("after")
     assert "took effect" in check("before")
+    person.json("record", "get", "cargo", "after", "--proof", "proof.json", "--force")
+    block = json.loads((person.folder / "proof.json").read_text())["proof"]["write"]["finality"]["hash"]
+    (person.folder / "final.json").write_text(get(f"{network.node()}/v1/blocks/{block}/finality").text)
+    assert "is final" in person.run("synod-node", "check-finality", "--network", str(data / "network.toml"), "final.json")
     put("swap", conditions=[{"key": "swap", "version": None}])
     assert check("swap").startswith("inclusion only")
     check("swap", "--require-effect", code=3)

@@ -116,3 +116,26 @@ pub struct FinalityProof {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<super::CertificateBody>,
 }
+
+/// A proof of finality with the membership changes before it: `GET /v1/blocks/{hash}/finality`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FullFinalityProof {
+    /// The proof.
+    #[serde(flatten)]
+    pub finality: FinalityProof,
+    /// The changes that lead from the chain spec's members to those who signed the certificate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub member_changes: Vec<super::DecidedChange>,
+}
+
+impl FullFinalityProof {
+    /// Adds the membership changes to a proof.
+    #[must_use]
+    pub fn new(finality: FinalityProof, member_changes: Vec<super::DecidedChange>) -> Self {
+        Self {
+            finality,
+            member_changes,
+        }
+    }
+}

@@ -1,12 +1,11 @@
 //! The members of a permissioned network.
 
 mod change;
-mod history;
+pub(crate) mod history;
 mod list;
 mod votes;
 mod withdraw;
 
-use axum::Extension;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -19,7 +18,6 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(list::list_members))
         .routes(routes!(votes::list_votes))
         .routes(routes!(history::list_history))
-        .layer(Extension(history::SharedScan::default()))
 }
 
 /// Returns the routes that need the operator's token.

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use synod_api::HexBytes;
-use synod_api::node::FinalityProof;
+use synod_api::node::{DecidedChange, FinalityProof, FullFinalityProof};
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
 use synod_node_core::{TrustedMembers, check_certified};
-use synod_primitives::{BlockHash, Header};
-use synod_seal::{Certificate, SealKey};
+use synod_primitives::{BlockHash, Header, Height};
+use synod_seal::{ApprovedChange, Certificate, SealKey};
 
 use crate::config::NodeConfig;
 
@@ -24,14 +24,15 @@ const MAX_BYTES: u64 = 1 << 20;
 /// The file is none, or what it holds proves nothing under the network of the configuration.
 pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
     let checked = read_response(file, MAX_BYTES).and_then(|text| {
-        let response =
+        let response: FullFinalityProof =
             serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
+        let changes = decode_changes(&response.member_changes)?;
         verify(
             &config.spec()?,
             named_members(config)?
                 .as_deref()
-                .map_or(TrustedMembers::FromSpec(&[]), TrustedMembers::Named),
-            &response,
+                .map_or(TrustedMembers::FromSpec(&changes), TrustedMembers::Named),
+            &response.finality,
         )
     });
     checked.with_context(|| file.display().to_string())
@@ -59,6 +60,15 @@ pub(super) fn named_members(config: &NodeConfig) -> Result<Option<Vec<SealKey>>>
     Ok((!members.is_empty()).then_some(members))
 }
 
+pub(super) fn decode_changes(changes: &[DecidedChange]) -> Result<Vec<(Height, ApprovedChange)>> {
+    let decode = |change: &DecidedChange| {
+        let approved = ApprovedChange::decode(change.approved.as_bytes())
+            .context("a membership change is malformed")?;
+        Ok((Height(change.height), approved))
+    };
+    changes.iter().map(decode).collect()
+}
+
 pub(super) fn decode_header(bytes: &HexBytes) -> Result<Header> {
     let bytes = bytes.as_bytes().try_into().ok();
     Ok(Header::decode(bytes.context("a header has 80 bytes")?))
@@ -82,6 +92,11 @@ pub(super) fn verify(
     response: &FinalityProof,
 ) -> Result<String> {
     check_engine(spec, response)?;
+    ensure!(
+        spec.consensus.engine.kind().has_members,
+        "finality under {} cannot be verified offline, only under bft, raft and paxos; request GET /v1/finality from a node that you trust",
+        response.engine
+    );
     let certificate = Certificate::decode(response.proof.as_bytes())
         .context("the response has no certificate: request it again shortly")?;
     let headers = response.certificate.iter().flat_map(|it| &it.headers);

@@ -10,14 +10,13 @@ use synod_api::HashHex;
 use synod_api::records::{FullRecord, Record, RecordProof};
 use synod_chainspec::ChainSpec;
 use synod_node_core::TrustedMembers;
-use synod_primitives::Height;
 use synod_records::Payload;
 use synod_script::{Address, Network};
-use synod_seal::{ApprovedChange, SealKey};
+use synod_seal::SealKey;
 
 use self::inclusion::Included;
 pub use self::report::{Effect, Report};
-use super::check_finality::{named_members, read_response};
+use super::check_finality::{decode_changes, named_members, read_response};
 use crate::config::NodeConfig;
 
 /// The most bytes of a response: two previous transactions as large as a block, in hex, and the rest.
@@ -46,12 +45,7 @@ fn check(
     response: &FullRecord,
 ) -> Result<Report> {
     let record = &response.record;
-    let mut changes = Vec::new();
-    for change in &response.member_changes {
-        let approved = ApprovedChange::decode(change.approved.as_bytes())
-            .context("a membership change is malformed")?;
-        changes.push((Height(change.height), approved));
-    }
+    let changes = decode_changes(&response.member_changes)?;
     let from_spec = TrustedMembers::FromSpec(&changes);
     let members = members.map_or(from_spec, TrustedMembers::Named);
     let RecordProof { write, grant } = record

@@ -1,12 +1,13 @@
 //! `GET /v1/blocks/{hash}/finality`.
 
 use axum::extract::State;
-use synod_api::node::FinalityProof;
+use synod_api::node::{FinalityProof, FullFinalityProof};
 use synod_api::{HashHex, HexBytes};
 use synod_service::{ApiError, Json, Path};
 
 use super::{certificate, load};
 use crate::http::error;
+use crate::http::members::history::decided_changes;
 use crate::http::problems::ProofProblem;
 use crate::state::AppState;
 
@@ -22,14 +23,14 @@ use crate::state::AppState;
                    signatures on the last block are still in transit.",
     params(("hash" = HashHex, Path, description = "The block's hash", example = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206")),
     responses(
-        (status = 200, description = "The proof", body = FinalityProof),
+        (status = 200, description = "The proof", body = FullFinalityProof),
         ProofProblem,
     )
 )]
 pub(crate) async fn get_finality(
     State(state): State<AppState>,
     Path(hash): Path<HashHex>,
-) -> Result<Json<FinalityProof>, ApiError> {
+) -> Result<Json<FullFinalityProof>, ApiError> {
     let located = load::by_hash(&state, hash).await?;
     let height = located.record.height;
     let found = state
@@ -44,21 +45,25 @@ pub(crate) async fn get_finality(
         Some(_) if is_decided => certificate::find(&state, block).await?,
         _ => None,
     };
-    match found {
-        Some((_, proof)) => Ok(Json(FinalityProof {
-            hash,
-            height: height.0,
-            engine: engine.name.to_owned(),
-            proof: match &certificate {
-                Some((certificate, _)) => HexBytes::from(&certificate.encode()[..]),
-                None if is_decided => HexBytes::default(),
-                None => HexBytes::from(&proof[..]),
-            },
-            certificate: certificate.map(|(_, body)| body),
-        })),
-        None => {
-            let detail = format!("The block at {height} is not final.");
-            Err(ProofProblem::NotFinal.error(detail))
-        }
+    let Some((_, proof)) = found else {
+        let detail = format!("The block at {height} is not final.");
+        return Err(ProofProblem::NotFinal.error(detail));
+    };
+    let mut changes = Vec::new();
+    if let Some((certificate, _)) = &certificate {
+        changes = decided_changes(&state).await?;
+        changes.retain(|change| change.height < certificate.height.0);
     }
+    let finality = FinalityProof {
+        hash,
+        height: height.0,
+        engine: engine.name.to_owned(),
+        proof: match &certificate {
+            Some((certificate, _)) => HexBytes::from(&certificate.encode()[..]),
+            None if is_decided => HexBytes::default(),
+            None => HexBytes::from(&proof[..]),
+        },
+        certificate: certificate.map(|(_, body)| body),
+    };
+    Ok(Json(FullFinalityProof::new(finality, changes)))
 }

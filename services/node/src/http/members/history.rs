@@ -1,8 +1,5 @@
 //! `GET /v1/members/history`.
 
-use std::sync::Arc;
-
-use axum::Extension;
 use axum::extract::State;
 use synod_api::node::{DecidedChange, MemberHistory};
 use synod_primitives::{Header, Height};
@@ -27,7 +24,7 @@ pub(crate) struct Scan {
     changes: Vec<DecidedChange>,
 }
 
-pub(crate) type SharedScan = Arc<Mutex<Scan>>;
+pub(crate) type SharedScan = Mutex<Scan>;
 
 /// Lists the decided membership changes.
 #[utoipa::path(
@@ -44,10 +41,15 @@ pub(crate) type SharedScan = Arc<Mutex<Scan>>;
 )]
 pub(crate) async fn list_history(
     State(state): State<AppState>,
-    Extension(scan): Extension<SharedScan>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<MemberHistory>>, ApiError> {
-    let overview = overview(&state).await?;
+    let page = query.select(decided_changes(&state).await?, ALL, |change| change.height)?;
+    Ok(Json(page.into_body(MemberHistory::new)))
+}
+
+/// Returns all decided changes, oldest first.
+pub(crate) async fn decided_changes(state: &AppState) -> Result<Vec<DecidedChange>, ApiError> {
+    let overview = overview(state).await?;
     // The engine counts a recovery as a change.
     let recoveries = state
         .spec
@@ -56,7 +58,7 @@ pub(crate) async fn list_history(
         .filter(|recovery| recovery.height <= overview.at.height)
         .count();
     let decided = (overview.changes as usize).saturating_sub(recoveries);
-    let mut scan = scan.lock().await;
+    let mut scan = state.member_history.lock().await;
     while scan.changes.len() < decided {
         let hashes = state
             .reader
@@ -77,8 +79,7 @@ pub(crate) async fn list_history(
             scan.next_height += 1;
         }
     }
-    let page = query.select(scan.changes.iter().cloned(), ALL, |change| change.height)?;
-    Ok(Json(page.into_body(MemberHistory::new)))
+    Ok(scan.changes.clone())
 }
 
 fn decode_change(height: u32, header: Header, proof: &[u8]) -> Option<DecidedChange> {
