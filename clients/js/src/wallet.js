@@ -47,12 +47,13 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * A new address; payments to it carry its label.
+   * A new address; payments to it carry its label. `minIndex` keeps it unique after a restore.
    * @param {string} [label]
+   * @param {{ minIndex?: number }} [options]
    * @returns {Promise<string>}
    */
-  async newAddress(label) {
-    return (await this.call('POST', '/addresses', { label })).address;
+  async newAddress(label, options = {}) {
+    return (await this.call('POST', '/addresses', { label, min_index: checkOptions(options, 'minIndex').minIndex })).address;
   }
 
   /**
@@ -72,13 +73,27 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Pays an address.
+   * Pays an address. `restored` repeats a request that a restored wallet may have paid.
    * @param {string} address
    * @param {number} amountSat
-   * @param {SpendOptions & { label?: string }} [options]
+   * @param {SpendOptions & { label?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
    */
   pay(address, amountSat, options = {}) {
-    return this.#spend('/payments', { recipients: [{ address, amount_sat: amountSat }], label: options.label }, options, 'label');
+    const body = { recipients: [{ address, amount_sat: amountSat }], label: options.label, metadata: options.metadata };
+    const query = options.restored === undefined ? '' : `?restored=${options.restored}`;
+    return this.#spend(`/payments${query}`, body, options, 'label', 'metadata', 'restored');
+  }
+
+  /**
+   * The transaction that `pay` would build. Nothing is reserved or sent.
+   * @param {string} address
+   * @param {number} amountSat
+   * @param {{ feeRate?: number }} [options]
+   * @returns {Promise<schemas.SpendPreview>}
+   */
+  async previewPayment(address, amountSat, options = {}) {
+    const { feeRate } = checkOptions(options, 'feeRate');
+    return this.call('POST', '/payments', { recipients: [{ address, amount_sat: amountSat }], fee_rate_sat_vb: feeRate, dry_run: true });
   }
 
   /**
@@ -247,6 +262,40 @@ class Wallet extends WebhookService {
   }
 
   /**
+   * Its encrypted backup, in Base64.
+   * @param {string} passphrase
+   * @returns {Promise<string>}
+   */
+  async backup(passphrase) {
+    return (await this.call('POST', '/backup', { passphrase })).backup;
+  }
+
+  /**
+   * Creates the wallet of this name from a backup.
+   * @param {string} backup
+   * @param {string} passphrase
+   */
+  async restore(backup, passphrase) {
+    await this.call('POST', '/restore', { backup, passphrase });
+  }
+
+  /**
+   * Lets it sign.
+   * @param {string} passphrase
+   */
+  async unlock(passphrase) {
+    await this.call('POST', '/unlock', { passphrase });
+  }
+
+  /**
+   * Confirms that all requests since its backup were repeated; its payout queue then pays again.
+   * @returns {Promise<schemas.PayoutQueue>}
+   */
+  finishReconciliation() {
+    return this.call('PUT', '/payout-queue?reconciled=true');
+  }
+
+  /**
    * Its stake, under pos and dpos.
    * @returns {Promise<schemas.WalletStakeReport>}
    */
@@ -277,12 +326,26 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Starts the unbonding period of its stake with a key.
+   * Starts the unbonding period of its stake with a key, or of a part of it.
+   * @param {string} delegate
+   * @param {SpendOptions & { amountSat?: number }} [options]
+   */
+  async unbond(delegate, options = {}) {
+    // JSON would turn NaN into null, which unbonds everything.
+    if (typeof options.amountSat === 'number' && !Number.isFinite(options.amountSat)) {
+      throw new TypeError('amountSat must be a finite number');
+    }
+    return this.#spend('/stake/unbond', { delegate, amount_sat: options.amountSat }, options, 'amountSat');
+  }
+
+  /**
+   * Moves its delegations from one key to another.
+   * @param {string} from
    * @param {string} delegate
    * @param {SpendOptions} [options]
    */
-  unbond(delegate, options = {}) {
-    return this.#spend('/stake/unbond', { delegate }, options);
+  redelegate(from, delegate, options = {}) {
+    return this.#spend('/stake/redelegate', { from, delegate }, options);
   }
 
   /**

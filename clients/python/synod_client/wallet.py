@@ -24,6 +24,7 @@ if TYPE_CHECKING:
         PayoutBatch,
         PayoutQueue,
         RecordWrite,
+        SpendPreview,
         SpentContract,
         WalletStakeReport,
         WalletWebhook,
@@ -34,8 +35,12 @@ if TYPE_CHECKING:
 WALLET_PASSPHRASE = "a wallet for tests"
 
 
+def _given(**fields: object) -> dict[str, object]:
+    return {name: value for name, value in fields.items() if value is not None}
+
+
 def _query(**filters: str | None) -> str:
-    return urllib.parse.urlencode({name: value for name, value in filters.items() if value is not None})
+    return urllib.parse.urlencode(_given(**filters))
 
 
 class Wallet(WebhookService):
@@ -51,9 +56,9 @@ class Wallet(WebhookService):
         self.name = name
         self._service = Service(url, token)
 
-    def new_address(self, label: str | None = None) -> str:
-        """A new address; payments to it carry its label."""
-        return str(self.call("POST", "/addresses", {"label": label})["address"])
+    def new_address(self, label: str | None = None, *, min_index: int | None = None) -> str:
+        """A new address; payments to it carry its label. `min_index` keeps it unique after a restore."""
+        return str(self.call("POST", "/addresses", {"label": label, **_given(min_index=min_index)})["address"])
 
     def balance(self) -> FullBalance:
         """Its balance."""
@@ -64,11 +69,27 @@ class Wallet(WebhookService):
         return list(self.items("/coins"))
 
     def pay(
-        self, address: str, amount_sat: int, *, fee_rate: float | None = None, label: str | None = None, idempotency_key: str | None = None
+        self,
+        address: str,
+        amount_sat: int,
+        *,
+        fee_rate: float | None = None,
+        label: str | None = None,
+        metadata: Mapping[str, str] | None = None,
+        restored: bool | None = None,
+        idempotency_key: str | None = None,
     ) -> str:
-        """Pays an address."""
-        body = {"recipients": [{"address": address, "amount_sat": amount_sat}], "label": label}
-        return self._spend("/payments", body, fee_rate, idempotency_key)
+        """Pays an address. `restored` repeats a request that a restored wallet may have paid."""
+        body: dict[str, object] = {"recipients": [{"address": address, "amount_sat": amount_sat}], "label": label}
+        if metadata:
+            body["metadata"] = dict(metadata)
+        query = "" if restored is None else f"?restored={str(restored).lower()}"
+        return self._spend("/payments" + query, body, fee_rate, idempotency_key)
+
+    def preview_payment(self, address: str, amount_sat: int, *, fee_rate: float | None = None) -> SpendPreview:
+        """The transaction that `pay` would build. Nothing is reserved or sent."""
+        body = {"recipients": [{"address": address, "amount_sat": amount_sat}], "fee_rate_sat_vb": fee_rate, "dry_run": True}
+        return cast("SpendPreview", self.call("POST", "/payments", body))
 
     def payment(self, txid: str) -> FullWalletPayment:
         """A payment that it sent or received."""
@@ -169,6 +190,22 @@ class Wallet(WebhookService):
             if (after := page["next_cursor"]) is None:
                 return events
 
+    def backup(self, passphrase: str) -> str:
+        """Its encrypted backup, in Base64."""
+        return str(self.call("POST", "/backup", {"passphrase": passphrase})["backup"])
+
+    def restore(self, backup: str, passphrase: str) -> None:
+        """Creates the wallet of this name from a backup."""
+        self.call("POST", "/restore", {"backup": backup, "passphrase": passphrase})
+
+    def unlock(self, passphrase: str) -> None:
+        """Lets it sign."""
+        self.call("POST", "/unlock", {"passphrase": passphrase})
+
+    def finish_reconciliation(self) -> PayoutQueue:
+        """Confirms that all requests since its backup were repeated; its payout queue then pays again."""
+        return cast("PayoutQueue", self.call("PUT", "/payout-queue?reconciled=true"))
+
     def stake(self) -> WalletStakeReport:
         """Its stake, under pos and dpos."""
         return cast("WalletStakeReport", self.call("GET", "/stake"))
@@ -193,9 +230,13 @@ class Wallet(WebhookService):
         """Delegates coins to a registered key, or votes for it."""
         return self._spend("/stake/delegate", {"delegate": delegate, "amount_sat": amount_sat}, None, idempotency_key)
 
-    def unbond(self, delegate: str, *, idempotency_key: str | None = None) -> str:
-        """Starts the unbonding period of its stake with a key."""
-        return self._spend("/stake/unbond", {"delegate": delegate}, None, idempotency_key)
+    def unbond(self, delegate: str, *, amount_sat: int | None = None, idempotency_key: str | None = None) -> str:
+        """Starts the unbonding period of its stake with a key, or of a part of it."""
+        return self._spend("/stake/unbond", _given(delegate=delegate, amount_sat=amount_sat), None, idempotency_key)
+
+    def redelegate(self, old: str, new: str, *, idempotency_key: str | None = None) -> str:
+        """Moves its delegations from one key to another."""
+        return self._spend("/stake/redelegate", {"from": old, "delegate": new}, None, idempotency_key)
 
     def withdraw(self, *outputs: str, idempotency_key: str | None = None) -> str:
         """Returns stake outputs to the balance; by default all whose unbonding period is over."""

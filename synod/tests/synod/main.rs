@@ -17,6 +17,7 @@ mod documents;
 mod engines;
 mod ephemeral;
 mod examples;
+mod exchange;
 mod failover;
 mod faucet;
 mod faults;

@@ -134,8 +134,8 @@ def test_a_repeated_payment_has_its_current_state(network):
 def test_a_misspelled_filter_of_an_account_list_is_refused(network, items):
     wallet = network.endpoints["wallet"]
     url, headers = f"{wallet['url']}/v1/wallets/faucet/{items}", bearer(wallet["token"])
-    refused = get(f"{url}?status=confirmed", headers=headers)
-    assert (refused.status, refused.json["field"]) == (400, "status")
+    refused = get(f"{url}?stat=confirmed", headers=headers)
+    assert (refused.status, refused.json["field"]) == (400, "stat")
     assert "`state`" in refused.json["hint"]
     assert get(f"{url}?state=confirmed&limit=1", headers=headers).status == 200
 

@@ -3,13 +3,15 @@
 import base64
 import hashlib
 import json
+import subprocess
 
 import pytest
+import synod_client
 from embit.psbt import PSBT, OutputScope
 from embit.script import Script, address_to_scriptpubkey
 from embit.transaction import TransactionOutput
 
-from network import SOMEBODY, Network, Person, bearer, get, post
+from network import PATIENCE_S, SOMEBODY, Network, Person, bearer, get, post, program
 
 
 @pytest.fixture(scope="module")
@@ -116,3 +118,14 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
     put("swap", conditions=[{"key": "swap", "version": None}])
     assert check("swap").startswith("inclusion only")
     check("swap", "--require-effect", code=3)
+
+
+def test_check_finality_says_that_it_cannot_verify_a_proof_of_stake(tmp_path):
+    options = "--nodes 1 --engine pos --validators 1 --mine manual"
+    with synod_client.Network.up(tmp_path, *options.split()) as staked:
+        block = staked.mine(40)[0]
+        proof = get(f"{staked.endpoints['nodes'][0]['url']}/v1/blocks/{block}/finality")
+    command = [program("synod-node"), "check-finality", "--network", tmp_path / "data/network.toml", "-"]
+    done = subprocess.run(command, input=proof.text, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert (proof.status, done.returncode) == (200, 1)
+    assert "finality under pos cannot be verified offline" in done.stderr

@@ -1,0 +1,133 @@
+"""Query parameters are applied, refused or reported, and new routes spell their names as docs/api.md says."""
+
+import json
+import re
+
+import pytest
+from api_client import operations, resolve
+from network import ROOT, SOMEBODY, bearer, request
+from synod_client import Network
+
+PAYMENT = {"recipients": [{"address": SOMEBODY, "amount_sat": 5000}]}
+ALICE = "/v1/wallets/alice"
+RELEASED_SPELLINGS = {
+    *((path, "from") for path in ("/p2p/v1/member", "/v1/chain/blocks", "/v1/chain/headers", "/v1/test-wallets/{name}/journal")),
+    *((path, "before") for path in ("/v1/reorgs", "/v1/webhooks/{id}/deliveries", "/v1/wallets/{name}/webhooks/{id}/deliveries")),
+}
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory):
+    options = "--test --nodes 1 --engine pos --validators 1 --wallet alice=50btc"
+    with Network.up(tmp_path_factory.mktemp("queries"), *options.split()) as network:
+        yield network
+
+
+def send(network, line, body=None, **headers):
+    method, service, path = line.split()
+    endpoint = network.endpoints["nodes"][0] if service == "node" else network.endpoints[service]
+    return request(method, endpoint["url"] + path, body, bearer(endpoint.get("token", "none")) | headers)
+
+
+def refused_field(response):
+    assert (response.status, response.json.get("code")) == (400, "bad-request"), response.text
+    return response.json["field"]
+
+
+def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
+    [key] = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
+    network.wallet("alice").delegate(key, 30 * 10**8)
+    network.mine()
+    for target, body in [
+        (f"wallet {ALICE}/payments?dry_run=true", PAYMENT),
+        (f"wallet {ALICE}/payments?dry_run", PAYMENT),
+        (f"wallet {ALICE}/payments?dry_run=true", PAYMENT | {"dry_run": False, "metadata": {"dry_run": "true"}}),
+        (f"wallet {ALICE}/payments?fee_rate_sat_vb=2&fee_rate_sat_vb=3", PAYMENT | {"fee_rate_sat_vb": 2}),
+        (f"wallet {ALICE}/payments?amount_sat=6000", PAYMENT),
+        (f"wallet {ALICE}/stake/unbond?amount_sat=1000000000", {"delegate": key}),
+        (f"wallet {ALICE}/stake/psbts?amount_sat=1000000000", {"unbond": {"delegate": key}}),
+        (f"wallet {ALICE}/payout-queue/flush?dry_run=true", None),
+        (f"wallet {ALICE}/contracts/keys?dry_run=true", {"dry_run": True}),
+        ("explorer /faucet?dry_run=true", {"address": SOMEBODY, "amount_sat": 5000}),
+    ]:
+        assert refused_field(send(network, f"POST {target}", body)) == re.split("[?=]", target)[1]
+    assert network.explorer.mempool()["count"] == 0
+
+
+def test_a_query_that_agrees_with_the_body_is_only_reported(network):
+    line = f"POST wallet {ALICE}/payments?label=a+b&fee_rate_sat_vb=2.0&dry_run=false&trace=1"
+    body = PAYMENT | {"label": "a b", "fee_rate_sat_vb": 2}
+    assert refused_field(send(network, line, body, Prefer="handling=strict")) == "label"
+    paid = send(network, line, body)
+    assert (paid.status, paid.headers["Ignored-Parameters"]) == (201, "label, fee_rate_sat_vb, dry_run, trace")
+
+
+@pytest.mark.parametrize("target", [f"wallet {ALICE}/coins", "explorer /v1/blocks", "node /v1/peers", "control /control/v1/nodes"])
+def test_a_released_route_names_what_it_ignores(network, target):
+    response = send(network, f"GET {target}?limit=1&&limt=1&limt=2&a%0D%2C=")
+    assert (response.status, response.headers["Ignored-Parameters"]) == (200, "limt, a%0D%2C")
+    assert refused_field(send(network, f"GET {target}?limt=1", Prefer='wait=1, Handling = "strict"')) == "limt"
+    response = send(network, f"GET {target}?limit=1", Prefer="handling=strict")
+    assert (response.status, response.headers["Ignored-Parameters"]) == (200, None)
+
+
+def test_new_routes_refuse_unknown_names_and_so_do_those_that_always_have(network):
+    for target in f"wallet {ALICE}/history/statement", f"wallet {ALICE}/events", "explorer /v1/reorgs", "explorer /api/state":
+        assert refused_field(send(network, f"GET {target}?x=1", Prefer="handling=lenient")) == "x"
+    assert refused_field(send(network, f"DELETE wallet {ALICE}/payout-queue/sweep?x=1")) == "x"
+    assert refused_field(send(network, "GET node /v1/chain/headers?since=1")) == "since"
+
+
+def test_esplora_ignores_unknown_names_silently(network):
+    response = send(network, "GET explorer /api/blocks/tip/height?x=1", Prefer="handling=strict")
+    assert (response.status, response.headers["Ignored-Parameters"]) == (200, None)
+
+
+def test_wallet_and_explorer_accept_each_others_filters(network):
+    network.mine()
+    txid = network.wallet("alice").pay(SOMEBODY, 7000)
+
+    def listed(target):
+        return [it["txid"] for it in send(network, f"GET {target}", Prefer="handling=strict").json["items"]]
+
+    for query in "state=pending", "status=pending", "state=unconfirmed", "status=unconfirmed":
+        assert listed(f"explorer /v1/transactions?{query}") == listed(f"wallet {ALICE}/payments?{query}") == [txid]
+    assert listed("explorer /v1/transactions?since=2099-01-01") == listed("explorer /v1/transactions?until=2001-01-01") == []
+    network.mine()
+    assert txid in send(network, f"GET wallet {ALICE}/history/export?from=2001-01-01&to=2099-01-01").text
+    assert txid not in send(network, f"GET wallet {ALICE}/history/export?to=2001-01-01").text
+    assert refused_field(send(network, f"GET wallet {ALICE}/deposits?state=pending&status=settled")) == "status"
+
+
+def exemptions():
+    """Returns the handling of each operation that is not strict, by its package and id."""
+    lines = [it.split() for it in (ROOT / "openapi/query-exemptions.txt").read_text().splitlines() if it[:1].isalpha()]
+    return {(package, name): handling for handling, package, *names in lines for name in names}
+
+
+def strict_operations():
+    """Yields all new operations and the released ones that were strict, each with its document."""
+    exempt = exemptions()
+    for file in (ROOT / "openapi").glob("*.json"):
+        package = {"control": "synod", "wallet": "synod-wallet-service"}.get(file.stem, f"synod-{file.stem}")
+        document = json.loads(file.read_text())
+        yield from ((document, it) for name, it in operations(document).items() if (package, name) not in exempt)
+
+
+def test_new_routes_use_the_documented_spellings():
+    section = (ROOT / "docs/api.md").read_text().split("\n## Names\n")[1].split("\n## ")[0]
+    avoided = {name for row in re.findall(r"^\|.*\|(.*)\|$", section, re.M) for name in re.findall(r"`(\w+)`", row)}
+    assert {"from", "status"} <= avoided
+    names = []
+    for document, it in strict_operations():
+        names += [(it["path"], parameter["name"]) for parameter in it.get("parameters", []) if parameter["in"] == "query"]
+        for body in it.get("requestBody", {}).get("content", {}).values():
+            # In a body, these two are the source and the destination of coins.
+            fields = resolve(document, body.get("schema", {})).get("properties", {}).keys() - {"from", "to"}
+            names += [(it["path"], name) for name in fields]
+    misspelled = {(path, name) for path, name in names if name in avoided or not re.fullmatch("[a-z][a-z0-9_]*", name)}
+    assert misspelled == RELEASED_SPELLINGS
+
+
+def test_no_route_becomes_lenient():
+    assert list(exemptions().values()).count("lenient") == 258
