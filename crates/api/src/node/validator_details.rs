@@ -30,7 +30,7 @@ pub struct ValidatorDetails {
     pub owner_proven: Option<bool>,
     /// The subsidy of its blocks among the counted slots, at the present subsidy and without fees.
     pub rewards_sat: Option<AmountSat>,
-    /// What delegated stake earns in a year after commission, in percent: an extrapolation of its recent blocks, with halvings.
+    /// What delegated stake is expected to earn in a year, in percent: from emission, stake, commission and uptime, without fees.
     pub yield_percent: Option<f64>,
     /// Its totals over the whole chain; only explorers report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]

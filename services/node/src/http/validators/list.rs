@@ -56,13 +56,15 @@ pub(crate) async fn list_validators(
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
     let is_shared = state.spec.terms().founding().shares_rewards;
+    let engine = state.spec.consensus.engine.name().to_owned();
+    let has_equal_seats = state.spec.consensus.engine.kind().has_elections;
     let overview = state
         .chain
         .query(move |node, _| {
             let chain = node.chain();
             let overview = chain.engine().validators(Millis(clock::now_ms()));
             Ok(overview.map(|it| {
-                let emission = Emission::new(chain.rules(), &it, is_shared);
+                let emission = Emission::new(chain.rules(), &it, is_shared, has_equal_seats);
                 let records = key_records(chain, &it).unwrap_or_default();
                 (it, emission, records)
             }))
@@ -71,7 +73,6 @@ pub(crate) async fn list_validators(
         .map_err(error::unavailable)?;
     let (overview, emission, records) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
-    let engine = state.spec.consensus.engine.name().to_owned();
     response::json(
         &headers,
         &body(engine, &overview, &emission, &records, &page)?,
@@ -201,16 +202,14 @@ fn details(
     details.owner_proven = record.map(|record| record.is_proven);
     details.commission_percent = commission;
     details.rewards_sat = Some(satoshis(emission.rewards_sat(summary.sealed)));
-    // Recent blocks say nothing about a validator that has lost its seat since.
-    let sealed = if state == KeyState::Active {
-        summary.sealed
-    } else {
-        0
-    };
-    let awaits_first_slot = state == KeyState::Active && summary.sealed + summary.missed == 0;
-    details.yield_percent = commission
-        .filter(|_| !awaits_first_slot)
-        .and_then(|percent| emission.yield_percent(sealed, summary.amount_sat, percent));
+    // An announced increase applies for most of the year.
+    let commission = commission.max(details.next_commission_percent);
+    details.yield_percent = commission.and_then(|percent| match state {
+        KeyState::Active => {
+            emission.yield_percent(summary.sealed, summary.missed, summary.amount_sat, percent)
+        }
+        _ => Some(0.0),
+    });
     details
 }
 

@@ -1,36 +1,60 @@
-//! Estimates a validator's rewards and yield from its recent blocks.
+//! Estimates a validator's recent rewards and its expected yield.
 
-use synod_engine::ValidatorOverview;
+use synod_engine::{ValidatorOverview, ValidatorStatus};
 use synod_ledger::Rules;
 use synod_primitives::Height;
 
 /// The seconds of 365.25 days.
 const YEAR_S: u32 = 31_557_600;
 
+/// How the slots are divided among the active validators.
+#[derive(Clone, Copy)]
+enum Schedule {
+    ByStake { total_sat: u128 },
+    BySeat { seats: usize },
+}
+
 /// The new coins as of the tip.
 pub(super) struct Emission {
     pub(super) supply_sat: u64,
     /// The subsidy of the next block.
     subsidy_sat: u64,
-    /// The mean subsidy of the coming year, which halvings lower.
-    mean_subsidy_sat: f64,
-    /// The period in which sealed blocks are counted.
-    counted_s: u64,
+    /// The subsidies of the coming year, with its halvings.
+    annual_sat: u64,
+    schedule: Schedule,
     /// Whether the chain pays delegators.
     is_shared: bool,
 }
 
 impl Emission {
-    pub(super) fn new(rules: &Rules, overview: &ValidatorOverview, is_shared: bool) -> Self {
+    pub(super) fn new(
+        rules: &Rules,
+        overview: &ValidatorOverview,
+        is_shared: bool,
+        has_equal_seats: bool,
+    ) -> Self {
         let supply_sat = rules.issued(overview.at.height).to_sat_unsigned();
         let blocks = YEAR_S.div_ceil(overview.slot_s.max(1));
         let in_a_year = rules.issued(Height(overview.at.height.0.saturating_add(blocks)));
         let annual_sat = in_a_year.to_sat_unsigned().saturating_sub(supply_sat);
+        let active = overview
+            .validators
+            .iter()
+            .filter(|summary| summary.state == ValidatorStatus::Active);
+        let schedule = if has_equal_seats {
+            Schedule::BySeat {
+                seats: active.count(),
+            }
+        } else {
+            Schedule::ByStake {
+                total_sat: active.map(|summary| summary.amount_sat).sum(),
+            }
+        };
         Self {
             supply_sat,
-            mean_subsidy_sat: annual_sat as f64 / f64::from(blocks),
+            annual_sat,
             subsidy_sat: rules.subsidy(overview.at.height.next()).to_sat_unsigned(),
-            counted_s: overview.counted_slots * u64::from(overview.slot_s),
+            schedule,
             is_shared,
         }
     }
@@ -43,15 +67,21 @@ impl Emission {
         self.subsidy_sat.saturating_mul(sealed)
     }
 
-    /// Returns a delegator's annual yield to two decimals; `None` without stake or before the first slot.
+    /// Returns the expected annual yield of an active validator's delegators to two decimals; `None` without stake or before
+    /// its first slot. Its recent slots give only its uptime: their number is luck.
     pub(super) fn yield_percent(
         &self,
         sealed: u64,
+        missed: u64,
         stake_sat: u128,
         commission_percent: u8,
     ) -> Option<f64> {
-        let annual_sat =
-            self.mean_subsidy_sat * sealed as f64 * f64::from(YEAR_S) / self.counted_s as f64;
+        let slot_share = match self.schedule {
+            Schedule::ByStake { total_sat } => stake_sat as f64 / total_sat as f64,
+            Schedule::BySeat { seats } => 1.0 / seats as f64,
+        };
+        let uptime = sealed as f64 / (sealed + missed) as f64;
+        let annual_sat = self.annual_sat as f64 * slot_share * uptime;
         let percent = annual_sat / stake_sat as f64 * (100.0 - f64::from(commission_percent));
         percent
             .is_finite()
@@ -63,26 +93,31 @@ impl Emission {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_yield_extrapolates_the_counted_period_less_the_commission() {
-        let day = Emission {
+    fn emission(schedule: Schedule) -> Emission {
+        Emission {
             supply_sat: 0,
-            subsidy_sat: 50,
-            mean_subsidy_sat: 50.0,
-            counted_s: 86_400,
+            subsidy_sat: 1,
+            annual_sat: 100,
+            schedule,
             is_shared: true,
-        };
-        // 100 satoshis a day are 36,525 a year, a tenth of this stake.
-        assert_eq!(day.yield_percent(2, 365_250, 5), Some(9.5));
-        assert_eq!(day.yield_percent(2, 365_250, 100), Some(0.0));
-        assert_eq!(day.yield_percent(2, 0, 5), None);
-        assert_eq!(
-            Emission {
-                counted_s: 0,
-                ..day
-            }
-            .yield_percent(0, 1, 5),
-            None
-        );
+        }
+    }
+
+    #[test]
+    fn the_yield_depends_on_commission_and_uptime_but_not_on_luck() {
+        let emission = emission(Schedule::ByStake { total_sat: 1000 });
+        assert_eq!(emission.yield_percent(2, 0, 800, 5), Some(9.5));
+        assert_eq!(emission.yield_percent(90, 0, 200, 5), Some(9.5));
+        assert_eq!(emission.yield_percent(3, 1, 200, 0), Some(7.5));
+        assert_eq!(emission.yield_percent(2, 0, 200, 100), Some(0.0));
+        assert_eq!(emission.yield_percent(2, 0, 0, 5), None);
+        assert_eq!(emission.yield_percent(0, 0, 1, 5), None);
+    }
+
+    #[test]
+    fn more_votes_dilute_the_yield_of_a_seat() {
+        let emission = emission(Schedule::BySeat { seats: 2 });
+        assert_eq!(emission.yield_percent(5, 0, 200, 0), Some(25.0));
+        assert_eq!(emission.yield_percent(5, 0, 800, 0), Some(6.25));
     }
 }
