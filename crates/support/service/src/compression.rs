@@ -1,4 +1,4 @@
-//! gzip compression of text responses.
+//! gzip compression of text and JSON responses.
 
 use axum::Router;
 use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, Version, header};
@@ -16,9 +16,23 @@ const MIN_BYTES: u16 = 1000;
 ///
 /// Security: compressed lengths leak content, so the responses must contain no secrets.
 pub fn compress_text<S: Clone + Send + Sync + 'static>(router: Router<S>) -> Router<S> {
+    compress(router, is_text)
+}
+
+/// Compresses a router's successful JSON responses for clients that accept gzip.
+///
+/// Security: a response with a secret must have `Cache-Control: no-store` or a status other than 200, which exempts it.
+pub fn compress_json<S: Clone + Send + Sync + 'static>(router: Router<S>) -> Router<S> {
+    compress(router, is_public_json)
+}
+
+fn compress<S: Clone + Send + Sync + 'static>(
+    router: Router<S>,
+    is_wanted: fn(StatusCode, Version, &HeaderMap, &Extensions) -> bool,
+) -> Router<S> {
     let predicate = SizeAbove::new(MIN_BYTES)
         .and(NotForContentType::SSE)
-        .and(is_text);
+        .and(is_wanted);
     let layer = CompressionLayer::new().quality(CompressionLevel::Fastest);
     router
         .layer(layer.compress_when(predicate))
@@ -28,6 +42,13 @@ pub fn compress_text<S: Clone + Send + Sync + 'static>(router: Router<S>) -> Rou
 fn is_text(_: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bool {
     let content_type = headers.get(header::CONTENT_TYPE);
     content_type.is_some_and(|it| it.as_bytes().starts_with(b"text/"))
+}
+
+fn is_public_json(status: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bool {
+    let has = |name, value: &str| headers.get(name).is_some_and(|found| found == value);
+    status == StatusCode::OK
+        && has(header::CONTENT_TYPE, "application/json")
+        && !has(header::CACHE_CONTROL, "no-store")
 }
 
 /// A strong entity tag promises identical bytes, which a compressed response does not have.

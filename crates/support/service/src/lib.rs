@@ -63,7 +63,7 @@ pub mod upstreams;
 pub use access::AccessPolicy;
 pub use app::App;
 pub use auth::Token;
-pub use compression::compress_text;
+pub use compression::{compress_json, compress_text};
 pub use data_dir::{DataDir, DataDirError};
 pub use descriptors::{SessionPermit, connection_budget};
 pub use disconnect::cancel_on_disconnect;
