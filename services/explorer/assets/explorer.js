@@ -169,6 +169,27 @@
     }
   });
 
+  // Shows a chart's value under the pointer or finger.
+  const readout = Object.assign(document.createElement("div"), { className: "readout", hidden: true });
+  document.body.append(readout);
+  const point = ({ target, clientX, clientY }) => {
+    document.querySelector(".pointed")?.removeAttribute("class");
+    const bands = [...target.closest?.(".plot")?.querySelectorAll("rect") ?? []];
+    // They are ordered from right to left.
+    const band = bands.find((rect) => rect.getBoundingClientRect().left <= clientX);
+    readout.hidden = !band;
+    if (!band) return;
+    band.classList.add("pointed");
+    readout.textContent = band.textContent;
+    const width = readout.offsetWidth;
+    readout.style.left = `${Math.max(4, Math.min(clientX - width / 2, document.body.clientWidth - width - 4))}px`;
+    readout.style.top = `${clientY - 48}px`;
+  };
+  for (const name of ["pointermove", "pointerdown", "scroll"]) addEventListener(name, point);
+
+  const section = document.querySelector(".top [aria-current]");
+  section?.parentNode.scrollTo(section.offsetLeft - innerWidth / 3, 0);
+
   addCopy(document);
   tick();
   setInterval(tick, 1000);

@@ -290,11 +290,12 @@ impl ServerContext {
 
     /// Pages, `/api`, `/api/v1` and the explorer's own API.
     fn main(self: Arc<Self>, explorer: Explorer) -> Router {
-        App::deferred(move || self.main_app(&explorer))
+        let router = App::deferred(move || self.main_app(&explorer))
             .layer(axum::middleware::from_fn(native::webhooks::keep_private))
             .layer(axum::middleware::from_fn(
                 proxy::prefix_redirects_and_reference,
-            ))
+            ));
+        synod_service::compress_json(router)
     }
 
     fn main_app(&self, explorer: &Explorer) -> App {
@@ -322,7 +323,7 @@ impl ServerContext {
 
     /// The Esplora API, and the chain id, records and validators, because wallets that are given this port read them too.
     fn root(self: Arc<Self>, explorer: Explorer) -> Router {
-        App::deferred(move || self.root_app(&explorer))
+        synod_service::compress_json(App::deferred(move || self.root_app(&explorer)))
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {

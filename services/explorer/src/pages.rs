@@ -17,6 +17,7 @@ mod counterparties;
 mod developer;
 mod failure;
 mod faucet;
+mod filter;
 mod flow;
 mod fork_tree;
 mod form;
@@ -33,11 +34,13 @@ mod network;
 mod node_tips;
 mod page;
 mod parts;
+mod payments;
 mod period;
 mod preferences;
 mod projected;
 mod proposers;
 mod qr;
+mod receipt;
 mod records;
 mod relatives;
 mod reorg_payments;
@@ -47,6 +50,7 @@ mod search;
 mod search_by_prefix;
 mod search_input;
 mod stake;
+mod statement;
 mod status;
 mod summary;
 mod table;
@@ -61,6 +65,7 @@ use axum::Router;
 use axum::routing::{any, get, post};
 use synod_service::erase;
 
+pub(crate) use self::filter::Dates;
 pub(crate) use self::json::routes as json_routes;
 pub(crate) use self::network::wallet_names::restore_wallet_names;
 use crate::http::state::Explorer;
@@ -79,6 +84,10 @@ pub(crate) fn routes() -> Router<Explorer> {
         .route("/miners.csv", get(erase(miners::table)))
         .route("/transactions", get(erase(transactions::list)))
         .route("/transactions.csv", get(erase(transactions::table)))
+        .route("/payments", get(erase(payments::show)))
+        .route("/payments.csv", get(erase(payments::table)))
+        .route("/statement", get(erase(statement::statement)))
+        .route("/statement.csv", get(erase(statement::statement)))
         .route("/tx/{txid}", get(erase(transaction::transaction)))
         .route("/tx/{txid}/{table}", get(erase(tx_tables::table)))
         .route("/address/{address}", get(erase(address::address)))
@@ -156,6 +165,11 @@ fn consensus_routes() -> Router<Explorer> {
         .route("/validators.csv", get(erase(stake::validators_table)))
         .route("/validator/{delegate}", get(erase(stake::validator)))
         .route("/owner/{owner}", get(erase(stake::owner)))
+        .route(
+            "/validator/{delegate}/{table}",
+            get(erase(stake::validator_table)),
+        )
+        .route("/owner/{owner}/{table}", get(erase(stake::owner_table)))
         .route("/finality", get(erase(stake::finality)))
         .route("/slots.csv", get(erase(stake::slots_table)))
         .route("/finality.csv", get(erase(stake::finality_table)))

@@ -1,6 +1,7 @@
 //! Joins the index's history of stake with the node's present state, for both the pages and the `/v1` routes.
 
 mod online;
+mod ranking;
 
 use axum::http::StatusCode;
 use futures_util::future::BoxFuture;
@@ -16,13 +17,11 @@ use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
 use utoipa::ToSchema;
 
 use self::online::Observation;
+pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 
 pub(crate) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
-
-/// Pages of the node's list that are searched.
-const MAX_PAGES: usize = 20;
 
 /// Why the history cannot be shown.
 pub(crate) enum HistoryError {
@@ -124,17 +123,14 @@ impl History {
         let found = find_validators(explorer, |body| body.delegate == delegate).await;
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
+        let mut histories = opened.snapshot.validator_histories(&[delegate]).await?;
         let (reader, staker) = (&mut opened.snapshot.reader, Staker::Validator(delegate));
         let current = page.validators.pop();
         if current.is_none() && !reader.has_staked(staker).await? {
             return Err(HistoryError::UnknownValidator);
         }
         let observation = Observation::new(explorer, &page, reader.sealed_range().await?.slot);
-        let mut history = reader
-            .validator_histories(&[delegate])
-            .await?
-            .remove(&delegate)
-            .unwrap_or_default();
+        let mut history = histories.remove(&delegate).unwrap_or_default();
         history.is_online = current
             .as_ref()
             .and_then(|details| observation.is_online(details, &history));
@@ -182,12 +178,17 @@ pub(crate) async fn named_validators(
     query: &ValidatorsQuery,
 ) -> Result<ValidatorPage, ClientError> {
     let mut page = explorer.node.validators(query).await?;
+    apply_names(explorer, &mut page);
+    Ok(page)
+}
+
+/// Replaces registered names by those that the operator has given.
+pub(crate) fn apply_names(explorer: &Explorer, page: &mut ValidatorPage) {
     for ValidatorDetails { body, .. } in &mut page.validators {
         if let Some(name) = explorer.names.of(&body.delegate.to_string()) {
             body.name = Some(name);
         }
     }
-    Ok(page)
 }
 
 /// Searches the node's list; returns a page with only the matches.
@@ -195,18 +196,23 @@ pub(crate) async fn find_validators(
     explorer: &Explorer,
     is_wanted: impl Fn(&ValidatorBody) -> bool,
 ) -> Result<ValidatorPage, ClientError> {
+    let mut page = all_validators(explorer).await?;
+    apply_names(explorer, &mut page);
+    page.validators.retain(|details| is_wanted(&details.body));
+    Ok(page)
+}
+
+async fn all_validators(explorer: &Explorer) -> Result<ValidatorPage, ClientError> {
     let mut query = ValidatorsQuery {
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
     };
-    let (mut pages, mut found) = (0, Vec::new());
+    let mut found = Vec::new();
     loop {
-        let mut page = named_validators(explorer, &query).await?;
-        page.validators.retain(|details| is_wanted(&details.body));
+        let mut page = explorer.node.validators(&query).await?;
         found.append(&mut page.validators);
         query.cursor = page.next_cursor.take();
-        pages += 1;
-        if query.cursor.is_none() || pages == MAX_PAGES {
+        if query.cursor.is_none() {
             page.validators = found;
             return Ok(page);
         }
@@ -218,14 +224,14 @@ pub(crate) async fn add_histories(
     explorer: &Explorer,
     page: &mut ValidatorPage,
 ) -> Result<(), ExploreError> {
-    let mut reader = attributed_snapshot(explorer).await?.reader;
+    let mut snapshot = attributed_snapshot(explorer).await?;
     let delegates: Vec<KeyHashHex> = page
         .validators
         .iter()
         .map(|details| details.body.delegate)
         .collect();
-    let mut histories = reader.validator_histories(&delegates).await?;
-    let tip_slot = reader.sealed_range().await?.slot;
+    let mut histories = snapshot.validator_histories(&delegates).await?;
+    let tip_slot = snapshot.reader.sealed_range().await?.slot;
     let observation = Observation::new(explorer, page, tip_slot);
     for details in &mut page.validators {
         let mut history = histories.remove(&details.body.delegate).unwrap_or_default();

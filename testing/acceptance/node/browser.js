@@ -1,8 +1,8 @@
 // Opens pages in headless Chromium, wide and narrow, in each theme, and says what is wrong with them.
 //
-// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press }] }], tabs: { url, count } } from standard input:
+// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press, point }] }], tabs: { url, count } } from standard input:
 // `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
-// `pictures` each page is drawn there. Prints a line of JSON for each page: { site, path, faults: [text] }.
+// `pictures` each page is drawn there. `point` selects a chart to hover over. Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
@@ -79,12 +79,22 @@ async function reset(page) {
   await page.emulateMedia(media);
 }
 
+const findWrappedMenu = () => {
+  const rows = new Set([...document.querySelectorAll('.top nav a')].map(it => it.getBoundingClientRect().top));
+  return rows.size > 1 ? [`the navigation takes ${rows.size} rows`] : [];
+};
+
 async function visit(page, site, wanted, pictures) {
   const faults = [];
   await reset(page);
   listen(page, site.url, wanted.status, faults);
   try {
     faults.push(...await open(page, site.url, wanted));
+    if (wanted.point) {
+      await page.hover(wanted.point);
+      await page.waitForSelector('.readout:has-text("UTC")');
+      await page.mouse.move(0, 0);
+    }
     await page.evaluate(axe.source);
     const hasThemes = await page.evaluate(() => 'theme' in document.documentElement.dataset);
     for (const { width, rules, ...media } of LOOKS) {
@@ -92,7 +102,7 @@ async function visit(page, site, wanted, pictures) {
       await page.setViewportSize({ width, height: HEIGHT });
       await page.emulateMedia(media);
       const look = `${width}-${media.colorScheme}${media.contrast === 'more' ? '-contrast' : ''}`;
-      const found = [...await page.evaluate(findOverflow), ...await checkAccess(page, rules)];
+      const found = [...await page.evaluate(findOverflow), ...await page.evaluate(findWrappedMenu), ...await checkAccess(page, rules)];
       faults.push(...found.map(it => `${look}: ${it}`));
       if (pictures) {
         const file = `${site.name}${wanted.path}${wanted.press ?? ''}`.replace(/[^a-z0-9]+/gi, '-').slice(0, 60);

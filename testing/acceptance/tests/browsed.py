@@ -82,10 +82,12 @@ class Busy:
         return [
             *map(page, (
                 "/", "/?lang=zh", "/blocks", f"/block/{height}", f"/block/{self.stale}", "/mempool", "/mempool?lang=zh",
-                "/mempool/block/0", "/charts", "/miners", "/reorgs", "/reorgs?lang=zh", "/reorg/1", "/names", "/developer",
+                "/mempool/block/0", "/miners", "/reorgs", "/reorgs?lang=zh", "/reorg/1", "/names", "/developer",
                 "/faucet", "/agreement", f"/address/{SOMEBODY}", f"/address/{OTHER}", f"/tx/{coinbase}",
                 f"/wallet?q={urllib.parse.quote(self.descriptor, safe='')}", "/search?q=bcrt1q", "/transactions",
+                "/payments", f"/statement?address={OTHER}",
             )),
+            page("/charts", point=".plot"),
             *(page(f"/tx/{txid}", 404 if txid == "11" * 32 else 200) for txid in txs),
             page(f"/tx/{self.waiting}?lang=zh"),
             page("/network"),
@@ -151,7 +153,7 @@ class Sealed:
         owner = get(f"{self.url}/v1/validators").json["validators"][0]["owner"]
         return [page(path) for path in (
             "/", "/validators", "/validators?lang=zh", f"/validator/{delegate}", f"/owner/{owner}",
-            "/finality", "/evidence", f"/block/{height}",
+            "/finality", "/evidence", f"/block/{height}", f"/statement?validator={delegate}&lang=zh",
         )] + [operated(self.network)]
 
     def stop(self):

@@ -79,6 +79,16 @@ def check_income(url, payments):
     assert sum(sat for *_, sat in periods) == sum(it[2] for it in payments)
 
 
+def check_statement(url, rewards_sat, stakes):
+    """Returns what was lost to slashing."""
+    totals = get(f"{url}/statement").json["totals"]
+    *amounts, balances = zip(*rows(f"{url}/statement", "reward_sat", "transfer_sat", "slashed_sat", "balance_sat"), strict=True)
+    assert [sum(column) for column in amounts] == [totals["rewards_sat"], totals["transfers_sat"], totals["slashed_sat"]]
+    assert totals["rewards_sat"] == rewards_sat
+    assert totals["closing_sat"] == balances[-1] == sum(stake.sat for stake in stakes)
+    return totals["slashed_sat"]
+
+
 def check_validator(network, blocks, listed):
     delegate, history = listed["delegate"], listed["history"]
     url, proposed = f"{network.pages}/v1/validators/{delegate}", blocks.proposed[delegate]
@@ -88,6 +98,7 @@ def check_validator(network, blocks, listed):
     html = get(f"{network.pages}/validator/{delegate}").text
     assert [shown_sat(html, label) for label in ("Rewards", "To the validator", "To delegators")] == [paid, paid - shared, shared]
     check_income(url, proposed)
+    check_statement(url, paid, [stake for stake in blocks.unspent.values() if stake.delegate == delegate])
     bonded = collections.Counter()
     for stake in blocks.unspent.values():
         if stake.is_bonded and stake.delegate == delegate:
@@ -105,6 +116,8 @@ def check_owner(network, blocks, owner):
     url, rewards = f"{network.pages}/v1/owners/{owner}", blocks.rewards[owner]
     assert rows(f"{url}/rewards", "height", "delegate", "amount_sat") == rewards
     check_income(url, rewards)
+    owned = [stake for stake in blocks.unspent.values() if stake.owner == owner]
+    assert check_statement(url, sum(it[2] for it in rewards), owned) == blocks.lost[owner]
     sums, outputs = collections.Counter(slashed_sat=blocks.lost[owner], rewards_sat=sum(it[2] for it in rewards)), set()
     for outpoint, stake in blocks.unspent.items():
         if stake.owner == owner:

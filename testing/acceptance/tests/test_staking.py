@@ -107,6 +107,18 @@ def test_a_development_network_has_a_plausible_yield(tmp_path):
         assert network.stop() == 0
 
 
+def test_equal_validators_have_the_same_expected_yield_whatever_their_luck(tmp_path):
+    network = Network(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "2", "--mine", "manual", "--seed", "yields")
+    try:
+        network.control.mine(41)
+        listed = get(f"{network.node()}/v1/validators").json["validators"]
+        # A slow start makes them miss slots.
+        first, second = (row["yield_percent"] * (1 + row["missed"] / row["sealed"]) for row in listed)
+        assert abs(first / second - 1) < 0.01
+    finally:
+        assert network.stop() == 0
+
+
 def test_a_new_validator_takes_the_seat_and_leaves_a_cut_off_node(tmp_path):
     network = Network(tmp_path, "--engine", "dpos", "--nodes", "3", "--validators", "1", "--slot-time", "1s", "--ephemeral")
     person, listen, validator = Person(tmp_path, network), f"127.0.0.1:{free_port()}", None

@@ -43,4 +43,13 @@ pub struct ValidatorHistory {
     pub rewards_sat: u64,
     /// The part of that which went to delegators.
     pub shared_sat: u64,
+    /// What its blocks paid in the 24 hours up to the tip, with fees and the delegators' shares.
+    #[serde(default)]
+    pub income_1d_sat: u64,
+    /// The same for 7 days.
+    #[serde(default)]
+    pub income_7d_sat: u64,
+    /// The same for 31 days.
+    #[serde(default)]
+    pub income_31d_sat: u64,
 }

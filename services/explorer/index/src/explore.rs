@@ -20,6 +20,8 @@ mod proof;
 mod replacements;
 mod scripts;
 mod seals;
+mod settlement;
+mod statement;
 mod sync;
 mod transactions;
 mod wallet;
@@ -38,6 +40,8 @@ pub use kv::{OpenStore, ReadPoint, WatchPosition};
 pub use listing::{TxFilter, TxKind, TxPage, parse_period};
 pub use proof::merkle_block;
 pub use scripts::{CoinCursor, ScriptUse, Unspent};
+pub use settlement::{OutputSettlement, Settlement, SettlementStatus};
+pub use statement::{Account, StatementEntry, StatementPage, StatementTotals};
 pub use transactions::{Outspend, TxStatus, TxView};
 pub use wallet::{NamedWallet, WalletAddress, read_wallet};
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod commissions;
 pub(crate) mod events;
+mod income;
 mod owner;
 
 use serde::Serialize;
@@ -33,6 +34,19 @@ pub struct Window {
     pub cursor: Option<i64>,
     /// The maximum number of items.
     pub limit: usize,
+    /// The first height of the list, and the one after its last.
+    pub heights: (u32, u32),
+}
+
+impl Window {
+    /// Selects a page of the whole chain.
+    pub fn new(cursor: Option<i64>, limit: usize) -> Self {
+        Self {
+            cursor,
+            limit,
+            heights: (0, u32::MAX),
+        }
+    }
 }
 
 /// A block of a validator.

@@ -31,6 +31,7 @@ mod read_miners;
 mod read_reorgs;
 mod read_script_positions;
 mod read_scripts;
+mod read_statement;
 mod read_taproot_coins;
 mod read_transactions;
 mod recent;
@@ -65,7 +66,7 @@ pub use read_coins::Spender;
 pub use read_miners::MinerShare;
 pub use read_reorgs::{Dropped, ReorgRecord, StaleRef};
 pub(crate) use read_script_positions::PartRef;
-pub use read_scripts::{HistoryRow, ScriptStats};
+pub use read_scripts::{HistoryRow, ScriptStats, UnspentRow};
 pub use read_taproot_coins::{TaprootOutput, UnspentCursor};
 pub(crate) use read_transactions::StoredTransaction;
 pub(crate) use recent::UnspentOutput;
@@ -195,7 +196,7 @@ impl TxNumber {
     }
 
     /// Takes the number as a column holds it.
-    pub(crate) const fn from_column(number: i64) -> Self {
+    pub const fn from_column(number: i64) -> Self {
         Self(number)
     }
 

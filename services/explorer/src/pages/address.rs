@@ -185,10 +185,12 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
         None => String::new(),
     };
     let balances = snapshot.balances(&key).await?;
-    let (title, api) = match subject.is_address {
-        true => (t.address, format!("/api{}", subject.path)),
-        false => (t.script, format!("/api{}", subject.path)),
+    let title = if subject.is_address {
+        t.address
+    } else {
+        t.script
     };
+    let api = format!("/v1/addresses/{}", subject.name);
     let label = explorer.names.of(&subject.name);
     let page = AddressPage {
         page: Page::new(explorer, visit, title).api(api),

@@ -1,122 +1,103 @@
 //! `history.csv` and `unspent.csv` of an address or script.
 
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
 use axum::response::Response;
-use synod_explorer_index::ADDRESSES;
-use synod_explorer_index::explore::{ExploreError, TxStatus};
-use synod_explorer_index::pool::script_key;
+use synod_explorer_index::explore::{Account, StatementEntry};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::TxNumber;
 use synod_explorer_index::text;
-use synod_primitives::hex;
-use synod_script::Address;
+use synod_primitives::OutPoint;
 
-use super::failure::{error_page, not_found_page, refusal_page};
+use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::filter::{Dates, ScriptId};
 use super::page::Visit;
-use super::table::{MAX_ROWS, Table, coins, plain};
+use super::table::{BATCH, Columns, coins, last_of_full, optional, plain, stream};
 use crate::http::state::Explorer;
 
-/// Which list.
-#[derive(Clone, Copy)]
-enum List {
-    History,
-    Unspent,
-}
+const HISTORY: Columns<'_, StatementEntry> = &[
+    ("time", &|row| text::iso_time(row.time)),
+    ("height", &|row| plain(row.height)),
+    ("txid", &|row| plain(&row.txid)),
+    ("received_btc", &|row| coins(row.funded_sat)),
+    ("sent_btc", &|row| coins(row.spent_sat)),
+    ("balance_btc", &|row| coins(row.balance_sat)),
+];
+
+const UNSPENT: Columns<'_, (OutPoint, i64, Option<u32>)> = &[
+    ("txid", &|(outpoint, ..)| plain(outpoint.txid)),
+    ("output", &|(outpoint, ..)| plain(outpoint.vout)),
+    ("value_btc", &|(_, sat, _)| coins(*sat)),
+    ("height", &|(.., height)| optional(*height)),
+];
 
 /// `GET /address/{address}/{list}.csv`, and the same for a script's hash.
 pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     Path((name, list)): Path<(String, String)>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let t = visit.language.texts();
-    let key = match Address::parse(&name, ADDRESSES) {
-        Ok(address) => Some(script_key(&address.script_pubkey())),
-        Err(_) => hex::decode_array(&name).ok(),
+    let outcome = match (ScriptId::try_from(name), &*list) {
+        (Ok(script), "history.csv") => history(&explorer, script.key, &dates).await,
+        (Ok(script), "unspent.csv") => unspent(&explorer, script.key).await,
+        _ => Ok(not_found_page(
+            &explorer,
+            &visit,
+            t.not_found,
+            t.not_found_text,
+        )),
     };
-    let list = match &*list {
-        "history.csv" => Some(List::History),
-        "unspent.csv" => Some(List::Unspent),
-        _ => None,
-    };
-    let (Some(key), Some(list)) = (key, list) else {
-        return not_found_page(&explorer, &visit, t.not_found, t.not_found_text);
-    };
-    let table = match explorer.snapshot().await {
-        Ok(mut snapshot) => match list {
-            List::History => history(&mut snapshot, &key).await,
-            List::Unspent => unspent(&mut snapshot, &key).await,
-        },
-        Err(error) => Err(error.into()),
-    };
-    match table {
-        Ok(Some(table)) => table.download(match list {
-            List::History => "history",
-            List::Unspent => "unspent",
-        }),
-        Ok(None) | Err(ExploreError::TooMany { .. }) => {
-            let status = StatusCode::PAYLOAD_TOO_LARGE;
-            refusal_page(
-                &explorer,
-                &visit,
-                status,
-                t.table_too_long,
-                t.table_too_long_text,
-            )
-        }
-        Err(error) => error_page(&explorer, &visit, error),
-    }
+    page_or_error(&explorer, &visit, outcome)
 }
 
-/// Confirmed transactions, the oldest first; `None` when there are too many.
-async fn history(snapshot: &mut Snapshot, key: &[u8; 32]) -> Result<Option<Table>, ExploreError> {
-    let rows = snapshot.script_history(key, None, MAX_ROWS + 1).await?;
-    if rows.len() > MAX_ROWS as usize {
-        return Ok(None);
-    }
-    let numbers: Vec<TxNumber> = rows.iter().map(|row| row.number).collect();
-    let txids = snapshot.reader.txids(&numbers).await?;
-    let statuses = snapshot.tx_statuses(&numbers).await?;
-    let columns = [
-        "time",
-        "height",
-        "txid",
-        "received_btc",
-        "sent_btc",
-        "balance_btc",
-    ];
-    let mut table = Table::new(&columns);
-    let mut balance = 0;
-    for row in rows.iter().rev() {
-        balance += row.funded_sat - row.spent_sat;
-        let (Some(txid), Some(TxStatus::Confirmed { time, .. })) =
-            (txids.get(&row.number), statuses.get(&row.number))
-        else {
-            continue;
-        };
-        table.row(&[
-            text::iso_time(i64::from(*time)),
-            plain(row.number.height()),
-            plain(txid),
-            coins(row.funded_sat),
-            coins(row.spent_sat),
-            coins(balance),
-        ]);
-    }
-    Ok(Some(table))
+/// Confirmed transactions, the oldest first.
+async fn history(explorer: &Explorer, key: [u8; 32], dates: &Dates) -> PageResult {
+    let mut snapshot = explorer.snapshot().await?;
+    let account = snapshot.account(vec![key], None).await?;
+    let blocks = snapshot.blocks_of(&dates.seconds()).await?;
+    let read = move |mut snapshot: Snapshot, (account, from): (Account, TxNumber)| async move {
+        let (rows, next) = snapshot
+            .statement_entries(&account, from..blocks.end, BATCH)
+            .await?;
+        Ok((rows, next.map(|next| (account, next))))
+    };
+    stream(
+        explorer,
+        "history",
+        HISTORY,
+        (snapshot, (account, blocks.start)),
+        read,
+    )
+    .await
 }
 
 /// Unspent outputs, the oldest first; unconfirmed ones have no height.
-async fn unspent(snapshot: &mut Snapshot, key: &[u8; 32]) -> Result<Option<Table>, ExploreError> {
-    let mut table = Table::new(&["txid", "output", "value_btc", "height"]);
-    for coin in snapshot.unspent(key).await? {
-        let height = match coin.status {
-            TxStatus::Confirmed { number, .. } => plain(number.height()),
-            _ => String::new(),
-        };
-        let (outpoint, value) = (coin.outpoint, coins(coin.value_sat));
-        table.row(&[plain(outpoint.txid), plain(outpoint.vout), value, height]);
-    }
-    Ok(Some(table))
+async fn unspent(explorer: &Explorer, key: [u8; 32]) -> PageResult {
+    let read = move |mut snapshot: Snapshot, from| async move {
+        let confirmed = snapshot.reader.unspent_from(&key, from, BATCH).await?;
+        let next = last_of_full(&confirmed).map(|row| (row.number, row.vout + 1));
+        let mut rows: Vec<_> = confirmed
+            .iter()
+            .map(|row| {
+                (
+                    OutPoint::new(row.txid, row.vout),
+                    row.value_sat,
+                    Some(row.number.height()),
+                )
+            })
+            .filter(|(outpoint, ..)| snapshot.pool.spender(outpoint).is_none())
+            .collect();
+        if next.is_none() {
+            rows.extend(
+                snapshot
+                    .pool_unspent(&key)
+                    .iter()
+                    .map(|coin| (coin.outpoint, coin.value_sat, None)),
+            );
+        }
+        Ok((rows, next))
+    };
+    let start = (explorer.snapshot().await?, (TxNumber::new(0, 0), 0));
+    stream(explorer, "unspent", UNSPENT, start, read).await
 }

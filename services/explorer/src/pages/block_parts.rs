@@ -10,7 +10,7 @@ use synod_explorer_index::text;
 use super::block::{ListStart, find};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::page::Visit;
-use super::table::{MAX_ROWS, Table, coins, plain};
+use super::table::{BATCH, Columns, coins, download, plain, stream};
 use crate::http::state::Explorer;
 
 /// Leads to a transaction, or offers the table of all.
@@ -45,45 +45,60 @@ async fn render(explorer: &Explorer, visit: &Visit, block: &str, part: &str) -> 
     })
 }
 
-/// Begins a table of transactions.
-pub(super) fn transactions_table(first: &str) -> Table {
-    Table::new(&[
-        first,
-        "txid",
-        "inputs",
-        "outputs",
-        "outputs_btc",
-        "fee_sat",
-        "vsize",
-        "rate_sat_vb",
-    ])
+/// The columns of transactions that are numbered by `$first`.
+macro_rules! transaction_columns {
+    ($first:literal) => {
+        &[
+            ($first, &|(number, _)| plain(number)),
+            ("txid", &|(_, view)| plain(view.transaction.txid())),
+            ("inputs", &|(_, view)| {
+                plain(view.transaction.inputs().len())
+            }),
+            ("outputs", &|(_, view)| {
+                plain(view.transaction.outputs().len())
+            }),
+            ("outputs_btc", &|(_, view)| coins(view.output_sat())),
+            ("fee_sat", &|(_, view)| plain(view.fee_sat)),
+            ("vsize", &|(_, view)| {
+                plain(view.transaction.weight().vsize())
+            }),
+            ("rate_sat_vb", &|(_, view)| {
+                format!("{:.3}", view.fee_rate())
+            }),
+        ]
+    };
 }
 
-/// Adds a transaction to such a table.
-pub(super) fn add_transaction(table: &mut Table, first: String, view: &TxView) {
-    let transaction = &view.transaction;
-    table.row(&[
-        first,
-        plain(transaction.txid()),
-        plain(transaction.inputs().len()),
-        plain(transaction.outputs().len()),
-        coins(view.output_sat()),
-        plain(view.fee_sat),
-        plain(transaction.weight().vsize()),
-        format!("{:.3}", view.fee_rate()),
-    ]);
-}
+const TRANSACTION_COLUMNS: Columns<'_, (usize, TxView)> = transaction_columns!("position");
+pub(super) const MEMPOOL_COLUMNS: Columns<'_, (usize, TxView)> =
+    transaction_columns!("projected_block");
+
+const BLOCK_COLUMNS: Columns<'_, BlockRecord> = &[
+    ("height", &|row| plain(row.height)),
+    ("hash", &|row| plain(row.hash)),
+    ("time", &|row| text::iso_time(row.header.time.into())),
+    ("transactions", &|row| plain(row.tx_count)),
+    ("size", &|row| plain(row.size)),
+    ("weight", &|row| plain(row.weight)),
+    ("fees_sat", &|row| plain(row.fees_sat)),
+    ("outputs_btc", &|row| coins(row.output_sat)),
+    ("median_rate_sat_vb", &|row| {
+        format!("{:.3}", row.rates.unwrap_or_default().median())
+    }),
+    ("difficulty", &|row| plain(row.header.bits.difficulty())),
+];
 
 async fn transactions(snapshot: &mut Snapshot, record: &BlockRecord) -> PageResult {
-    let mut table = transactions_table("position");
     let views = snapshot.block_txs(record, 0, u32::MAX).await?;
-    for (position, view) in views.iter().enumerate() {
-        add_transaction(&mut table, plain(position), view);
-    }
-    Ok(table.download(&format!("block-{}", record.height)))
+    let rows: Vec<_> = views.into_iter().enumerate().collect();
+    Ok(download(
+        &format!("block-{}", record.height),
+        &rows,
+        TRANSACTION_COLUMNS,
+    ))
 }
 
-/// `GET /blocks.csv`: up to 50,000 blocks from a height down.
+/// `GET /blocks.csv`: the blocks from a height down.
 pub(crate) async fn blocks(
     State(explorer): State<Explorer>,
     visit: Visit,
@@ -94,34 +109,11 @@ pub(crate) async fn blocks(
 }
 
 async fn list(explorer: &Explorer, from: Option<u32>) -> PageResult {
-    let columns = [
-        "height",
-        "hash",
-        "time",
-        "transactions",
-        "size",
-        "weight",
-        "fees_sat",
-        "outputs_btc",
-        "median_rate_sat_vb",
-        "difficulty",
-    ];
-    let mut table = Table::new(&columns);
-    let mut snapshot = explorer.snapshot().await?;
-    let from = from.unwrap_or(snapshot.tip.height);
-    for it in snapshot.reader.blocks_down_from(from, MAX_ROWS).await? {
-        table.row(&[
-            plain(it.height),
-            plain(it.hash),
-            text::iso_time(i64::from(it.header.time)),
-            plain(it.tx_count),
-            plain(it.size),
-            plain(it.weight),
-            plain(it.fees_sat),
-            coins(it.output_sat),
-            format!("{:.3}", it.rates.unwrap_or_default().median()),
-            plain(it.header.bits.difficulty()),
-        ]);
-    }
-    Ok(table.download("blocks"))
+    let read = |mut snapshot: Snapshot, from| async move {
+        let rows = snapshot.reader.blocks_down_from(from, BATCH).await?;
+        let next = rows.last().and_then(|row| row.height.checked_sub(1));
+        Ok((rows, next))
+    };
+    let start = (explorer.snapshot().await?, from.unwrap_or(u32::MAX));
+    stream(explorer, "blocks", BLOCK_COLUMNS, start, read).await
 }

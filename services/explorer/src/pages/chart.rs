@@ -9,7 +9,20 @@ use super::texts::Texts;
 const WIDTH: f64 = 600.0;
 const HEIGHT: f64 = 120.0;
 /// The most tooltips of a chart; more would only make the page larger.
-const MAX_TOOLTIPS: usize = 40;
+const MAX_TOOLTIPS: usize = 100;
+/// The most intervals between the ticks of an axis.
+const MAX_INTERVALS: u32 = 5;
+const DAY_S: i64 = 86_400;
+/// The round distances of ticks below a day.
+const TIME_STEPS_S: [i64; 17] = [
+    1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200,
+];
+
+/// A label of the time axis.
+struct TimeTick {
+    percent: f64,
+    text: String,
+}
 
 /// A vertical band that shows one value when the pointer is over it.
 struct Tooltip {
@@ -31,10 +44,11 @@ struct Chart<'a> {
     line: String,
     area: String,
     tooltips: Vec<Tooltip>,
-    /// The labels of the value axis below the greatest value, and those of the time axis.
-    half: String,
-    zero: String,
-    times: [String; 3],
+    /// The y coordinate of the highest tick. The greatest value is at 2, and zero at 118.
+    top: f64,
+    /// The y coordinates and labels of the value axis, from the top.
+    ticks: Vec<(f64, String)>,
+    times: Vec<TimeTick>,
 }
 
 /// Draws values at timestamps in Unix seconds, the oldest first; nothing where there are no two. `text` formats a
@@ -52,11 +66,13 @@ pub(super) fn line(
         return Html::default();
     }
     let most = values.iter().map(|(_, value)| *value).fold(0.0, f64::max);
-    let scale = if most > 0.0 {
-        (HEIGHT - 4.0) / most
-    } else {
-        0.0
-    };
+    let scale = (HEIGHT - 4.0) / if most > 0.0 { most } else { 1.0 };
+    let step = round_step(most);
+    let ticks: Vec<_> = (0..=whole((most / step).ceil()).max(1))
+        .rev()
+        .map(|index| index as f64 * step)
+        .map(|value| (HEIGHT - 2.0 - value * scale, text(value)))
+        .collect();
     let x = |time: i64| (time - begin) as f64 / (end - begin) as f64 * WIDTH;
     let point =
         |(time, value): &(i64, f64)| format!("{:.0} {:.0}", x(*time), HEIGHT - 2.0 - value * scale);
@@ -69,24 +85,46 @@ pub(super) fn line(
         title,
         latest: text(*latest),
         most: text(most),
-        area: format!("{line}V{HEIGHT}H0Z"),
+        area: format!("{line}V{}H0Z", HEIGHT - 2.0),
         line,
         tooltips: tooltips(values, label),
-        half: text(most / 2.0),
-        zero: text(0.0),
-        times: time_labels(*begin, *end),
+        top: ticks[0].0,
+        ticks,
+        times: time_ticks(*begin, *end),
     })
 }
 
-/// Labels the start, middle and end of the time axis, as precisely as its length needs.
-fn time_labels(begin: i64, end: i64) -> [String; 3] {
+/// Returns the distance of ticks: a whole number that is 1, 2 or 5 times a power of ten.
+fn round_step(span: f64) -> f64 {
+    let least = (span / f64::from(MAX_INTERVALS)).max(1.0);
+    let power = 10_f64.powf(least.log10().floor());
+    [1.0, 2.0, 5.0]
+        .into_iter()
+        .find(|factor| factor * power >= least)
+        .unwrap_or(10.0)
+        * power
+}
+
+/// Labels round times, as precisely as their distance needs.
+fn time_ticks(begin: i64, end: i64) -> Vec<TimeTick> {
+    let span = end - begin;
+    let step = TIME_STEPS_S
+        .into_iter()
+        .find(|step| step * i64::from(MAX_INTERVALS) >= span)
+        .unwrap_or_else(|| round_step(span as f64 / DAY_S as f64) as i64 * DAY_S);
     // Parts of `2026-11-21 10:00:00`.
-    let part = match end - begin {
-        ..3600 => 11..19,
-        3600..604_800 => 5..16,
+    let part = match step {
+        ..60 => 11..19,
+        60..10_800 => 11..16,
+        10_800..DAY_S => 5..16,
         _ => 0..10,
     };
-    [begin, begin.midpoint(end), end].map(|time| utc_time(time)[part.clone()].to_owned())
+    ((begin + step - 1) / step..=end / step)
+        .map(|index| TimeTick {
+            percent: (index * step - begin) as f64 * 100.0 / span as f64,
+            text: utc_time(index * step)[part.clone()].to_owned(),
+        })
+        .collect()
 }
 
 /// Gives the greatest of each group of values the band that is nearest to it, so that every peak has a tooltip.
@@ -119,6 +157,28 @@ fn tooltips(values: &[(i64, f64)], label: impl Fn(&(i64, f64)) -> (f64, String))
 mod tests {
     use super::super::texts::Language;
     use super::*;
+
+    #[test]
+    fn ticks_are_round() {
+        let t = Language::English.texts();
+        let chart = line("Size", &[(1000, 3.0), (9000, 921.0)], t, |value| {
+            format!("{value} tx")
+        })
+        .to_string();
+        assert!(
+            chart.contains("<span>1000 tx</span><span>800 tx</span>"),
+            "{chart}"
+        );
+        let times: Vec<_> = time_ticks(1000, 9000)
+            .into_iter()
+            .map(|tick| tick.text)
+            .collect();
+        assert_eq!(times, ["00:30", "01:00", "01:30", "02:00", "02:30"]);
+        assert_eq!(
+            [0.0, 0.3, 5.0, 6.0, 251.0].map(round_step).map(whole),
+            [1, 1, 1, 2, 100]
+        );
+    }
 
     #[test]
     fn a_line_chart_needs_at_least_two_values() {

@@ -15,7 +15,7 @@ use super::failure::{PageQuery, PageResult, page_or_error};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::period::{self, Period, Span};
-use super::table::{Table, plain};
+use super::table::{download, optional, plain};
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
@@ -215,38 +215,29 @@ impl Row {
 async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of_last(period.seconds).await?;
-    let columns = [
-        "time",
-        "height",
-        "interval_s",
-        "transactions",
-        "size",
-        "weight",
-        "fees_sat",
-        "reward_sat",
-        "median_rate_sat_vb",
-        "first_height",
-        "last_height",
-        "payments",
-    ];
-    let mut table = Table::new(&columns);
-    for it in snapshot.block_ranges(from).await? {
-        let reward_sat = snapshot.mean_reward_sat(&it).await?;
-        let rounded = |value: f64| format!("{value:.1}");
-        table.row(&[
-            text::iso_time(i64::from(it.time)),
-            plain(it.height),
-            it.interval_s.map(rounded).unwrap_or_default(),
-            rounded(it.tx_count),
-            rounded(it.size),
-            rounded(it.weight),
-            rounded(it.fees_sat),
-            rounded(reward_sat),
-            rounded(it.rates[3]),
-            plain(it.bounds.0),
-            plain(it.bounds.1),
-            plain(it.payment_count),
-        ]);
+    let mut rows = Vec::new();
+    for range in snapshot.block_ranges(from).await? {
+        rows.push((snapshot.mean_reward_sat(&range).await?, range));
     }
-    Ok(table.download("charts"))
+    let rounded = |value: f64| format!("{value:.1}");
+    Ok(download(
+        "charts",
+        &rows,
+        &[
+            ("time", &|(_, row)| text::iso_time(row.time.into())),
+            ("height", &|(_, row)| plain(row.height)),
+            ("interval_s", &|(_, row)| {
+                optional(row.interval_s.map(rounded))
+            }),
+            ("transactions", &|(_, row)| rounded(row.tx_count)),
+            ("size", &|(_, row)| rounded(row.size)),
+            ("weight", &|(_, row)| rounded(row.weight)),
+            ("fees_sat", &|(_, row)| rounded(row.fees_sat)),
+            ("reward_sat", &|(reward_sat, _)| rounded(*reward_sat)),
+            ("median_rate_sat_vb", &|(_, row)| rounded(row.rates[3])),
+            ("first_height", &|(_, row)| plain(row.bounds.0)),
+            ("last_height", &|(_, row)| plain(row.bounds.1)),
+            ("payments", &|(_, row)| plain(row.payment_count)),
+        ],
+    ))
 }

@@ -17,7 +17,7 @@ use super::inputs_outputs::{InputItem, OutputItem};
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, fact, mono};
 use super::summary::payment;
-use super::table::{Table, untrusted};
+use super::table::{download, untrusted};
 use super::texts::Texts;
 use crate::access::WithRole;
 use crate::http::esplora::body::address_of;
@@ -239,11 +239,14 @@ pub(crate) async fn mine(WithRole(explorer): WithRole, visit: Visit, body: Bytes
 /// `GET /webhooks.csv`: the webhooks without their secrets, for those whom the page shows them.
 pub(crate) async fn webhooks_table(WithRole(explorer): WithRole, visit: Visit) -> Response {
     let outcome = webhooks::visible(&explorer).await.map(|webhooks| {
-        let mut table = Table::new(&["url", "address"]);
-        for it in webhooks.iter().map(|it| &it.subscription) {
-            table.row(&[untrusted(&it.url), untrusted(&it.subject)]);
-        }
-        table.download("webhooks")
+        download(
+            "webhooks",
+            &webhooks,
+            &[
+                ("url", &|row| untrusted(&row.subscription.url)),
+                ("address", &|row| untrusted(&row.subscription.subject)),
+            ],
+        )
     });
     page_or_error(&explorer, &visit, outcome.map_err(Into::into))
 }

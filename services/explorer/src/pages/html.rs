@@ -23,6 +23,16 @@ impl Display for Html {
 }
 
 impl Html {
+    /// Removes the tags, and reverses the escaping of templates.
+    pub(crate) fn to_text(&self) -> String {
+        let text: String = self.0.split(['<', '>']).step_by(2).collect();
+        ['"', '\'', '<', '>', '&']
+            .into_iter()
+            .fold(text, |text, escaped| {
+                text.replace(&format!("&#{};", u32::from(escaped)), &escaped.to_string())
+            })
+    }
+
     /// Renders a piece of a page.
     pub(crate) fn of(piece: &impl Template) -> Self {
         let html = piece.render().unwrap_or_else(|error| {

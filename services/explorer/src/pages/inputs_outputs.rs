@@ -189,7 +189,7 @@ impl OutputItem {
                     index,
                     who: holder(output, Some(view.transaction.is_coinbase()), explorer, t),
                     value: html::amount(output.value.sat()),
-                    state: output_state(view, script, spend.as_ref(), t),
+                    state: output_state(script, spend.as_ref(), t),
                     note,
                     facts,
                 }
@@ -199,7 +199,12 @@ impl OutputItem {
 }
 
 /// Names the stake that an output holds, or else its address.
-fn holder(output: &TxOut, is_coinbase: Option<bool>, explorer: &Explorer, t: &Texts) -> Html {
+pub(super) fn holder(
+    output: &TxOut,
+    is_coinbase: Option<bool>,
+    explorer: &Explorer,
+    t: &Texts,
+) -> Html {
     super::stake::operation::name_output(output, is_coinbase, explorer, t)
         .unwrap_or_else(|| owner_with_address(&output.script_pubkey, &explorer.names, t))
 }
@@ -245,7 +250,7 @@ struct SpenderLink {
     words: &'static str,
 }
 
-fn output_state(view: &TxView, script: &[u8], spend: Option<&Outspend>, t: &Texts) -> Html {
+fn output_state(script: &[u8], spend: Option<&Outspend>, t: &Texts) -> Html {
     if synod_script::is_unspendable(script) {
         return html::badge("quiet", t.unspendable);
     }
@@ -262,8 +267,6 @@ fn output_state(view: &TxView, script: &[u8], spend: Option<&Outspend>, t: &Text
                 words,
             })
         }
-        None if view.status == TxStatus::Stale => html::badge("stale", t.stale),
-        None if matches!(view.status, TxStatus::Left { .. }) => html::badge("stale", t.not_paid),
         None => html::badge("ok", t.unspent),
     }
 }

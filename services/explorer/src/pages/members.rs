@@ -14,7 +14,7 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, fact, rich};
 use super::proposers::{self, Roster};
-use super::table::{Table, plain, untrusted};
+use super::table::{download, name_of, optional, plain, variant};
 use super::texts::Texts;
 use crate::consensus_health::reachable_members;
 use crate::http::reply::Refusal;
@@ -180,18 +180,18 @@ pub(super) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
         Ok(status) => status,
         Err(refusal) => return error_page(&explorer, &visit, refusal),
     };
-    let mut table = Table::new(&["key", "name", "role", "last_signed", "contradictions"]);
-    for it in status.iter().flat_map(|status| &status.members) {
-        let name = explorer.names.of(&it.key.to_string()).unwrap_or_default();
-        table.row(&[
-            plain(it.key),
-            untrusted(&name),
-            format!("{:?}", it.role).to_lowercase(),
-            it.height.map(plain).unwrap_or_default(),
-            plain(it.contradictions),
-        ]);
-    }
-    table.download("members")
+    let members = status.map(|status| status.members).unwrap_or_default();
+    download(
+        "members",
+        &members,
+        &[
+            ("key", &|row| plain(row.key)),
+            ("name", &|row| name_of(&explorer, row.key)),
+            ("role", &|row| variant(row.role)),
+            ("last_signed", &|row| optional(row.height)),
+            ("contradictions", &|row| plain(row.contradictions)),
+        ],
+    )
 }
 
 fn row(it: &MemberBody, names: &Names, now: i64, t: &Texts) -> Row {

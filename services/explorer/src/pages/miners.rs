@@ -11,9 +11,9 @@ use super::failure::{PageQuery, PageResult, page_or_error};
 use super::html::{self, Html};
 use super::inputs_outputs::script_owner;
 use super::page::{Page, Visit, respond};
-use super::parts::ROWS;
+use super::parts::{ROWS, omitted};
 use super::period::{self, Period, Span};
-use super::table::{MAX_ROWS, Table, coins, plain, untrusted};
+use super::table::{coins, download, name_of, optional, plain};
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 
@@ -35,6 +35,7 @@ struct MinersPage {
     span: &'static str,
     counted: String,
     rows: Vec<Row>,
+    omitted: Html,
 }
 
 /// Shows the miners with the most blocks in a period.
@@ -55,7 +56,7 @@ pub(super) async fn shares(
     let mut snapshot = explorer.snapshot().await?;
     // The genesis output is unspendable.
     let from = snapshot.begin_of_last(period.seconds).await?.max(1);
-    let miners = snapshot.reader.miners_since(from, MAX_ROWS).await?;
+    let miners = snapshot.reader.miners_since(from).await?;
     Ok(((snapshot.tip.height + 1).saturating_sub(from), miners))
 }
 
@@ -81,6 +82,7 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult 
         periods: period::links("/miners", period, t),
         span: period.name,
         counted: text::grouped(u64::from(counted)),
+        omitted: omitted(miners.len().saturating_sub(ROWS), t),
         rows: miners.iter().take(ROWS).map(row).collect(),
     };
     Ok(respond(StatusCode::OK, &page))
@@ -95,27 +97,19 @@ pub(crate) async fn table(
     let outcome = shares(&explorer, span.period_or_all())
         .await
         .map(|(_, miners)| {
-            let mut table = Table::new(&[
-                "address",
-                "name",
-                "blocks",
-                "empty",
-                "fees_btc",
-                "last_height",
-            ]);
-            for it in miners {
-                let address = address_of(it.script.as_bytes()).unwrap_or_default();
-                let name = explorer.names.of(&address).unwrap_or_default();
-                table.row(&[
-                    address,
-                    untrusted(&name),
-                    plain(it.blocks),
-                    plain(it.empty),
-                    coins(it.fees_sat),
-                    plain(it.last_height),
-                ]);
-            }
-            table.download("miners")
+            let address = |row: &MinerShare| optional(address_of(row.script.as_bytes()));
+            download(
+                "miners",
+                &miners,
+                &[
+                    ("address", &address),
+                    ("name", &|row| name_of(&explorer, address(row))),
+                    ("blocks", &|row| plain(row.blocks)),
+                    ("empty", &|row| plain(row.empty)),
+                    ("fees_btc", &|row| coins(row.fees_sat)),
+                    ("last_height", &|row| plain(row.last_height)),
+                ],
+            )
         });
     page_or_error(&explorer, &visit, outcome)
 }

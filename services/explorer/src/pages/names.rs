@@ -14,7 +14,7 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
 use super::preferences::is_own_path;
-use super::table::{Table, untrusted};
+use super::table::{download, untrusted};
 use super::texts::Texts;
 use crate::access::WithRole;
 use crate::http::native::names::keep;
@@ -145,13 +145,13 @@ pub(crate) async fn file(WithRole(explorer): WithRole) -> Response {
 
 /// `GET /names.csv`: all names as a table.
 pub(crate) async fn table(WithRole(explorer): WithRole) -> Response {
-    let mut table = Table::new(&["name", "type", "ref"]);
-    for it in explorer.names.list() {
-        table.row(&[
-            untrusted(&it.name),
-            untrusted(&it.kind),
-            untrusted(&it.reference),
-        ]);
-    }
-    table.download("names")
+    download(
+        "names",
+        &explorer.names.list(),
+        &[
+            ("name", &|row| untrusted(&row.name)),
+            ("type", &|row| untrusted(&row.kind)),
+            ("ref", &|row| untrusted(&row.reference)),
+        ],
+    )
 }

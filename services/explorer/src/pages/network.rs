@@ -45,6 +45,7 @@ struct NetworkPage {
     page: Page,
     consensus: ConsensusCard,
     diagram: Html,
+    omitted: Html,
     nodes: Vec<NodeCard>,
     sides: Vec<SideCard>,
     producers: Vec<ProducerSample>,
@@ -181,7 +182,11 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let page = Page::new(explorer, visit, t.network)
         .in_section("network")
         .api("/v1/network".to_owned());
-    let Topology { nodes: seen, links } = topology::read(explorer, sample, &page).await;
+    let Topology {
+        nodes: seen,
+        links,
+        omitted_count,
+    } = topology::read(explorer, sample, &page).await;
     let controls = Controls::of(explorer, &page, &seen).await;
     let mut snapshot = explorer.snapshot().await?;
     let (blocks, first) = recent_blocks(&mut snapshot).await?;
@@ -198,6 +203,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         nodes.push(card);
     }
     let page = NetworkPage {
+        omitted: super::parts::omitted(omitted_count, page.t),
         diagram: diagram::draw(&nodes, &links, t),
         page,
         consensus,

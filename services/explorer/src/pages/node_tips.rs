@@ -10,7 +10,7 @@ use synod_explorer_index::text;
 use tokio::time::timeout;
 
 use super::html::{self, Html};
-use super::table::{Table, plain, untrusted};
+use super::table::{download, optional, untrusted};
 use super::texts::Texts;
 use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
@@ -39,13 +39,19 @@ async fn ask_all(explorer: &Explorer) -> Vec<(&Node, Option<NodeChain>)> {
 
 /// `GET /tips.csv`: the tip of each node; none where it is unreachable.
 pub(crate) async fn table(State(explorer): State<Explorer>) -> Response {
-    let mut table = Table::new(&["node", "height", "block"]);
-    for (node, chain) in ask_all(&explorer).await {
-        let tip = chain.map(|it| (plain(it.tip.height), plain(it.tip.hash)));
-        let (height, hash) = tip.unwrap_or_default();
-        table.row(&[untrusted(&node.url()), height, hash]);
-    }
-    table.download("tips")
+    download(
+        "tips",
+        &ask_all(&explorer).await,
+        &[
+            ("node", &|(node, _)| untrusted(&node.url())),
+            ("height", &|(_, chain)| {
+                optional(chain.as_ref().map(|chain| chain.tip.height))
+            }),
+            ("block", &|(_, chain)| {
+                optional(chain.as_ref().map(|chain| chain.tip.hash))
+            }),
+        ],
+    )
 }
 
 impl TipRow {

@@ -228,3 +228,21 @@ pub(crate) fn mono(name: &'static str, value: impl ToString) -> Fact {
 pub(crate) fn rich(name: &'static str, value: Html) -> Fact {
     Fact { name, value }
 }
+
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"{% if count > 0 %}<p class="hint">{{ words }} {{ count }}</p>{% endif %}"#
+)]
+struct Omitted {
+    words: &'static str,
+    count: usize,
+}
+
+/// The note below a list that leaves out `count` rows.
+pub(super) fn omitted(count: usize, t: &Texts) -> Html {
+    Html::of(&Omitted {
+        words: t.lists.omitted,
+        count,
+    })
+}

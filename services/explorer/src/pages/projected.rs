@@ -10,14 +10,14 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
 use super::block_map::{self, MappedTransaction};
-use super::block_parts::{add_transaction, transactions_table};
+use super::block_parts::MEMPOOL_COLUMNS;
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::home::ProjectedTile;
 use super::html::Html;
 use super::mempool::since;
 use super::page::{Page, Visit, respond};
 use super::parts::{ROWS, TxRow};
-use super::table::{MAX_ROWS, plain};
+use super::table::{BATCH, stream};
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
@@ -106,23 +106,29 @@ fn map(pool: &PoolView, index: usize, t: &Texts) -> Html {
     block_map::draw(places.collect(), t)
 }
 
-/// Offers up to 50,000 transactions of the mempool as a table, in the order in which miners take them.
+/// Offers the mempool as a table, in the order in which miners take them.
 pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let outcome = explorer
-        .snapshot()
-        .await
-        .map_err(Into::into)
-        .map(|snapshot| {
-            let mut table = transactions_table("projected_block");
-            let pool = &snapshot.pool;
-            let order = pool.projection().order.iter().take(MAX_ROWS as usize);
-            for txid in order {
-                let block = pool.projection().block_of(txid).map_or(0, |it| it + 1);
-                if let Some(entry) = pool.get(txid) {
-                    add_transaction(&mut table, plain(block), &Snapshot::pool_view(entry));
-                }
-            }
-            table.download("mempool")
-        });
-    page_or_error(&explorer, &visit, outcome)
+    page_or_error(&explorer, &visit, write_table(&explorer).await)
+}
+
+async fn write_table(explorer: &Explorer) -> PageResult {
+    let snapshot = explorer.snapshot().await?;
+    let pool = snapshot.pool.clone();
+    let read = move |_, from: usize| {
+        let (projection, end) = (pool.projection(), from + BATCH as usize);
+        let rows = projection
+            .order
+            .iter()
+            .take(end)
+            .skip(from)
+            .filter_map(|txid| {
+                let block = projection.block_of(txid).map_or(0, |index| index + 1);
+                Some((block, Snapshot::pool_view(pool.get(txid)?)))
+            });
+        std::future::ready(Ok((
+            rows.collect(),
+            (end < projection.order.len()).then_some(end),
+        )))
+    };
+    stream(explorer, "mempool", MEMPOOL_COLUMNS, (snapshot, 0), read).await
 }

@@ -12,9 +12,8 @@ use super::html::{self, Html};
 use super::parts::level;
 use super::texts::Texts;
 
-/// Relatives of each side in the picture, and rows of the table.
+/// Relatives of each side in the picture; the table has all.
 const MAX_SHOWN: usize = 6;
-const MAX_ROWS: usize = 25;
 /// The size of a box, and the distance to the next.
 const WIDTH: usize = 150;
 const STEP: usize = 40;
@@ -68,7 +67,7 @@ impl Relatives {
                 fee: html::sats(entry.fee_sat),
                 rate: text::rate(entry.fee_rate()),
             });
-            rows.take(MAX_ROWS).collect::<Vec<_>>()
+            rows.collect::<Vec<_>>()
         };
         let mut list = rows(t.ancestor, &parents);
         list.extend(rows(t.descendant, &children));

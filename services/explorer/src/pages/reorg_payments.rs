@@ -3,13 +3,29 @@
 use axum::extract::{Path, State};
 use axum::response::Response;
 use synod_explorer_index::explore::DroppedTxStatus;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_primitives::Txid;
 
 use super::failure::{PageResult, not_found_page, page_or_error};
 use super::page::Visit;
-use super::table::{MAX_ROWS, Table, plain};
+use super::table::{BATCH, Columns, last_of_full, optional, plain, stream};
 use crate::http::state::Explorer;
 
-/// Offers up to 50,000 of them as a table.
+struct Row {
+    txid: Txid,
+    fate: &'static str,
+    height: Option<u32>,
+    replaced_by: Option<Txid>,
+}
+
+const COLUMNS: Columns<'_, Row> = &[
+    ("txid", &|row| plain(row.txid)),
+    ("fate", &|row| plain(row.fate)),
+    ("height", &|row| optional(row.height)),
+    ("replaced_by", &|row| optional(row.replaced_by)),
+];
+
+/// Offers them as a table.
 pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
@@ -27,15 +43,32 @@ async fn write_table(explorer: &Explorer, visit: &Visit, id: Option<i64>) -> Pag
         let t = visit.language.texts();
         return Ok(not_found_page(explorer, visit, t.reorgs, t.not_found_text));
     };
-    let mut table = Table::new(&["txid", "fate", "height", "replaced_by"]);
-    for it in snapshot.reader.dropped_by(record.id, 0, MAX_ROWS).await? {
-        let (fate, height, by) = match snapshot.dropped_tx_status(it).await? {
-            DroppedTxStatus::Confirmed { height } => ("confirmed", plain(height), String::new()),
-            DroppedTxStatus::Mempool => ("mempool", String::new(), String::new()),
-            DroppedTxStatus::Replaced { by } => ("replaced", String::new(), plain(by)),
-            DroppedTxStatus::Gone => ("gone", String::new(), String::new()),
-        };
-        table.row(&[plain(it.txid), plain(fate), height, by]);
-    }
-    Ok(table.download(&format!("reorg-{}", record.id)))
+    let id = record.id;
+    let read = move |mut snapshot: Snapshot, from| async move {
+        let mut rows = Vec::new();
+        for dropped in snapshot.reader.dropped_by(id, from, BATCH).await? {
+            let (fate, height, replaced_by) = match snapshot.dropped_tx_status(dropped).await? {
+                DroppedTxStatus::Confirmed { height } => ("confirmed", Some(height), None),
+                DroppedTxStatus::Mempool => ("mempool", None, None),
+                DroppedTxStatus::Replaced { by } => ("replaced", None, Some(by)),
+                DroppedTxStatus::Gone => ("gone", None, None),
+            };
+            rows.push(Row {
+                txid: dropped.txid,
+                fate,
+                height,
+                replaced_by,
+            });
+        }
+        let next = last_of_full(&rows).map(|_| from + BATCH);
+        Ok((rows, next))
+    };
+    stream(
+        explorer,
+        &format!("reorg-{id}"),
+        COLUMNS,
+        (snapshot, 0),
+        read,
+    )
+    .await
 }

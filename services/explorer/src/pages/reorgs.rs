@@ -16,7 +16,7 @@ use super::html::{self, Html};
 use super::node_tips::TipRow;
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
-use super::table::{MAX_ROWS, Table, plain};
+use super::table::{BATCH, Columns, last_of_full, plain, stream};
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
@@ -180,40 +180,38 @@ async fn show_one(explorer: &Explorer, visit: &Visit, id: Option<i64>, from: u32
     Ok(respond(StatusCode::OK, &page))
 }
 
-/// Offers up to 50,000 reorganizations as a table.
+/// Offers all reorganizations as a table.
 pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
     let outcome = write_table(&explorer).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
+const COLUMNS: Columns<'_, ReorgRecord> = &[
+    ("id", &|row| plain(row.id)),
+    ("time", &|row| text::iso_time(row.time)),
+    ("fork_height", &|row| plain(row.fork_height)),
+    ("depth", &|row| plain(row.depth)),
+    ("old_tip", &|row| plain(row.old_tip)),
+    ("old_height", &|row| plain(row.old_height)),
+    ("new_tip", &|row| plain(row.new_tip)),
+    ("new_height", &|row| plain(row.new_height)),
+    ("payments", &|row| plain(row.dropped)),
+];
+
 async fn write_table(explorer: &Explorer) -> PageResult {
-    let columns = [
-        "id",
-        "time",
-        "fork_height",
-        "depth",
-        "old_tip",
-        "old_height",
-        "new_tip",
-        "new_height",
-        "payments",
-    ];
-    let mut table = Table::new(&columns);
-    let mut snapshot = explorer.snapshot().await?;
-    for it in snapshot.reader.reorgs(None, MAX_ROWS).await? {
-        table.row(&[
-            plain(it.id),
-            text::iso_time(it.time),
-            plain(it.fork_height),
-            plain(it.depth),
-            plain(it.old_tip),
-            plain(it.old_height),
-            plain(it.new_tip),
-            plain(it.new_height),
-            plain(it.dropped),
-        ]);
-    }
-    Ok(table.download("reorgs"))
+    let read = |mut snapshot: Snapshot, before| async move {
+        let rows = snapshot.reader.reorgs(Some(before), BATCH).await?;
+        let next = last_of_full(&rows).map(|row| row.id);
+        Ok((rows, next))
+    };
+    stream(
+        explorer,
+        "reorgs",
+        COLUMNS,
+        (explorer.snapshot().await?, i64::MAX),
+        read,
+    )
+    .await
 }
 
 /// Says what became of some of the transactions that a reorganization took off.

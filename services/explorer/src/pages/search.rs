@@ -25,8 +25,8 @@ use super::stake;
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
-/// Names that are listed.
-const MAX_NAMED: usize = 20;
+/// The matches that are listed; a warning says when there are more.
+const MAX_HITS: usize = 20;
 
 /// What is looked for.
 #[derive(Deserialize)]
@@ -119,7 +119,10 @@ pub(super) async fn resolve(
     let finding = find_or_store(&mut explorer.snapshot().await?, query).await?;
     let is_store = match finding {
         Finding::At(path) => return Ok(Outcome::Page(path)),
-        Finding::Several(hits) => return Ok(Outcome::List { reason: None, hits }),
+        Finding::Several(mut hits) => {
+            let reason = shorten(&mut hits, t);
+            return Ok(Outcome::List { reason, hits });
+        }
         Finding::AboveTip => {
             return Ok(Outcome::List {
                 reason: Some(t.above_tip),
@@ -133,8 +136,8 @@ pub(super) async fn resolve(
     if !stakers.is_empty() {
         return Ok(with_namesakes(explorer, stakers, query, t));
     }
-    let reason = search_input::refusal(query, t);
     let mut hits = hits_by_name(explorer, query);
+    let reason = search_input::refusal(query, t).or(shorten(&mut hits, t));
     // Security: anyone can choose a store's name, so it hides neither other results nor a warning.
     if is_store && reason.is_none() && hits.is_empty() {
         return Ok(Outcome::Page(format!("/store/{query}")));
@@ -144,6 +147,13 @@ pub(super) async fn resolve(
         name: query.to_owned(),
     }));
     Ok(Outcome::List { reason, hits })
+}
+
+/// Keeps the first matches, and returns a warning if there were more.
+fn shorten(hits: &mut Vec<Hit>, t: &Texts) -> Option<&'static str> {
+    let warning = (hits.len() > MAX_HITS).then_some(t.lists.more_matches);
+    hits.truncate(MAX_HITS);
+    warning
 }
 
 /// Security: a candidate can register any name, so it hides neither another validator nor a label with that name.
@@ -165,7 +175,7 @@ fn with_namesakes(explorer: &Explorer, mut hits: Vec<Hit>, query: &str, t: &Text
 
 /// Finds the names that match the search input.
 fn hits_by_name(explorer: &Explorer, query: &str) -> Vec<Hit> {
-    let found = explorer.names.search(query, MAX_NAMED);
+    let found = explorer.names.search(query, MAX_HITS + 1);
     let has_members = explorer
         .follower
         .network()

@@ -7,12 +7,8 @@ use synod_primitives::hex;
 use super::search_input::Part;
 use crate::http::esplora::body::address_of;
 
-/// Transactions of the mempool that are looked at.
-const MAX_POOL: usize = 50_000;
 /// Addresses with the right beginning whose end is compared.
 const MAX_ADDRESSES: usize = 200;
-/// Pages that are listed.
-const MAX_HITS: usize = 20;
 
 /// A page that fits.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -47,7 +43,7 @@ pub(crate) async fn find(snapshot: &mut Snapshot, part: &Part) -> Result<Vec<Hit
         for hash in snapshot.reader.blocks_beginning_with(&head).await? {
             add("block", hash.to_string());
         }
-        let unconfirmed = pool.entries().take(MAX_POOL);
+        let unconfirmed = pool.entries();
         let unconfirmed = unconfirmed.map(|entry| entry.transaction.txid());
         let unconfirmed = unconfirmed.filter(|txid| txid.as_bytes().ends_with(&end));
         let confirmed = snapshot.reader.transactions_beginning_with(&head).await?;
@@ -60,7 +56,6 @@ pub(crate) async fn find(snapshot: &mut Snapshot, part: &Part) -> Result<Vec<Hit
     }
     hits.sort_unstable();
     hits.dedup();
-    hits.truncate(MAX_HITS);
     Ok(hits)
 }
 
@@ -75,7 +70,7 @@ async fn addresses(snapshot: &mut Snapshot, head: &str) -> Result<Vec<String>, E
         around.any(|(low, high)| (&low[..]..=&high[..]).contains(script))
     };
     let confirmed = snapshot.addresses_with(head, MAX_ADDRESSES).await?;
-    let unconfirmed = snapshot.pool.entries().take(MAX_POOL);
+    let unconfirmed = snapshot.pool.entries();
     let outputs = unconfirmed.flat_map(|entry| entry.transaction.outputs());
     let scripts = outputs.map(|output| output.script_pubkey.as_bytes());
     let unconfirmed = scripts.filter(is_like).filter_map(address_of);

@@ -1,5 +1,6 @@
 //! Pages about validators, owners of stake, finality and evidence.
 
+mod downloads;
 mod evidence;
 mod finality;
 mod lists;
@@ -18,10 +19,12 @@ use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 use synod_seal::DelegateHash;
 
+pub(super) use self::downloads::{owner_table, validator_table};
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::owner::owner;
 pub(super) use self::step::{fetch_roster, step};
+pub(super) use self::tables::operation_label;
 pub(super) use self::validator::{stakers_matching, validator};
 pub(super) use self::validators::{slots_table, table as validators_table, validators};
 use super::failure::{error_page, not_found_page};

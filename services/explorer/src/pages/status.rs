@@ -13,6 +13,7 @@ pub(crate) struct Status {
     /// The color of both.
     pub(crate) class: &'static str,
     pub(crate) notice: Option<Html>,
+    pub(crate) health: ConsensusHealth,
     pub(crate) is_halted: bool,
     pub(crate) is_partitioned: bool,
 }
@@ -55,6 +56,7 @@ impl Status {
                 .map(|sample| partition_notice(sample, t))
                 .or(notice),
             is_partitioned: sample.is_some_and(Sample::is_partitioned),
+            health,
             is_halted: health.is_halted(),
         }
     }

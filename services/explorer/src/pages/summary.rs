@@ -175,6 +175,11 @@ impl<'v> Effects<'v> {
     }
 }
 
+/// Describes a transaction's stake operations and record writes.
+pub(super) fn operations(view: &TxView, explorer: &Explorer, t: &Texts) -> Vec<Html> {
+    Effects::new(view, explorer, t).operations
+}
+
 /// Returns whether the network has stake. On others, the scripts of stake are ordinary witness programs.
 pub(super) fn has_stake(explorer: &Explorer) -> bool {
     explorer

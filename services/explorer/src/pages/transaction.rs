@@ -5,7 +5,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
-use synod_explorer_index::explore::{ExploreError, Outspend, TxStatus, TxView};
+use synod_explorer_index::explore::{ExploreError, Outspend, Settlement, TxStatus, TxView};
 use synod_explorer_index::pool::is_replaceable;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
@@ -21,6 +21,7 @@ use super::inputs_outputs::{InputItem, OutputItem, lock_time, output_path};
 use super::naming::Naming;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, depth, fact, mono, rich};
+use super::receipt;
 use super::records::WriteCard;
 use super::relatives::Relatives;
 use super::summary::Progress;
@@ -79,6 +80,7 @@ struct TransactionPage {
     page: Page,
     txid: String,
     state: Html,
+    receipt: Html,
     summary: Html,
     facts: Vec<Fact>,
     more: Vec<Fact>,
@@ -139,13 +141,10 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -
     let spends = snapshot.outspends(&view).await?;
     let channel = channel::explain(&mut snapshot, &view.transaction, &spends, t).await?;
     let write = WriteCard::of(explorer, &mut snapshot, &view, t).await?;
+    let settlement = snapshot.settlement(&view).await?;
     let progress = Progress::of(explorer, &snapshot, t);
     let words = rivals.fate.clone();
     let words = words.unwrap_or_else(|| progress.words(&view));
-    let (state, summary) = (
-        state(explorer, &snapshot, &view, t),
-        progress.sentence(&view, words),
-    );
     let name = explorer.names.of(&txid.to_string());
     let named = name.as_ref().map(|name| fact(t.name, name));
     let facts = facts(&snapshot, &view, now, t);
@@ -154,14 +153,15 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -
             .in_section("transactions")
             .api(format!("/v1/transactions/{txid}")),
         txid: txid.to_string(),
-        state,
-        summary,
-        is_known_to_api: !matches!(view.status, TxStatus::Stale | TxStatus::Left { .. }),
+        state: state(explorer, &snapshot, &view, &settlement, t),
+        receipt: receipt::draw(&view, &settlement, words.clone(), explorer, t),
+        summary: progress.sentence(&view, words),
+        is_known_to_api: !receipt::is_gone(&view),
         facts: named.into_iter().chain(channel).chain(facts).collect(),
         more: more(&view, dropped, t),
         flow: flow::draw(&view, t),
         relatives: Relatives::of(&snapshot, &view, t),
-        ends: ends(explorer, &view, &spends, rows, t),
+        ends: ends(explorer, &view, &spends, &settlement, rows, t),
         rivals,
         write,
         naming: Naming::new(explorer, "tx", &txid.to_string(), name),
@@ -174,6 +174,7 @@ fn ends(
     explorer: &Explorer,
     view: &TxView,
     spends: &[Option<Outspend>],
+    settlement: &Settlement,
     rows: RowsQuery,
     t: &Texts,
 ) -> Ends {
@@ -185,9 +186,16 @@ fn ends(
     let outputs_part = Part::with(outputs, transaction.outputs().len(), |row| {
         format!("/tx/{txid}?inputs={inputs}&outputs={row}#outputs")
     });
+    let mut outputs = OutputItem::list(view, spends, outputs_part.first, explorer, t);
+    for item in outputs.iter_mut().filter(|_| receipt::is_gone(view)) {
+        if !synod_script::is_unspendable(transaction.outputs()[item.index].script_pubkey.as_bytes())
+        {
+            item.state = receipt::outcome(&settlement.outputs[item.index], t);
+        }
+    }
     Ends {
         inputs: InputItem::list(view, inputs_part.first, explorer, t),
-        outputs: OutputItem::list(view, spends, outputs_part.first, explorer, t),
+        outputs,
         inputs_part,
         outputs_part,
     }
@@ -210,7 +218,13 @@ pub(super) async fn find(
     snapshot.gone_tx(txid, None).await
 }
 
-fn state(explorer: &Explorer, snapshot: &Snapshot, view: &TxView, t: &Texts) -> Html {
+fn state(
+    explorer: &Explorer,
+    snapshot: &Snapshot,
+    view: &TxView,
+    settlement: &Settlement,
+    t: &Texts,
+) -> Html {
     match view.status {
         TxStatus::Confirmed { number, .. } => {
             if explorer.follower.final_height().is_some() {
@@ -221,8 +235,7 @@ fn state(explorer: &Explorer, snapshot: &Snapshot, view: &TxView, t: &Texts) -> 
             html::badge("ok", &words)
         }
         TxStatus::Mempool { .. } => html::badge("pending", &format!("◔ {}", t.in_mempool)),
-        TxStatus::Stale => html::badge("stale", t.stale),
-        TxStatus::Left { .. } => html::badge("stale", t.not_paid),
+        TxStatus::Stale | TxStatus::Left { .. } => receipt::overall(view, settlement, explorer, t),
     }
 }
 

@@ -1,30 +1,25 @@
-//! `GET /transactions`: all transactions, filtered by kind and date.
-
-use std::ops::Range;
+//! `GET /transactions`: all transactions, filtered by kind, address and date.
 
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::de::{self, IntoDeserializer};
-use serde::{Deserialize, Deserializer};
-use synod_explorer_index::explore::{TxFilter, TxKind, TxView, parse_period};
+use serde::Deserialize;
+use synod_explorer_index::explore::{TxFilter, TxKind, TxView};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use utoipa::{IntoParams, ToSchema};
 
-use super::counterparties::{self, Party};
-use super::failure::{PageQuery, PageResult, page_or_error, refusal_page};
+use super::failure::{PageQuery, PageResult, page_or_error};
+use super::filter::{Dates, ScriptId, unless_empty};
 use super::html::{self, Html};
+use super::json::transactions::{Counterparty, TransactionSummary};
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
-use super::preferences::encode;
 use super::summary::{self, Progress, has_stake};
-use super::table::{MAX_ROWS, Table, plain};
+use super::table::{BATCH, Columns, optional, plain, stream};
 use super::texts::Texts;
 use crate::http::state::Explorer;
-
-/// The transactions that are in memory while a CSV file is written.
-const CSV_BATCH: usize = 1000;
 
 /// The filters of the list.
 #[derive(Deserialize, IntoParams)]
@@ -37,14 +32,10 @@ pub(crate) struct Filters {
     #[serde(default, deserialize_with = "unless_empty")]
     #[param(inline)]
     status: Option<Source>,
-    /// The first day in UTC (`2026-01-31`) or second (`2026-01-31T09:00:00Z`).
+    /// An address, or the SHA-256 of a script: only its transactions, or the payments to it.
     #[serde(default, deserialize_with = "unless_empty")]
     #[param(value_type = Option<String>)]
-    from: Option<DateBound>,
-    /// The last day or second, inclusive.
-    #[serde(default, deserialize_with = "unless_empty")]
-    #[param(value_type = Option<String>)]
-    to: Option<DateBound>,
+    address: Option<ScriptId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
@@ -54,43 +45,12 @@ enum Source {
     Unconfirmed,
 }
 
-/// A day or a second.
-#[derive(Deserialize)]
-#[serde(try_from = "String")]
-struct DateBound {
-    text: String,
-    seconds: Range<i64>,
-}
-
-impl TryFrom<String> for DateBound {
-    type Error = &'static str;
-
-    fn try_from(text: String) -> Result<Self, Self::Error> {
-        let seconds = parse_period(&text)
-            .ok_or("expected a date such as 2026-01-31 or 2026-01-31T09:00:00Z")?;
-        Ok(Self { text, seconds })
-    }
-}
-
-/// A form also sends the fields that were left empty.
-fn unless_empty<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    deserializer: D,
-) -> Result<Option<T>, D::Error> {
-    let text = String::deserialize(deserializer)?;
-    if text.is_empty() {
-        return Ok(None);
-    }
-    let value: de::value::StringDeserializer<D::Error> = text.into_deserializer();
-    T::deserialize(value).map(Some)
-}
-
 impl Filters {
-    pub(super) fn resolve(&self, explorer: &Explorer) -> TxFilter {
-        let start = self.from.as_ref().map_or(0, |bound| bound.seconds.start);
-        let end = self.to.as_ref().map_or(i64::MAX, |bound| bound.seconds.end);
+    pub(super) fn resolve(&self, dates: &Dates, explorer: &Explorer) -> TxFilter {
         TxFilter {
             kind: self.kind,
-            period: start..end,
+            period: dates.seconds(),
+            script: self.address.as_ref().map(|address| address.key),
             is_unconfirmed: self.is_unconfirmed(),
             has_stake: has_stake(explorer),
         }
@@ -101,23 +61,43 @@ impl Filters {
     }
 
     /// Appends the filters and a cursor to a path.
-    fn link(&self, path: &str, cursor: Option<u64>) -> String {
-        let pairs = [
-            self.kind.map(|kind| format!("kind={}", kind.name())),
-            self.is_unconfirmed()
-                .then(|| "status=unconfirmed".to_owned()),
-            self.from
-                .as_ref()
-                .map(|bound| format!("from={}", encode(&bound.text))),
-            self.to
-                .as_ref()
-                .map(|bound| format!("to={}", encode(&bound.text))),
-            cursor.map(|cursor| format!("cursor={cursor}")),
+    pub(super) fn link(&self, dates: &Dates, path: &str, cursor: Option<impl ToString>) -> String {
+        let others = [
+            ("kind", self.kind.map(TxKind::name)),
+            ("status", self.is_unconfirmed().then_some("unconfirmed")),
+            (
+                "address",
+                self.address.as_ref().map(|address| address.text.as_str()),
+            ),
         ];
-        let pairs: Vec<String> = pairs.into_iter().flatten().collect();
-        let separator = if pairs.is_empty() { "" } else { "?" };
-        format!("{path}{separator}{}", pairs.join("&"))
+        dates.link(
+            path,
+            &others,
+            cursor.map(|cursor| cursor.to_string()).as_deref(),
+        )
     }
+
+    pub(super) fn form(&self, dates: &Dates, path: &str, explorer: &Explorer, t: &Texts) -> Html {
+        Html::of(&FilterForm {
+            t,
+            path,
+            kinds: kind_choices(&self.resolve(dates, explorer), t),
+            is_unconfirmed: self.is_unconfirmed(),
+            address: self.address.as_ref().map_or("", |address| &address.text),
+            days: dates.days(),
+        })
+    }
+}
+
+#[derive(Template)]
+#[template(path = "_filters.html")]
+struct FilterForm<'a> {
+    t: &'a Texts,
+    path: &'a str,
+    kinds: Vec<KindChoice>,
+    is_unconfirmed: bool,
+    address: &'a str,
+    days: [String; 2],
 }
 
 /// Where the page begins.
@@ -145,11 +125,10 @@ struct Row {
 #[template(path = "transactions.html")]
 struct TransactionsPage {
     page: Page,
-    kinds: Vec<KindChoice>,
+    form: Html,
+    payments: String,
     is_unconfirmed: bool,
     unconfirmed_count: usize,
-    first_day: String,
-    last_day: String,
     rows: Vec<Row>,
     csv: String,
     newest: Option<String>,
@@ -161,9 +140,10 @@ pub(crate) async fn list(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
+    PageQuery(dates): PageQuery<Dates>,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
-    let outcome = show(&explorer, &visit, &filters, start.cursor).await;
+    let outcome = show(&explorer, &visit, &filters, &dates, start.cursor).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -172,8 +152,9 @@ pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    let outcome = write_table(&explorer, &visit, &filters).await;
+    let outcome = write_table(&explorer, filters.resolve(&dates, &explorer)).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -181,11 +162,12 @@ async fn show(
     explorer: &Explorer,
     visit: &Visit,
     filters: &Filters,
+    dates: &Dates,
     cursor: Option<u64>,
 ) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let mut snapshot = explorer.snapshot().await?;
-    let filter = filters.resolve(explorer);
+    let filter = filters.resolve(dates, explorer);
     let found = snapshot.list_txs(&filter, cursor, ROWS).await?;
     let progress = Progress::of(explorer, &snapshot, t);
     let row = |view: &TxView| Row {
@@ -199,27 +181,21 @@ async fn show(
             .unwrap_or_default(),
         status: progress.linked_words(view),
     };
-    let day = |bound: &DateBound| -> String {
-        text::iso_time(bound.seconds.start)
-            .chars()
-            .take(10)
-            .collect()
-    };
+    let link = |path, cursor: Option<u64>| filters.link(dates, path, cursor);
     let page = TransactionsPage {
         page: Page::new(explorer, visit, t.transactions)
             .in_section("transactions")
-            .api(filters.link("/v1/transactions", cursor)),
-        kinds: kind_choices(&filter, t),
+            .api(link("/v1/transactions", cursor)),
+        form: filters.form(dates, "/transactions", explorer, t),
+        payments: link("/payments", None),
         is_unconfirmed: filter.is_unconfirmed,
         unconfirmed_count: snapshot.pool.len(),
-        first_day: filters.from.as_ref().map(day).unwrap_or_default(),
-        last_day: filters.to.as_ref().map(day).unwrap_or_default(),
         rows: found.views.iter().map(row).collect(),
-        csv: filters.link("/transactions.csv", None),
-        newest: cursor.map(|_| filters.link("/transactions", None)),
+        csv: link("/transactions.csv", None),
+        newest: cursor.map(|_| link("/transactions", None)),
         older: found
             .next_cursor
-            .map(|next| filters.link("/transactions", Some(next))),
+            .map(|next| link("/transactions", Some(next))),
     };
     Ok(respond(StatusCode::OK, &page))
 }
@@ -250,51 +226,67 @@ fn kind_label(kind: TxKind, t: &Texts) -> &'static str {
     }
 }
 
-async fn write_table(explorer: &Explorer, visit: &Visit, filters: &Filters) -> PageResult {
-    let mut snapshot = explorer.snapshot().await?;
-    let filter = filters.resolve(explorer);
-    let mut table = Table::new(&[
-        "txid",
-        "kind",
-        "time",
-        "height",
-        "largest_sender",
-        "largest_recipient",
-        "recipients_sat",
-        "fee_sat",
-    ]);
-    let mut cursor = None;
-    for _ in 0..MAX_ROWS as usize / CSV_BATCH {
-        let found = snapshot.list_txs(&filter, cursor, CSV_BATCH).await?;
-        for view in &found.views {
-            let recipients = counterparties::recipients(view, &explorer.names);
-            let largest = |parties: &[Party<'_>]| {
-                parties.first().and_then(Party::address).unwrap_or_default()
-            };
-            table.row(&[
-                plain(view.transaction.txid()),
-                plain(TxKind::of(view, filter.has_stake).name()),
-                view.time().map(text::iso_time).unwrap_or_default(),
-                view.number()
-                    .map(|number| plain(number.height()))
-                    .unwrap_or_default(),
-                largest(&counterparties::senders(view)),
-                largest(&recipients),
-                plain(recipients.iter().map(|party| party.amount_sat).sum::<i64>()),
-                plain(view.fee_sat),
-            ]);
+fn largest(parties: &[Counterparty]) -> String {
+    optional(parties.first().and_then(|party| party.address.as_ref()))
+}
+
+/// Formats `address:satoshis` for each party, with the script in hex for one without an address.
+fn amounts(parties: &[Counterparty]) -> String {
+    let pair = |party: &Counterparty| {
+        format!(
+            "{}:{}",
+            party.address.as_ref().unwrap_or(&party.script),
+            party.amount_sat
+        )
+    };
+    parties.iter().map(pair).collect::<Vec<_>>().join(" ")
+}
+
+const COLUMNS: Columns<'_, TransactionSummary> = &[
+    ("txid", &|row| plain(&row.txid)),
+    ("kind", &|row| plain(row.kind.name())),
+    ("time", &|row| optional(row.time.map(text::iso_time))),
+    ("height", &|row| {
+        optional(row.block.as_ref().map(|block| block.height))
+    }),
+    ("largest_sender", &|row| largest(&row.senders)),
+    ("largest_recipient", &|row| largest(&row.recipients)),
+    ("recipients_sat", &|row| {
+        plain(
+            row.recipients
+                .iter()
+                .map(|party| party.amount_sat)
+                .sum::<i64>(),
+        )
+    }),
+    ("fee_sat", &|row| plain(row.fee_sat)),
+    ("recipients", &|row| amounts(&row.recipients)),
+];
+
+async fn write_table(explorer: &Explorer, filter: TxFilter) -> PageResult {
+    let shared = explorer.clone();
+    let read = move |mut snapshot: Snapshot, cursor| {
+        let (explorer, filter) = (shared.clone(), filter.clone());
+        async move {
+            let found = snapshot
+                .list_txs(&filter, Some(cursor), BATCH as usize)
+                .await?;
+            let rows = TransactionSummary::with_proposers_of(
+                Vec::new(),
+                &explorer,
+                &mut snapshot,
+                &found.views,
+            )
+            .await?;
+            Ok((rows, found.next_cursor))
         }
-        cursor = found.next_cursor;
-        if cursor.is_none() {
-            return Ok(table.download("transactions"));
-        }
-    }
-    let t = visit.language.texts();
-    Ok(refusal_page(
+    };
+    stream(
         explorer,
-        visit,
-        StatusCode::PAYLOAD_TOO_LARGE,
-        t.table_too_long,
-        t.lists.too_long,
-    ))
+        "transactions",
+        COLUMNS,
+        (explorer.snapshot().await?, u64::MAX),
+        read,
+    )
+    .await
 }

@@ -2,15 +2,14 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
-use synod_explorer_index::explore::TxView;
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::{Outspend, TxView};
 use synod_explorer_index::text;
 use synod_primitives::{TxOut, hex};
 
 use super::failure::{PageResult, not_found_page, page_or_error};
 use super::inputs_outputs::op_return_data;
 use super::page::Visit;
-use super::table::{Table, coins, plain, untrusted};
+use super::table::{coins, download, name_of, optional, plain, untrusted};
 use super::transaction::find;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
@@ -37,85 +36,62 @@ async fn render(explorer: &Explorer, visit: &Visit, txid: &str, list: &str) -> P
         return Ok(missing());
     };
     match list {
-        "inputs.csv" => Ok(inputs(explorer, &view).download("inputs")),
-        "outputs.csv" => Ok(outputs(explorer, &mut snapshot, &view)
-            .await?
-            .download("outputs")),
+        "inputs.csv" => Ok(inputs(explorer, &view)),
+        "outputs.csv" => Ok(outputs(explorer, &view, &snapshot.outspends(&view).await?)),
         _ => Ok(missing()),
     }
 }
 
-/// The address of an output, its name, and its value in coins.
-fn owner(explorer: &Explorer, output: Option<&TxOut>) -> [String; 3] {
-    let address = output.and_then(|it| address_of(it.script_pubkey.as_bytes()));
-    let address = address.unwrap_or_default();
-    let name = explorer.names.of(&address).unwrap_or_default();
-    let value = output.map(|it| coins(it.value.sat()));
-    [address, untrusted(&name), value.unwrap_or_default()]
+fn address(output: Option<&TxOut>) -> String {
+    optional(output.and_then(|output| address_of(output.script_pubkey.as_bytes())))
 }
 
-fn inputs(explorer: &Explorer, view: &TxView) -> Table {
-    let columns = [
-        "input",
-        "spent_txid",
-        "spent_output",
-        "address",
-        "name",
-        "value_btc",
-        "sequence",
-    ];
-    let mut table = Table::new(&columns);
-    let inputs = view.transaction.inputs().iter().zip(&view.prevouts);
-    for (index, (input, prevout)) in inputs.enumerate() {
-        let [address, name, value] = owner(explorer, prevout.as_ref());
-        table.row(&[
-            plain(index),
-            plain(input.prevout.txid),
-            plain(input.prevout.vout),
-            address,
-            name,
-            value,
-            plain(input.sequence),
-        ]);
-    }
-    table
+fn inputs(explorer: &Explorer, view: &TxView) -> Response {
+    let inputs = view.transaction.inputs();
+    let prevout = |vin: usize| view.prevouts.get(vin)?.as_ref();
+    let rows: Vec<usize> = (0..inputs.len()).collect();
+    download(
+        "inputs",
+        &rows,
+        &[
+            ("input", &|&vin| plain(vin)),
+            ("spent_txid", &|&vin| plain(inputs[vin].prevout.txid)),
+            ("spent_output", &|&vin| plain(inputs[vin].prevout.vout)),
+            ("address", &|&vin| address(prevout(vin))),
+            ("name", &|&vin| name_of(explorer, address(prevout(vin)))),
+            ("value_btc", &|&vin| {
+                optional(prevout(vin).map(|output| coins(output.value.sat())))
+            }),
+            ("sequence", &|&vin| plain(inputs[vin].sequence)),
+        ],
+    )
 }
 
-async fn outputs(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    view: &TxView,
-) -> Result<Table, synod_explorer_index::explore::ExploreError> {
-    let columns = [
-        "output",
-        "address",
-        "name",
-        "value_btc",
-        "script",
-        "text",
-        "spent_by",
-        "spent_input",
-    ];
-    let mut table = Table::new(&columns);
-    let spends = snapshot.outspends(view).await?;
-    let outputs = view.transaction.outputs().iter().zip(spends);
-    for (index, (output, spend)) in outputs.enumerate() {
-        let [address, name, value] = owner(explorer, Some(output));
-        let script = output.script_pubkey.as_bytes();
-        let data = op_return_data(script);
-        let note = data.as_deref().and_then(text::readable).unwrap_or_default();
-        let by = spend.map(|it| [plain(it.txid), plain(it.vin)]);
-        let [txid, vin] = by.unwrap_or_default();
-        table.row(&[
-            plain(index),
-            address,
-            name,
-            value,
-            hex::encode(script),
-            untrusted(note),
-            txid,
-            vin,
-        ]);
-    }
-    Ok(table)
+fn outputs(explorer: &Explorer, view: &TxView, spends: &[Option<Outspend>]) -> Response {
+    let outputs = view.transaction.outputs();
+    let script = |vout: usize| outputs[vout].script_pubkey.as_bytes();
+    let rows: Vec<usize> = (0..outputs.len()).collect();
+    download(
+        "outputs",
+        &rows,
+        &[
+            ("output", &|&vout| plain(vout)),
+            ("address", &|&vout| address(outputs.get(vout))),
+            ("name", &|&vout| {
+                name_of(explorer, address(outputs.get(vout)))
+            }),
+            ("value_btc", &|&vout| coins(outputs[vout].value.sat())),
+            ("script", &|&vout| hex::encode(script(vout))),
+            ("text", &|&vout| {
+                let data = op_return_data(script(vout)).unwrap_or_default();
+                untrusted(text::readable(&data).unwrap_or_default())
+            }),
+            ("spent_by", &|&vout| {
+                optional(spends[vout].map(|spend| spend.txid))
+            }),
+            ("spent_input", &|&vout| {
+                optional(spends[vout].map(|spend| spend.vin))
+            }),
+        ],
+    )
 }

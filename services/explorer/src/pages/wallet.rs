@@ -5,7 +5,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{WalletAddress, read_wallet};
+use synod_explorer_index::explore::{ExploreError, WalletAddress, read_wallet};
+use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
@@ -16,7 +17,8 @@ use super::parts::{ROWS, TxRow};
 use super::preferences::encode;
 use super::search_input;
 use super::summary::Progress;
-use super::table::{Table, coins, plain, untrusted};
+use super::table::{coins, download, name_of, optional, plain, untrusted};
+use super::texts::Texts;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 
@@ -55,6 +57,7 @@ struct WalletPage {
     used: String,
     rows: Vec<Row>,
     csv: String,
+    statement: String,
     earlier: Option<String>,
     later: Option<String>,
 }
@@ -84,6 +87,31 @@ pub(crate) async fn table(
     page_or_error(&explorer, &visit, outcome)
 }
 
+/// Scans a descriptor, an extended public key or a named wallet. The inner error says what is wrong with the query.
+pub(super) async fn scan(
+    explorer: &Explorer,
+    snapshot: &mut Snapshot,
+    query: &str,
+    t: &Texts,
+) -> Result<Result<Vec<WalletAddress>, String>, ExploreError> {
+    // Security: a parser's message could repeat a private key.
+    if search_input::is_secret(query) {
+        return Ok(Err(t.search_secret.to_owned()));
+    }
+    match (explorer.names.wallet(query), read_wallet(query)) {
+        (Some(wallet), _) => snapshot.wallet(&wallet.branches).await.map(Ok),
+        (None, Ok(branches)) => snapshot.wallet(&branches).await.map(Ok),
+        (None, Err(reason)) => Ok(Err(reason)),
+    }
+}
+
+/// Security: the query may be a secret. It is not repeated, so that no picture or saved page has it.
+pub(super) fn invalid_page(explorer: &Explorer, visit: &Visit, reason: &str) -> Response {
+    let mut frame = visit.clone();
+    "/".clone_into(&mut frame.path);
+    not_found_page(explorer, &frame, visit.language.texts().wallet, reason)
+}
+
 async fn render(
     explorer: &Explorer,
     visit: &Visit,
@@ -91,17 +119,10 @@ async fn render(
     is_table: bool,
 ) -> PageResult {
     let t = visit.language.texts();
-    if search_input::is_secret(&asked.q) {
-        // Security: a secret is not repeated, so that no picture or saved page has it.
-        let mut frame = visit.clone();
-        "/".clone_into(&mut frame.path);
-        return Ok(not_found_page(explorer, &frame, t.wallet, t.search_secret));
-    }
     let mut snapshot = explorer.snapshot().await?;
-    let found = match (explorer.names.wallet(&asked.q), read_wallet(&asked.q)) {
-        (Some(wallet), _) => snapshot.wallet(&wallet.branches).await?,
-        (None, Ok(branches)) => snapshot.wallet(&branches).await?,
-        (None, Err(reason)) => return Ok(not_found_page(explorer, visit, t.wallet, &reason)),
+    let found = match scan(explorer, &mut snapshot, &asked.q, t).await? {
+        Ok(found) => found,
+        Err(reason) => return Ok(invalid_page(explorer, visit, &reason)),
     };
     if is_table {
         return Ok(write_table(explorer, &found));
@@ -150,6 +171,7 @@ fn show(
         received: html::amount(sum(|it| it.sums.chain.funded_sat)),
         used: text::grouped(used as u64),
         rows: found[from..end].iter().map(row).collect(),
+        statement: format!("/statement?wallet={query}"),
         csv: format!("/wallet.csv?q={query}"),
         earlier: (from > 0).then(|| href(from - ROWS)),
         later: (end < found.len()).then(|| href(end)),
@@ -169,30 +191,21 @@ fn branch_and_index(it: &WalletAddress) -> String {
 }
 
 fn write_table(explorer: &Explorer, found: &[WalletAddress]) -> Response {
-    let columns = [
-        "branch",
-        "index",
-        "address",
-        "name",
-        "transactions",
-        "balance_btc",
-        "unconfirmed_btc",
-        "received_btc",
-    ];
-    let mut table = Table::new(&columns);
-    for it in found {
-        let address = address_of(it.script.as_bytes()).unwrap_or_default();
-        let name = explorer.names.of(&address).unwrap_or_default();
-        table.row(&[
-            untrusted(&it.branch),
-            plain(it.index),
-            address,
-            untrusted(&name),
-            plain(it.sums.chain.tx_count + it.sums.mempool.tx_count),
-            coins(it.sums.confirmed_sat()),
-            coins(it.sums.pending_sat()),
-            coins(it.sums.chain.funded_sat),
-        ]);
-    }
-    table.download("wallet")
+    let address = |row: &WalletAddress| optional(address_of(row.script.as_bytes()));
+    download(
+        "wallet",
+        found,
+        &[
+            ("branch", &|row| untrusted(&row.branch)),
+            ("index", &|row| plain(row.index)),
+            ("address", &address),
+            ("name", &|row| name_of(explorer, address(row))),
+            ("transactions", &|row| {
+                plain(row.sums.chain.tx_count + row.sums.mempool.tx_count)
+            }),
+            ("balance_btc", &|row| coins(row.sums.confirmed_sat())),
+            ("unconfirmed_btc", &|row| coins(row.sums.pending_sat())),
+            ("received_btc", &|row| coins(row.sums.chain.funded_sat)),
+        ],
+    )
 }

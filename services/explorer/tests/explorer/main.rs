@@ -25,6 +25,7 @@ mod reorganizations;
 mod sealed;
 mod shared;
 mod stake_history;
+mod statements;
 mod support;
 mod sync;
 mod taproot_coins;

@@ -11,6 +11,7 @@ mod nodes;
 mod outputs;
 mod payments;
 mod searching;
+mod settlements;
 mod sizes;
 mod visitors;
 
@@ -78,6 +79,8 @@ async fn every_page_renders_with_only_the_genesis_block() {
         "/mempool",
         "/reorgs",
         "/transactions",
+        "/payments",
+        "/statement?address=bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080",
         "/charts",
         "/miners",
         "/names",

@@ -79,8 +79,23 @@ fn mine(chain: &mut Chain, random: &mut Random, note: u32) {
 /// Writes down everything that readers find.
 async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
     let mut snapshot = snapshots.take().await.expect("a snapshot");
+    let scripts = [1, 2].map(|tag| sha256(p2wpkh(tag).as_bytes()));
+    let account = snapshot.account(scripts.into(), None).await.expect("read");
+    let blocks = snapshot.blocks_of(&(0..i64::MAX)).await.expect("read");
+    let totals = snapshot
+        .statement_totals(&account, &blocks)
+        .await
+        .expect("read");
+    let (mut found, mut next) = (vec![format!("{totals:?}")], Some(blocks.start));
+    while let Some(from) = next {
+        let page = snapshot
+            .statement_entries(&account, from..blocks.end, 20)
+            .await
+            .expect("read");
+        found.push(format!("{page:?}"));
+        next = page.1;
+    }
     let reader = &mut snapshot.reader;
-    let mut found = Vec::new();
     for tag in 0..=SCRIPTS {
         let script = sha256(p2wpkh(tag).as_bytes());
         let stats = reader.script_stats(&script).await.expect("read");

@@ -7,6 +7,7 @@ use synod_primitives::{OutPoint, Script, Transaction, Witness};
 use synod_seal::{Anchor, DelegateHash, Mode, OwnerHash, SealKey, StakeKind, StakeProgram};
 
 use crate::sealed::{seal, stake, validator};
+use crate::statements::{cells, totals};
 use crate::support::{Chain, FakeNode, Running, execute, p2wpkh, pay, start, start_in, start_with};
 
 const SUBSIDY: i64 = 5_000_000_000;
@@ -232,5 +233,109 @@ async fn a_validator_that_has_left_keeps_its_page_and_bad_requests_are_refused()
             "{path}"
         );
     }
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn statements_and_lists_of_stake_cover_a_period() {
+    let node = node().await;
+    let explorer = start(&node).await;
+    let [key, owner] = paths();
+    assert_eq!(
+        column(&explorer, &format!("{owner}/statement"), "kind").await,
+        json!(["reward", "reward", "delegate", "reward", "reward", "slash"])
+    );
+    assert_eq!(
+        column(&explorer, &format!("{key}/statement"), "balance_sat").await,
+        json!([0, 9_000, 9_000, 13_000, 13_000, 13_000, 13_000, 9_000])
+    );
+    // Block 5 is the first of that day.
+    let (earlier, later) = ("to=2011-02-02", "from=2011-02-03");
+    for (path, period, expected) in [
+        (&owner, earlier, [0, 21, 4_000, 0, 4_021]),
+        (&owner, later, [4_021, 4_300, 0, 1_000, 7_321]),
+        (
+            &key,
+            later,
+            [13_000, 2 * SUBSIDY + 4_300, -3_000, 1_000, 9_000],
+        ),
+    ] {
+        assert_eq!(
+            totals(&explorer, &format!("{path}/statement?{period}")).await,
+            json!(expected)
+        );
+    }
+    for (path, list, field, period, expected) in [
+        (&owner, "rewards", "amount_sat", earlier, &["20", "1"][..]),
+        (&owner, "rewards", "amount_sat", "from=2020-01-01", &[]),
+        (&owner, "events", "amount_sat", later, &["1000"]),
+        (&owner, "outputs", "amount_sat", "", &["3000"]),
+        (&key, "blocks", "slot", later, &["8", "5"]),
+        (&key, "missed-slots", "slot", earlier, &[]),
+        (&key, "slashings", "amount_sat", earlier, &[]),
+        (&key, "commissions", "percent", "", &["9", "5"]),
+        (&key, "delegators", "bond_sat", "", &["9000"]),
+    ] {
+        let file = format!(
+            "{}/{list}.csv?{period}",
+            path.replace("/v1", "").replace("s/", "/")
+        );
+        assert_eq!(cells(&explorer, &file, field).await, expected, "{file}");
+        let page = explorer.json(&format!("{path}/{list}?{period}")).await;
+        assert_eq!(
+            page["items"].as_array().map(Vec::len),
+            Some(expected.len()),
+            "{file}"
+        );
+    }
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn validators_are_sorted_by_their_income_of_1_7_and_31_days() {
+    let mut chain = Chain::genesis();
+    chain.spacing_s = 86_400;
+    for slot in 1..=40 {
+        chain.mine_sealed(&seal(Mode::Pos, slot, if slot > 37 { 2 } else { 1 }));
+    }
+    let node = FakeNode::serve(chain).await;
+    let listed = [(1, "old"), (2, "new")].map(|(key, name)| {
+        validator(
+            &SealKey([key; 32]).delegate_hash().to_string(),
+            Some(name),
+            "active",
+        )
+    });
+    node.set_stake(stake("pos", &listed, 1));
+    let explorer = start(&node).await;
+    for (order, blocks) in [
+        ("income_1d", [1, 0]),
+        ("income_7d", [4, 3]),
+        ("income_31d", [28, 3]),
+    ] {
+        let incomes = cells(
+            &explorer,
+            &format!("/validators.csv?sort={order}"),
+            &format!("{order}_sat"),
+        )
+        .await;
+        assert_eq!(incomes, blocks.map(|count| (count * SUBSIDY).to_string()));
+    }
+    let path = "/v1/validators?sort=income_1d&limit=1";
+    assert_eq!(
+        explorer.json(path).await["next_cursor"],
+        delegate().to_string()
+    );
+    let last = explorer
+        .json(&format!("{path}&cursor={}", delegate()))
+        .await;
+    assert_eq!(
+        json!([last["validators"][0]["name"], last["next_cursor"]]),
+        json!(["old", null])
+    );
+    let html = explorer.text("/validators?sort=income_1d").await;
+    let (_, list) = html.split_once("id=\"list\"").expect("the list");
+    assert!(list.find(">new<").expect("new") < list.find(">old<").expect("old"));
+    assert_eq!(explorer.get("/v1/validators?sort=luck").await.status(), 400);
     explorer.stop().await.expect("a clean stop");
 }

@@ -1,6 +1,6 @@
 //! The current status of a transaction that a reorganization disconnected.
 
-use synod_primitives::{Transaction, Txid};
+use synod_primitives::{OutPoint, Transaction, Txid};
 
 use super::{ExploreError, TxStatus};
 use crate::snapshot::Snapshot;
@@ -63,17 +63,26 @@ impl Snapshot {
         transaction: &Transaction,
     ) -> Result<Option<Txid>, ExploreError> {
         for input in transaction.inputs() {
-            if let Some((by, _)) = self.pool.spender(&input.prevout) {
+            if let Some(by) = self.spender_of(input.prevout).await? {
                 return Ok(Some(by));
-            }
-            let Some(number) = self.reader.number_of(input.prevout.txid).await? else {
-                continue;
-            };
-            let spenders = self.reader.spenders(&[number]).await?;
-            if let Some(spender) = spenders.get(&(number, input.prevout.vout)) {
-                return Ok(Some(spender.txid));
             }
         }
         Ok(None)
+    }
+
+    pub(super) async fn spender_of(
+        &mut self,
+        coin: OutPoint,
+    ) -> Result<Option<Txid>, ExploreError> {
+        if let Some((by, _)) = self.pool.spender(&coin) {
+            return Ok(Some(by));
+        }
+        let Some(number) = self.reader.number_of(coin.txid).await? else {
+            return Ok(None);
+        };
+        let spenders = self.reader.spenders(&[number]).await?;
+        Ok(spenders
+            .get(&(number, coin.vout))
+            .map(|spender| spender.txid))
     }
 }

@@ -1,4 +1,4 @@
-//! The list of all transactions, filtered by kind and date.
+//! The list of all transactions, filtered by kind, address and date.
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -85,6 +85,10 @@ pub fn parse_period(text: &str) -> Option<Range<i64>> {
     Some(start..start + DAY_S)
 }
 
+fn clamp(time: i64) -> u32 {
+    u32::try_from(time.max(0)).unwrap_or(u32::MAX)
+}
+
 /// Which transactions are listed.
 #[derive(Clone, Debug)]
 pub struct TxFilter {
@@ -92,6 +96,8 @@ pub struct TxFilter {
     pub kind: Option<TxKind>,
     /// Unix seconds: the time of the block, or of the arrival in the mempool.
     pub period: Range<i64>,
+    /// The hash of a script that they pay or spend from.
+    pub script: Option<[u8; 32]>,
     /// Lists the mempool in place of the chain.
     pub is_unconfirmed: bool,
     /// Whether the network has stake.
@@ -122,6 +128,8 @@ impl TxView {
 pub struct TxPage {
     /// The transactions.
     pub views: Vec<TxView>,
+    /// For each of them, the cursor that continues after it.
+    pub cursors: Vec<u64>,
     /// The cursor of the next page; `None` on the last.
     pub next_cursor: Option<u64>,
 }
@@ -146,6 +154,7 @@ impl Snapshot {
             found.truncate(limit);
             Ok(TxPage {
                 next_cursor: found.last().map(|(cursor, _)| *cursor).filter(|_| has_more),
+                cursors: found.iter().map(|(cursor, _)| *cursor).collect(),
                 views: found.into_iter().map(|(_, view)| view).collect(),
             })
         })
@@ -157,11 +166,11 @@ impl Snapshot {
         before: u64,
         count: usize,
     ) -> Vec<(u64, TxView)> {
-        let mut entries: Vec<_> = self
-            .pool
-            .entries()
-            .filter(|entry| entry.arrival < before)
-            .collect();
+        let mut entries: Vec<_> = match &filter.script {
+            Some(script) => self.pool.of_script(script).collect(),
+            None => self.pool.entries().collect(),
+        };
+        entries.retain(|entry| entry.arrival < before);
         entries.sort_unstable_by_key(|entry| Reverse(entry.arrival));
         entries
             .into_iter()
@@ -183,10 +192,15 @@ impl Snapshot {
         let batch = u32::try_from(count).unwrap_or(BATCH).min(BATCH);
         let mut found = Vec::new();
         while found.len() < count {
-            let numbers = self
-                .reader
-                .candidates(filter.kind, range.clone(), batch)
-                .await?;
+            let (reader, are_coinbases) = (&mut self.reader, filter.kind == Some(TxKind::Coinbase));
+            let numbers = match &filter.script {
+                Some(script) => {
+                    reader
+                        .script_candidates(script, are_coinbases, range.clone(), batch)
+                        .await?
+                }
+                None => reader.candidates(filter.kind, range.clone(), batch).await?,
+            };
             let Some(last) = numbers.last() else { break };
             range.end = *last;
             for view in self.txs_at(&numbers).await? {
@@ -200,21 +214,33 @@ impl Snapshot {
 
     /// Returns heights that include every block of a period. Timestamps may go backward, so they can include others.
     async fn heights_in(&mut self, period: &Range<i64>) -> Result<Range<u32>, ExploreError> {
-        let clamp = |time: i64| u32::try_from(time.max(0)).unwrap_or(u32::MAX);
         let last = match clamp(period.end) {
             u32::MAX => self.tip.height,
             // Each later block is younger than this block's median time.
             end => self.first_since(end).await?,
         };
-        let first = match clamp(period.start) {
-            0 => 0,
-            start => self.first_dated_from(start).await?,
-        };
+        let first = self.first_dated_from(clamp(period.start)).await?;
         Ok(first..last + 1)
+    }
+
+    /// Returns the blocks from the first one dated in a period to the first one dated after it. Consecutive periods leave no
+    /// gap and do not overlap, even where timestamps go backward.
+    pub async fn blocks_of(
+        &mut self,
+        period: &Range<i64>,
+    ) -> Result<Range<TxNumber>, ExploreError> {
+        let start = self.first_dated_from(clamp(period.start)).await?;
+        let end = self.first_dated_from(clamp(period.end)).await?;
+        Ok(TxNumber::new(start, 0)..TxNumber::new(end.max(start), 0))
     }
 
     /// Finds the first block whose own time is at least `time`; the height after the tip if there is none.
     async fn first_dated_from(&mut self, time: u32) -> Result<u32, ExploreError> {
+        match time {
+            0 => return Ok(0),
+            u32::MAX => return Ok(self.tip.height + 1),
+            _ => {}
+        }
         let earliest = self.first_since(time.saturating_sub(MAX_FUTURE_S)).await?;
         let mut height = earliest.saturating_sub(MEDIAN_SPAN);
         loop {

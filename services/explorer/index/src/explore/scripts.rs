@@ -225,7 +225,14 @@ impl Snapshot {
     /// # Errors
     /// More of them than one response may have.
     pub async fn unspent(&mut self, script: &[u8; 32]) -> Result<Vec<Unspent>, ExploreError> {
-        let limit = u32::try_from(MAX_UNSPENT + 1).unwrap_or(u32::MAX);
+        // Outputs that the mempool spends are read and then left out; they must not hide that there are more.
+        let spent: i64 = self
+            .pool
+            .of_script(script)
+            .map(|entry| entry.effect_on(script).1.count)
+            .sum();
+        let limit =
+            u32::try_from(MAX_UNSPENT as u64 + 1 + spent.unsigned_abs()).unwrap_or(u32::MAX);
         let mut unspent = self.oldest_unspent(script, limit).await?;
         unspent.extend(self.pool_unspent(script));
         if unspent.len() > MAX_UNSPENT {

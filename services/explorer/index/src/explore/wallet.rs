@@ -17,9 +17,10 @@ use crate::ADDRESSES;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
 
-/// The gap limit (BIP44), and the most addresses scanned in one branch.
+/// The gap limit (BIP44).
 const GAP: u32 = 20;
-const MAX_INDEX: u32 = 1_000;
+/// The first hardened index. Only the gap ends a scan: a partial one would report a wrong balance.
+const MAX_INDEX: u32 = 1 << 31;
 /// The addresses of each branch that carry the name of a [`NamedWallet`].
 const NAMED_ADDRESSES: u32 = 250;
 /// The version bytes of a public key of a test network (BIP32).

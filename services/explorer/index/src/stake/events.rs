@@ -48,7 +48,7 @@ pub enum StakeEventKind {
 
 impl StakeEventKind {
     /// Returns its name in JSON and in the database.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Withdraw => "withdraw",
             Self::Bond => "bond",

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::query::query;
-use super::{Reader, StoreError, TxNumber};
+use super::{HashPrefix, Reader, StoreError, TxNumber};
 use crate::explore::TxKind;
 
 /// Selects all transactions but coinbases. `id + 0` keeps the database to the range of each block.
@@ -20,6 +20,37 @@ macro_rules! select_spending {
 }
 
 impl Reader {
+    /// Lists a script's coinbases, or its other transactions, the newest first.
+    pub(crate) async fn script_candidates(
+        &mut self,
+        script: &[u8; 32],
+        are_coinbases: bool,
+        range: Range<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<TxNumber>, StoreError> {
+        let sql = "SELECT tx_id FROM history WHERE part = $1 AND script = $2 AND tx_id >= $3 AND tx_id < $4
+                       AND CASE tx_id & 1048575 WHEN 0 THEN 1 ELSE 0 END = $5 ORDER BY tx_id DESC LIMIT $6";
+        for part in self.parts_from(range.start.height()).await?.iter().rev() {
+            let statement = query(sql)
+                .bind(part.id)
+                .bind(HashPrefix::of(script))
+                .bind(range.start)
+                .bind(range.end);
+            let rows = statement
+                .bind(u32::from(are_coinbases))
+                .bind(limit)
+                .fetch_all(&mut self.tx)
+                .await?;
+            if !rows.is_empty() {
+                return rows
+                    .iter()
+                    .map(|row| row.get(0).map(TxNumber::from_column))
+                    .collect();
+            }
+        }
+        Ok(Vec::new())
+    }
+
     /// Lists the transactions that may be of a kind, the newest first; for `None`, all but coinbases.
     ///
     /// The range must begin with a block.

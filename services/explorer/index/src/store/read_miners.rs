@@ -32,11 +32,7 @@ pub struct MinerShare {
 
 impl Reader {
     /// Adds up the blocks from a height on by whom they paid, those with the most blocks first.
-    pub async fn miners_since(
-        &mut self,
-        height: u32,
-        limit: u32,
-    ) -> Result<Vec<MinerShare>, StoreError> {
+    pub async fn miners_since(&mut self, height: u32) -> Result<Vec<MinerShare>, StoreError> {
         let last = self.tip().await?.map_or(0, |tip| tip.height);
         let mut by_script: HashMap<Vec<u8>, MinerShare> = HashMap::new();
         for segment in self.segments(height, last, SEGMENT_BLOCKS).await? {
@@ -53,7 +49,6 @@ impl Reader {
         }
         let mut miners: Vec<MinerShare> = by_script.into_values().collect();
         miners.sort_unstable_by_key(|miner| Reverse((miner.blocks, miner.last_height)));
-        miners.truncate(limit as usize);
         Ok(miners)
     }
 

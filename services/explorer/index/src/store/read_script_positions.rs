@@ -13,7 +13,7 @@ use super::{HashPrefix, Reader, StoreError, TxNumber};
 /// A part of the index, which covers a range of the chain.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PartRef {
-    id: i64,
+    pub(super) id: i64,
     /// The height of its last block.
     pub last_height: u32,
 }

@@ -35,9 +35,13 @@ pub struct HistoryRow {
 /// An unspent output of a script.
 #[derive(Clone, Copy, Debug)]
 pub struct UnspentRow {
+    /// The position of its transaction.
     pub number: TxNumber,
+    /// That transaction's id.
     pub txid: Txid,
+    /// Its index there.
     pub vout: u32,
+    /// Its amount.
     pub value_sat: i64,
 }
 
@@ -192,15 +196,25 @@ impl Reader {
         hash: &[u8; 32],
         limit: u32,
     ) -> Result<Vec<UnspentRow>, StoreError> {
+        self.unspent_from(hash, (TxNumber::new(0, 0), 0), limit)
+            .await
+    }
+
+    /// The same from an output on.
+    pub async fn unspent_from(
+        &mut self,
+        hash: &[u8; 32],
+        (number, vout): (TxNumber, u32),
+        limit: u32,
+    ) -> Result<Vec<UnspentRow>, StoreError> {
         let rows = query(
             "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
              FROM parts CROSS JOIN unspent CROSS JOIN transactions
-             WHERE unspent.part = parts.id AND unspent.script = $1
+             WHERE unspent.part = parts.id AND unspent.script = $1 AND (unspent.tx_id, unspent.vout) >= ($3, $4)
                  AND transactions.id = unspent.tx_id
              ORDER BY parts.id, unspent.tx_id, unspent.vout LIMIT $2",
         )
-        .bind(HashPrefix::of(hash))
-        .bind(i64::from(limit))
+        .bind(HashPrefix::of(hash)).bind(limit).bind(number).bind(vout)
         .fetch_all(&mut self.tx)
         .await?;
         rows.iter().map(unspent).collect()

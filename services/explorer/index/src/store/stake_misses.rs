@@ -97,7 +97,8 @@ impl Reader {
         window: Window,
     ) -> Result<Page<MissedSlot>, StoreError> {
         let range = self.sealed_range().await?;
-        let sql = "SELECT slot, height FROM stake_misses WHERE delegate = $1 AND slot <= $2 ORDER BY slot DESC LIMIT $3";
+        let sql = "SELECT slot, height FROM stake_misses WHERE delegate = $1 AND slot <= $2
+                   AND height + 0 >= $4 AND height + 0 < $5 ORDER BY slot DESC LIMIT $3";
         let rows = self.window_rows(sql, delegate, window).await?;
         page(&rows, window, |row| {
             let slot: u64 = number(row, "slot")?;

@@ -1,6 +1,7 @@
 //! Reads the blocks, rewards and operations of validators and owners.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use sqlx::AssertSqlSafe;
 use synod_api::node::ValidatorHistory;
@@ -11,9 +12,10 @@ use synod_service::page::Page;
 use super::bulk::Bulk;
 use super::query::query;
 use super::value::{Row, bytes_column, number_column};
-use super::{Reader, StoreError};
+use super::{Reader, StoreError, TxNumber};
 use crate::stake::{
-    DelegatorReward, IncomePeriod, SealedRange, StakeEvent, Staker, ValidatorBlock, Window,
+    DelegatorReward, IncomePeriod, SealedRange, StakeEvent, StakeEventKind, Staker, ValidatorBlock,
+    Window,
 };
 
 /// The tables, as errors name them.
@@ -63,7 +65,13 @@ pub(super) fn page<T>(
     })
 }
 
-fn column_and_key(staker: Staker) -> (&'static str, KeyHashHex) {
+pub(super) fn event_kind(row: &Row) -> Result<StakeEventKind, StoreError> {
+    let kind: &str = row.try_get("kind")?;
+    serde_json::from_value(kind.into())
+        .map_err(|_| StoreError::bad_row("stake_events", "kind", kind))
+}
+
+pub(super) fn column_and_key(staker: Staker) -> (&'static str, KeyHashHex) {
     match staker {
         Staker::Validator(delegate) => ("delegate", delegate),
         Staker::Owner(owner) => ("owner", owner),
@@ -79,6 +87,9 @@ fn history(row: &Row) -> Result<(KeyHashHex, ValidatorHistory), StoreError> {
     history.blocks = optional("total_blocks")?.unwrap_or(0);
     history.rewards_sat = optional("total_sat")?.unwrap_or(0);
     history.shared_sat = optional("total_shared_sat")?.unwrap_or(0);
+    history.income_1d_sat = history.rewards_sat - optional("before_day")?.unwrap_or(0);
+    history.income_7d_sat = history.rewards_sat - optional("before_week")?.unwrap_or(0);
+    history.income_31d_sat = history.rewards_sat - optional("before_month")?.unwrap_or(0);
     history.last_slot = optional("slot")?;
     history.last_missed_slot = optional("missed_slot")?;
     history.missed_slots = optional("missed")?.unwrap_or(0);
@@ -91,7 +102,9 @@ fn history(row: &Row) -> Result<(KeyHashHex, ValidatorHistory), StoreError> {
 /// # Errors
 /// Each of them fails when the database does.
 impl Reader {
-    /// Runs a query with a key, the greatest cursor and a limit, for one row more than the page has.
+    /// Runs a query with a key, the greatest cursor, a limit and two heights, for one row more than the page has.
+    ///
+    /// Speed: queries compare `height + 0` with the upper height, so that the index is entered at the cursor.
     pub(super) async fn window_rows(
         &mut self,
         sql: &str,
@@ -102,6 +115,8 @@ impl Reader {
             .bind(key.to_bytes().to_vec())
             .bind(window.cursor.unwrap_or(i64::MAX))
             .bind(i64::try_from(window.limit + 1).unwrap_or(i64::MAX))
+            .bind(window.heights.0)
+            .bind(window.heights.1)
             .fetch_all(&mut self.tx)
             .await
     }
@@ -125,14 +140,21 @@ impl Reader {
         })
     }
 
-    /// Reads the totals of validators, without whether they are online.
-    pub async fn validator_histories(
+    /// Reads the totals of validators, and their income from the first heights of a day, a week and a month.
+    pub(crate) async fn validator_histories(
         &mut self,
         delegates: &[KeyHashHex],
+        [day, week, month]: [u32; 3],
     ) -> Result<HashMap<KeyHashHex, ValidatorHistory>, StoreError> {
         const TOTALS: Bulk = Bulk {
-            head: "WITH asked (id) AS (",
+            head: "WITH asked (id, day_start, week_start, month_start) AS (",
             tail: ") SELECT id, own.slot, total_blocks, total_sat, total_shared_sat,
+                       (SELECT total_sat FROM stake_blocks WHERE delegate = asked.id AND height < day_start
+                        ORDER BY height DESC LIMIT 1) AS before_day,
+                       (SELECT total_sat FROM stake_blocks WHERE delegate = asked.id AND height < week_start
+                        ORDER BY height DESC LIMIT 1) AS before_week,
+                       (SELECT total_sat FROM stake_blocks WHERE delegate = asked.id AND height < month_start
+                        ORDER BY height DESC LIMIT 1) AS before_month,
                        (SELECT max(slot) FROM stake_misses WHERE delegate = asked.id) AS missed_slot,
                        (SELECT total FROM stake_misses WHERE delegate = asked.id ORDER BY slot DESC LIMIT 1) AS missed,
                        (SELECT total FROM stake_misses WHERE delegate = asked.id AND slot < own.slot
@@ -142,7 +164,12 @@ impl Reader {
         };
         let rows = TOTALS
             .fetch(&mut self.tx, delegates, |delegate| {
-                [delegate.to_bytes().to_vec().into()]
+                [
+                    delegate.to_bytes().to_vec().into(),
+                    day.into(),
+                    week.into(),
+                    month.into(),
+                ]
             })
             .await?;
         rows.iter().map(history).collect()
@@ -156,7 +183,7 @@ impl Reader {
     ) -> Result<Page<ValidatorBlock>, StoreError> {
         let sql = "SELECT own.height, hash, header, slot, reward_sat, shared_sat, fees_sat
                    FROM stake_blocks AS own CROSS JOIN blocks
-                   WHERE delegate = $1 AND own.height <= $2 AND blocks.height = own.height
+                   WHERE delegate = $1 AND own.height BETWEEN $4 AND $2 AND own.height + 0 < $5 AND blocks.height = own.height
                    ORDER BY own.height DESC LIMIT $3";
         let rows = self.window_rows(sql, delegate, window).await?;
         page(&rows, window, |row| {
@@ -181,7 +208,7 @@ impl Reader {
     ) -> Result<Page<DelegatorReward>, StoreError> {
         let range = self.sealed_range().await?;
         let sql = "SELECT own.height, header, delegate, amount_sat FROM stake_rewards AS own CROSS JOIN blocks
-                   WHERE owner = $1 AND own.height <= $2 AND blocks.height = own.height
+                   WHERE owner = $1 AND own.height BETWEEN $4 AND $2 AND own.height + 0 < $5 AND blocks.height = own.height
                    ORDER BY own.height DESC LIMIT $3";
         let rows = self.window_rows(sql, owner, window).await?;
         page(&rows, window, |row| {
@@ -286,14 +313,12 @@ impl Reader {
             "SELECT own.id, own.kind, txid, blocks.height, header, owner, delegate, amount_sat
              FROM stake_events AS own CROSS JOIN transactions CROSS JOIN blocks
              WHERE {column} = $1 AND own.id <= $2 AND transactions.id = own.tx_id AND blocks.height = (own.tx_id >> 20)
-             {filter} ORDER BY own.id DESC LIMIT $3"
+             AND (own.tx_id >> 20) >= $4 AND (own.tx_id >> 20) < $5 {filter} ORDER BY own.id DESC LIMIT $3"
         );
         let rows = self.window_rows(&sql, key, window).await?;
         page(&rows, window, |row| {
-            let kind: &str = row.try_get("kind")?;
             Ok(StakeEvent {
-                kind: serde_json::from_value(kind.into())
-                    .map_err(|_| StoreError::bad_row("stake_events", "kind", kind))?,
+                kind: event_kind(row)?,
                 txid: hash(row, "txid")?,
                 height: number(row, "height")?,
                 time: time(row)?,
@@ -306,22 +331,30 @@ impl Reader {
 
     /// Returns whether the chain has any stake operation of a validator or owner.
     pub async fn has_staked(&mut self, staker: Staker) -> Result<bool, StoreError> {
-        let window = Window {
-            cursor: None,
-            limit: 1,
-        };
+        let window = Window::new(None, 1);
         Ok(!self.stake_events(staker, window).await?.items.is_empty())
     }
 
     /// Sums up the losses by slashing.
     pub async fn slashed_sat(&mut self, staker: Staker) -> Result<u64, StoreError> {
+        self.slashed_in(staker, &(TxNumber::new(0, 0)..TxNumber::new(u32::MAX, 0)))
+            .await
+    }
+
+    pub(crate) async fn slashed_in(
+        &mut self,
+        staker: Staker,
+        range: &Range<TxNumber>,
+    ) -> Result<u64, StoreError> {
         let (column, key) = column_and_key(staker);
         let sql = format!(
             "SELECT CAST(coalesce(sum(amount_sat), 0) AS BIGINT) AS amount_sat FROM stake_events
-             WHERE {column} = $1 AND kind = 'slash'"
+             WHERE {column} = $1 AND kind = 'slash' AND tx_id >= $2 AND tx_id < $3"
         );
         let row = query(AssertSqlSafe(sql))
             .bind(key.to_bytes().to_vec())
+            .bind(range.start)
+            .bind(range.end)
             .fetch_optional(&mut self.tx)
             .await?;
         row.map_or(Ok(0), |row| number(&row, "amount_sat"))

@@ -4,13 +4,14 @@ use axum::Json;
 use axum::extract::State;
 use synod_api::ClientError;
 use synod_api::node::{
-    EvidencePage, FinalityStatus, MemberStatus, ValidatorDetails, ValidatorPage, ValidatorsQuery,
+    EvidencePage, FinalityStatus, MemberStatus, ValidatorDetails, ValidatorPage,
 };
 use synod_api::problem::code;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
 
 use crate::http::state::Explorer;
+use crate::stake::{RankingQuery, ranked_validators};
 
 synod_service::problems! {
     /// Why there is nothing to show.
@@ -35,26 +36,22 @@ synod_service::problems! {
     path = "/v1/validators",
     operation_id = "listValidators",
     tag = "synod",
-    params(ValidatorsQuery),
+    params(RankingQuery),
     responses(
-        (status = 200, description = "A page of validators, highest stake first.", body = ValidatorPage),
+        (status = 200, description = "A page of validators, by default highest stake first.", body = ValidatorPage),
         StakeProblem,
         ValidatorCursorProblem,
     ),
 )]
 pub(crate) async fn validators(
     State(explorer): State<Explorer>,
-    Query(query): Query<ValidatorsQuery>,
+    Query(query): Query<RankingQuery>,
 ) -> Result<Json<ValidatorPage<ValidatorDetails>>, ApiError> {
-    let mut page = explorer.node.validators(&query).await.map_err(refusal)?;
+    let mut page = ranked_validators(&explorer, query).await.map_err(refusal)?;
     for ValidatorDetails { body, .. } in &mut page.validators {
         if body.name.is_none() {
             body.name = explorer.names.of(&body.delegate.to_string());
         }
-    }
-    // Wallets need the list even while the index is unavailable.
-    if let Err(error) = crate::stake::add_histories(&explorer, &mut page).await {
-        tracing::debug!(%error, "cannot read the history of the validators");
     }
     Ok(Json(page))
 }

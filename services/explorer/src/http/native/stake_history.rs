@@ -15,7 +15,8 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::http::state::Explorer;
-use crate::stake::HistoryError;
+use crate::pages::Dates;
+use crate::stake::{History, HistoryError};
 
 const DEFAULT_LIMIT: usize = 50;
 
@@ -46,11 +47,19 @@ pub(super) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(owner::events))
 }
 
-fn window(query: &PageQuery) -> Result<Window, ApiError> {
-    Ok(Window {
-        cursor: query.parse_cursor()?,
-        limit: query.limit.unwrap_or(DEFAULT_LIMIT),
-    })
+/// Opens the history for a page of a list that can be restricted to a period.
+async fn open(
+    explorer: &Explorer,
+    query: &PageQuery,
+    dates: &Dates,
+) -> Result<(History, Window), ApiError> {
+    let window = Window::new(query.parse_cursor()?, query.limit.unwrap_or(DEFAULT_LIMIT));
+    let mut history = History::open(explorer).await?;
+    let window = dates
+        .restrict(window, &mut history.snapshot)
+        .await
+        .map_err(HistoryError::from)?;
+    Ok((history, window))
 }
 
 impl From<HistoryError> for ApiError {

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::Serialize;
-use synod_explorer_index::explore::{Outspend, TxStatus, TxView};
+use synod_explorer_index::explore::{OutputSettlement, Outspend, TxStatus, TxView};
 use synod_explorer_index::names::Names;
 use synod_primitives::{Txid, hex};
 use synod_service::{ApiError, Json, Path};
@@ -56,12 +56,14 @@ pub(crate) struct TransactionOutput {
     recipient: Counterparty,
     /// The confirmed or unconfirmed transaction that spends it; null if there is none.
     spent_by: Option<String>,
+    /// Whether it is paid, by this transaction or by one that replaced it.
+    settlement: OutputSettlement,
 }
 
 /// Get a transaction
 ///
 /// With its finality, the proposer of its block, and the spender of each output. Unlike `/api/tx/{txid}`, it also
-/// finds replaced and disconnected transactions, so check `status`.
+/// finds replaced and disconnected transactions, so check each output's `settlement`.
 #[utoipa::path(
     get,
     path = "/v1/transactions/{txid}",
@@ -94,8 +96,11 @@ pub(crate) async fn show(
         _ => Vec::new(),
     };
     let spends = snapshot.outspends(&view).await.map_err(read_error)?;
+    let settlement = snapshot.settlement(&view).await.map_err(read_error)?;
     let mut summaries =
-        TransactionSummary::list(&explorer, &mut snapshot, std::slice::from_ref(&view)).await?;
+        TransactionSummary::complete(&explorer, &mut snapshot, std::slice::from_ref(&view))
+            .await
+            .map_err(read_error)?;
     let replacement = conflicts
         .iter()
         .skip_while(|conflict| conflict.txid != txid)
@@ -108,7 +113,7 @@ pub(crate) async fn show(
             .get(&txid)
             .and_then(|_| pool.projection().block_of(&txid)),
         inputs: inputs(&view, &explorer.names),
-        outputs: outputs(&view, &spends, &explorer.names),
+        outputs: outputs(&view, &spends, settlement.outputs, &explorer.names),
         hex: hex::encode(view.transaction.raw()),
     }))
 }
@@ -127,10 +132,17 @@ fn inputs(view: &TxView, names: &Names) -> Vec<TransactionInput> {
         .collect()
 }
 
-fn outputs(view: &TxView, spends: &[Option<Outspend>], names: &Names) -> Vec<TransactionOutput> {
+fn outputs(
+    view: &TxView,
+    spends: &[Option<Outspend>],
+    settlements: Vec<OutputSettlement>,
+    names: &Names,
+) -> Vec<TransactionOutput> {
     let outputs = view.transaction.outputs().iter().zip(spends);
     outputs
-        .map(|(output, spend)| TransactionOutput {
+        .zip(settlements)
+        .map(|((output, spend), settlement)| TransactionOutput {
+            settlement,
             recipient: Counterparty::new(&output.script_pubkey, output.value.sat(), names),
             spent_by: spend.map(|spend| spend.txid.to_string()),
         })

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::Serialize;
-use synod_explorer_index::explore::{TxKind, TxStatus, TxView};
+use synod_explorer_index::explore::{ExploreError, TxKind, TxStatus, TxView};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::{Script, hex};
@@ -15,6 +15,7 @@ use super::read_error;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 use crate::pages::counterparties::{self, Party};
+use crate::pages::filter::Dates;
 use crate::pages::parts::ROWS;
 use crate::pages::summary::has_stake;
 use crate::pages::transactions::Filters;
@@ -33,11 +34,11 @@ pub(crate) struct TransactionPage {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct TransactionSummary {
     /// Its id.
-    txid: String,
+    pub(crate) txid: String,
     /// Its label; null if it has none.
     name: Option<String>,
     /// What it does.
-    kind: TxKind,
+    pub(crate) kind: TxKind,
     /// Where it is.
     status: TransactionState,
     /// 0 unless it is confirmed.
@@ -45,23 +46,23 @@ pub(crate) struct TransactionSummary {
     /// Whether its block is final. Always false under proof of work.
     is_final: bool,
     /// Null unless it is confirmed.
-    block: Option<TransactionBlock>,
+    pub(crate) block: Option<TransactionBlock>,
     /// The Unix time of its block, or else of its arrival in the mempool; null if it is stale.
-    time: Option<i64>,
+    pub(crate) time: Option<i64>,
     /// Its fee.
-    fee_sat: i64,
+    pub(crate) fee_sat: i64,
     /// Its own fee rate, without ancestors and descendants.
     fee_rate_sat_vb: f64,
     /// Virtual bytes.
     vsize: u64,
     /// The number of scripts that it spends from.
     sender_count: usize,
-    /// Up to 20 of them, the largest amount first.
-    senders: Vec<Counterparty>,
+    /// In a list up to 20 of them, otherwise all; the largest amount first.
+    pub(crate) senders: Vec<Counterparty>,
     /// The number of scripts that it pays, without change to a sender or to the same demo wallet.
     recipient_count: usize,
-    /// Up to 20 of them, the largest amount first. Change to a new address looks like a payment and is listed.
-    recipients: Vec<Counterparty>,
+    /// In a list up to 20 of them, otherwise all; the largest amount first. Change to a new address looks like a payment and is listed.
+    pub(crate) recipients: Vec<Counterparty>,
 }
 
 /// On the active chain, in the mempool, only in a stale block, or replaced or evicted from the mempool.
@@ -78,7 +79,7 @@ pub(crate) enum TransactionState {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct TransactionBlock {
     /// Its height.
-    height: u32,
+    pub(crate) height: u32,
     /// Its hash.
     hash: String,
     /// The transaction's position in it; 0 is the coinbase.
@@ -91,17 +92,17 @@ pub(crate) struct TransactionBlock {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Counterparty {
     /// Null for a script without an address.
-    address: Option<String>,
+    pub(crate) address: Option<String>,
     /// The name that the pages show; null if it has none.
     name: Option<String>,
     /// The locking script in hex.
-    script: String,
+    pub(crate) script: String,
     /// The amount.
-    amount_sat: i64,
+    pub(crate) amount_sat: i64,
 }
 
 impl Counterparty {
-    pub(super) fn new(script: &Script, amount_sat: i64, names: &Names) -> Self {
+    pub(crate) fn new(script: &Script, amount_sat: i64, names: &Names) -> Self {
         let address = address_of(script.as_bytes());
         Self {
             name: address.as_deref().and_then(|address| names.of(address)),
@@ -111,10 +112,9 @@ impl Counterparty {
         }
     }
 
-    fn largest(parties: &[Party<'_>], names: &Names) -> Vec<Self> {
+    fn list(parties: &[Party<'_>], names: &Names) -> Vec<Self> {
         parties
             .iter()
-            .take(MAX_PARTIES)
             .map(|party| Self::new(party.script, party.amount_sat, names))
             .collect()
     }
@@ -126,13 +126,37 @@ impl TransactionSummary {
         snapshot: &mut Snapshot,
         views: &[TxView],
     ) -> Result<Vec<Self>, ApiError> {
+        let mut summaries = Self::complete(explorer, snapshot, views)
+            .await
+            .map_err(read_error)?;
+        for summary in &mut summaries {
+            summary.senders.truncate(MAX_PARTIES);
+            summary.recipients.truncate(MAX_PARTIES);
+        }
+        Ok(summaries)
+    }
+
+    /// Summarizes transactions with all their senders and recipients.
+    pub(crate) async fn complete(
+        explorer: &Explorer,
+        snapshot: &mut Snapshot,
+        views: &[TxView],
+    ) -> Result<Vec<Self>, ExploreError> {
         let heights = views
             .iter()
             .filter_map(|view| Some(view.number()?.height()))
             .collect();
-        let coinbases = Coinbases::read(explorer, snapshot, heights)
-            .await
-            .map_err(read_error)?;
+        Self::with_proposers_of(heights, explorer, snapshot, views).await
+    }
+
+    /// The same, naming only the proposers of these heights, which takes a request to the node.
+    pub(crate) async fn with_proposers_of(
+        heights: Vec<u32>,
+        explorer: &Explorer,
+        snapshot: &mut Snapshot,
+        views: &[TxView],
+    ) -> Result<Vec<Self>, ExploreError> {
+        let coinbases = Coinbases::read(explorer, snapshot, heights).await?;
         let tip = snapshot.tip.height;
         Ok(views
             .iter()
@@ -172,9 +196,9 @@ impl TransactionSummary {
             fee_rate_sat_vb: view.fee_rate(),
             vsize: view.transaction.weight().vsize(),
             sender_count: senders.len(),
-            senders: Counterparty::largest(&senders, &explorer.names),
+            senders: Counterparty::list(&senders, &explorer.names),
             recipient_count: recipients.len(),
-            recipients: Counterparty::largest(&recipients, &explorer.names),
+            recipients: Counterparty::list(&recipients, &explorer.names),
         }
     }
 }
@@ -187,17 +211,18 @@ impl TransactionSummary {
     path = "/v1/transactions",
     operation_id = "listTransactions",
     tag = "synod",
-    params(Filters, PageQuery),
+    params(Filters, Dates, PageQuery),
     responses((status = 200, description = "A page of transactions.", body = TransactionPage)),
 )]
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(filters): Query<Filters>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<TransactionPage>>, ApiError> {
     let cursor = query.parse_cursor()?;
     let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let filter = filters.resolve(&explorer);
+    let filter = filters.resolve(&dates, &explorer);
     let found = snapshot
         .list_txs(&filter, cursor, query.limit.unwrap_or(ROWS))
         .await

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use synod_explorer_index::explore::{WalletAddress, read_wallet};
+use synod_explorer_index::explore::WalletAddress;
 use synod_service::{ApiError, Json, Query};
 use utoipa::{IntoParams, ToSchema};
 
@@ -10,8 +10,8 @@ use super::read_error;
 use super::transactions::TransactionSummary;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
-use crate::pages::search_input::is_secret;
 use crate::pages::texts::ENGLISH;
+use crate::pages::wallet::scan;
 
 /// The transactions that are listed.
 const LATEST: u32 = 20;
@@ -22,7 +22,7 @@ const LATEST: u32 = 20;
 pub(crate) struct WalletQuery {
     /// A public descriptor, an extended public key, or the name of a demo wallet.
     #[param(example = "wpkh(0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798)")]
-    q: String,
+    pub(super) q: String,
 }
 
 /// The balance, addresses and latest transactions of a wallet.
@@ -38,6 +38,8 @@ pub(crate) struct ScannedWallet {
     addresses: Vec<ScannedAddress>,
     /// Its latest 20 transactions, the newest first.
     transactions: Vec<TransactionSummary>,
+    /// Whether there are older ones; `/v1/wallet/statement` lists all confirmed ones.
+    has_more_transactions: bool,
 }
 
 /// An address of a wallet.
@@ -70,9 +72,13 @@ impl ScannedAddress {
     }
 }
 
+pub(super) fn invalid(reason: String) -> ApiError {
+    ApiError::bad_request(reason).with("field", "q")
+}
+
 /// Scan a descriptor or extended public key
 ///
-/// Each branch is scanned up to a gap of 20 unused addresses, and at most to index 1,000.
+/// Each branch is scanned up to a gap of 20 unused addresses.
 #[utoipa::path(
     get,
     path = "/v1/wallet",
@@ -85,21 +91,17 @@ pub(crate) async fn show(
     State(explorer): State<Explorer>,
     Query(query): Query<WalletQuery>,
 ) -> Result<Json<ScannedWallet>, ApiError> {
-    // Security: a parser's message could repeat a private key.
-    if is_secret(&query.q) {
-        return Err(ApiError::bad_request(ENGLISH.search_secret).with("field", "q"));
-    }
     let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let found = match (explorer.names.wallet(&query.q), read_wallet(&query.q)) {
-        (Some(wallet), _) => snapshot.wallet(&wallet.branches).await,
-        (None, Ok(branches)) => snapshot.wallet(&branches).await,
-        (None, Err(reason)) => return Err(ApiError::bad_request(reason).with("field", "q")),
-    };
-    let found = found.map_err(read_error)?;
-    let latest = snapshot
-        .wallet_txs(&found, LATEST)
+    let found = scan(&explorer, &mut snapshot, &query.q, &ENGLISH)
+        .await
+        .map_err(read_error)?
+        .map_err(invalid)?;
+    let mut latest = snapshot
+        .wallet_txs(&found, LATEST + 1)
         .await
         .map_err(read_error)?;
+    let has_more_transactions = latest.len() > LATEST as usize;
+    latest.truncate(LATEST as usize);
     let transactions = TransactionSummary::list(&explorer, &mut snapshot, &latest).await?;
     Ok(Json(ScannedWallet {
         confirmed_sat: found
@@ -113,5 +115,6 @@ pub(crate) async fn show(
             .sum(),
         addresses: found.iter().map(ScannedAddress::new).collect(),
         transactions,
+        has_more_transactions,
     }))
 }

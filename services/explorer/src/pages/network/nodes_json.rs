@@ -16,6 +16,8 @@ use crate::pages::texts::Language;
 pub(crate) struct NetworkTopology {
     /// All nodes of `synod up`, or else the followed node and up to 32 peers.
     nodes: Vec<TopologyNode>,
+    /// The number of further peers.
+    omitted_count: usize,
 }
 
 /// A node.
@@ -66,7 +68,11 @@ pub(crate) async fn show(
     visit.language = Language::English;
     let page = Page::new(&explorer, &visit, "");
     let sample = explorer.sample_network().await;
-    let Topology { nodes, links } = topology::read(&explorer, sample.as_deref(), &page).await;
+    let Topology {
+        nodes,
+        links,
+        omitted_count,
+    } = topology::read(&explorer, sample.as_deref(), &page).await;
     let bodies = nodes.iter().enumerate().map(|(index, node)| TopologyNode {
         name: node.name.clone(),
         state: node.state,
@@ -87,5 +93,6 @@ pub(crate) async fn show(
     });
     Json(NetworkTopology {
         nodes: bodies.collect(),
+        omitted_count,
     })
 }

@@ -18,6 +18,8 @@ use crate::pages::texts::Texts;
 const MAX_PEERS: usize = 32;
 
 pub(super) struct Topology {
+    /// The peers beyond [`MAX_PEERS`].
+    pub(super) omitted_count: usize,
     pub(super) nodes: Vec<SeenNode>,
     /// Connected nodes by their indexes, the lower one first.
     pub(super) links: BTreeSet<(usize, usize)>,
@@ -141,7 +143,11 @@ pub(super) async fn read(explorer: &Explorer, sample: Option<&Sample>, page: &Pa
             links.extend(other.map(|other| (index.min(other), index.max(other))));
         }
     }
-    Topology { nodes, links }
+    Topology {
+        omitted_count: 0,
+        nodes,
+        links,
+    }
 }
 
 fn controlled_node(sample: &Sample, index: usize, t: &Texts) -> SeenNode {
@@ -251,11 +257,21 @@ async fn of_followed_node(explorer: &Explorer, page: &Page) -> Topology {
             .map(numbered)
             .collect(),
     };
+    let omitted_count = match peers.len() {
+        // The numbered peers end at the limit.
+        MAX_PEERS => usize::try_from(neighbors.peer_count).unwrap_or(usize::MAX),
+        count => count,
+    }
+    .saturating_sub(MAX_PEERS);
     let nodes: Vec<SeenNode> = [own]
         .into_iter()
         .chain(peers.into_iter().take(MAX_PEERS))
         .collect();
     let linked = (1..nodes.len()).filter(|it| nodes[*it].is_reachable);
     let links = linked.map(|it| (0, it)).collect();
-    Topology { nodes, links }
+    Topology {
+        omitted_count,
+        nodes,
+        links,
+    }
 }

@@ -28,8 +28,6 @@ pub(super) const ACCOUNTS: [(&str, &str); 3] = [
 const MAX_PAYMENTS: usize = 5;
 /// The payments that are read of each wallet; replaced ones are among them.
 const READ_PAYMENTS: &str = "30";
-/// The most stake outputs that are listed for a wallet.
-const MAX_STAKES: usize = 10;
 /// The confirmations that stand in for finality under proof of work.
 const SETTLED: u32 = 6;
 /// How long the page waits for the wallet service.
@@ -172,7 +170,7 @@ impl DemoWallets {
         let payments = describe_payments(explorer, &reports, page).await;
         let account = |report: &Report| {
             let incoming = report.balance.untrusted_pending_sat;
-            let stakes = report.stake.iter().take(MAX_STAKES);
+            let stakes = report.stake.iter();
             Account {
                 wallet: report.wallet,
                 name: report.name,

@@ -12,7 +12,7 @@ use super::{StakeError, has_validators, node_unreachable_page, validator_link};
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
-use crate::pages::table::{Table, plain, untrusted};
+use crate::pages::table::{download, name_of, plain, variant};
 use crate::pages::texts::Texts;
 
 /// A piece of evidence.
@@ -71,26 +71,18 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
-    let mut table = Table::new(&[
-        "delegate",
-        "name",
-        "contradiction",
-        "first_at",
-        "second_at",
-        "status",
-    ]);
-    for it in found {
-        let name = explorer.names.of(&it.delegate.to_string());
-        table.row(&[
-            plain(it.delegate),
-            untrusted(&name.unwrap_or_default()),
-            format!("{:?}", it.contradiction).to_lowercase(),
-            plain(it.first_at),
-            plain(it.second_at),
-            format!("{:?}", it.status).to_lowercase(),
-        ]);
-    }
-    table.download("evidence")
+    download(
+        "evidence",
+        &found,
+        &[
+            ("delegate", &|row| plain(row.delegate)),
+            ("name", &|row| name_of(&explorer, row.delegate)),
+            ("contradiction", &|row| variant(row.contradiction)),
+            ("first_at", &|row| plain(row.first_at)),
+            ("second_at", &|row| plain(row.second_at)),
+            ("status", &|row| variant(row.status)),
+        ],
+    )
 }
 
 impl EvidenceRow {

@@ -12,7 +12,7 @@ use super::{StakeError, has_validators, node_unreachable_page, percent, share};
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
-use crate::pages::table::{Table, plain};
+use crate::pages::table::{download, plain};
 use crate::pages::texts::Texts;
 
 /// The votes for a checkpoint.
@@ -63,25 +63,18 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
-    let mut table = Table::new(&[
-        "epoch",
-        "block",
-        "source_epoch",
+    download(
         "votes",
-        "weight_sat",
-        "justified",
-    ]);
-    for it in found {
-        table.row(&[
-            plain(it.target.checkpoint.epoch),
-            plain(it.target.checkpoint.hash),
-            plain(it.source.checkpoint.epoch),
-            plain(it.votes),
-            plain(it.weight_sat.to_sat()),
-            plain(it.is_justified),
-        ]);
-    }
-    table.download("votes")
+        &found,
+        &[
+            ("epoch", &|row| plain(row.target.checkpoint.epoch)),
+            ("block", &|row| plain(row.target.checkpoint.hash)),
+            ("source_epoch", &|row| plain(row.source.checkpoint.epoch)),
+            ("votes", &|row| plain(row.votes)),
+            ("weight_sat", &|row| plain(row.weight_sat.to_sat())),
+            ("justified", &|row| plain(row.is_justified)),
+        ],
+    )
 }
 
 fn without(explorer: &Explorer, visit: &Visit) -> Finality {

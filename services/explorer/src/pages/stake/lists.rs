@@ -2,15 +2,17 @@
 
 use askama::Template;
 use serde::Deserialize;
+use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::{IncomePeriod, Staker, Window};
 use synod_explorer_index::text;
 use synod_service::page::Page;
 
 use super::tables::Table;
-use crate::pages::chart;
 use crate::pages::html::Html;
 use crate::pages::parts::ROWS;
 use crate::pages::texts::Texts;
+use crate::pages::{Dates, chart};
 
 /// The rows of each list in the overview.
 const OVERVIEW_ROWS: usize = 5;
@@ -30,7 +32,8 @@ pub(crate) struct ListQuery {
 struct ListSection<'a> {
     t: &'a Texts,
     name: &'a str,
-    path: &'a str,
+    csv: String,
+    more: Option<String>,
     json: String,
     table: Table,
 }
@@ -52,13 +55,14 @@ pub(super) struct Sections {
     t: &'static Texts,
     path: String,
     list: Option<String>,
+    dates: Dates,
     pub(super) json: String,
     pub(super) window: Window,
     pub(super) rendered: Vec<Html>,
 }
 
 impl Sections {
-    pub(super) fn new(staker: Staker, query: ListQuery, t: &'static Texts) -> Self {
+    pub(super) fn new(staker: Staker, query: ListQuery, dates: Dates, t: &'static Texts) -> Self {
         let (kind, key) = match staker {
             Staker::Validator(key) => ("validator", key),
             Staker::Owner(key) => ("owner", key),
@@ -67,17 +71,24 @@ impl Sections {
             t,
             path: format!("/{kind}/{key}"),
             json: format!("/v1/{kind}s/{key}"),
-            window: Window {
-                cursor: query.cursor.filter(|_| query.list.is_some()),
-                limit: if query.list.is_some() {
+            window: Window::new(
+                query.cursor.filter(|_| query.list.is_some()),
+                if query.list.is_some() {
                     ROWS
                 } else {
                     OVERVIEW_ROWS
                 },
-            },
+            ),
+            dates,
             list: query.list,
             rendered: Vec::new(),
         }
+    }
+
+    /// Restricts the lists to the requested period.
+    pub(super) async fn restrict(&mut self, snapshot: &mut Snapshot) -> Result<(), ExploreError> {
+        self.window = self.dates.restrict(self.window, snapshot).await?;
+        Ok(())
     }
 
     pub(super) fn is_overview(&self) -> bool {
@@ -100,11 +111,22 @@ impl Sections {
 
     /// Adds a list under the name of its JSON route.
     pub(super) fn add(&mut self, name: &str, table: Table) {
+        let json = format!("{}/{name}", self.json);
         self.rendered.push(Html::of(&ListSection {
             t: self.t,
             name,
-            path: &self.path,
-            json: format!("{}/{name}", self.json),
+            csv: self
+                .dates
+                .link(&format!("{}/{name}.csv", self.path), &[], None),
+            more: table.rows.next_cursor.as_deref().map(|next| {
+                self.dates
+                    .link(&self.path, &[("list", Some(name))], Some(next))
+            }),
+            json: match name {
+                // These show the present state, and take no period.
+                "outputs" | "delegators" | "commissions" => json,
+                _ => self.dates.link(&json, &[], None),
+            },
             table,
         }));
     }

@@ -16,6 +16,7 @@ use super::validators::amount;
 use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
+use crate::pages::filter::Dates;
 use crate::pages::html::Html;
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, rich};
@@ -39,12 +40,13 @@ pub(crate) async fn owner(
     visit: Visit,
     Path(owner): Path<String>,
     PageQuery(query): PageQuery<ListQuery>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let t = visit.language.texts();
     let Ok(owner) = owner.parse::<KeyHashHex>() else {
         return not_found_page(&explorer, &visit, t.not_found, t.staking.no_such_owner);
     };
-    match load(&explorer, &visit, owner, query).await {
+    match load(&explorer, &visit, owner, query, dates).await {
         Ok(view) => respond(StatusCode::OK, &view),
         Err(error) => history_error_page(&explorer, &visit, error),
     }
@@ -63,12 +65,17 @@ async fn load(
     visit: &Visit,
     owner: KeyHashHex,
     query: ListQuery,
+    dates: Dates,
 ) -> Result<OwnerView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Owner(owner));
     let validators = current_validators(explorer).await;
     let mut history = History::open(explorer).await?;
     let report = history.owner(explorer, owner).await?;
-    let (mut sections, tables) = (Sections::new(staker, query, t), Tables::new(explorer, t));
+    let (mut sections, tables) = (
+        Sections::new(staker, query, dates, t),
+        Tables::new(explorer, t),
+    );
+    sections.restrict(&mut history.snapshot).await?;
     let (reader, terms, window) = (&mut history.snapshot.reader, history.terms, sections.window);
     if sections.shows("outputs") {
         let page = sections.cut(reader.owned_stake(owner, terms).await?);

@@ -74,6 +74,20 @@ fn beside(first: Html, second: Html) -> Html {
     html::sentence("{first} {second}", &[("first", first), ("second", second)])
 }
 
+pub(crate) fn operation_label(kind: StakeEventKind, t: &Texts) -> &'static str {
+    let words = &t.staking;
+    match kind {
+        StakeEventKind::Withdraw => words.withdrawal,
+        StakeEventKind::Bond => t.bond,
+        StakeEventKind::Delegate => words.delegation,
+        StakeEventKind::Renew => words.renewal,
+        StakeEventKind::RedelegateOut => words.moved_out,
+        StakeEventKind::RedelegateIn => words.moved_in,
+        StakeEventKind::Unbond => words.unbonding,
+        StakeEventKind::Slash => words.slashing,
+    }
+}
+
 /// Makes the tables in one language.
 pub(super) struct Tables<'a> {
     t: &'static Texts,
@@ -250,16 +264,7 @@ impl<'a> Tables<'a> {
             right(words.amount),
         ];
         Table::new(words.operations, columns, page, |event| {
-            let kind = match event.kind {
-                StakeEventKind::Withdraw => words.withdrawal,
-                StakeEventKind::Bond => t.bond,
-                StakeEventKind::Delegate => words.delegation,
-                StakeEventKind::Renew => words.renewal,
-                StakeEventKind::RedelegateOut => words.moved_out,
-                StakeEventKind::RedelegateIn => words.moved_in,
-                StakeEventKind::Unbond => words.unbonding,
-                StakeEventKind::Slash => words.slashing,
-            };
+            let kind = operation_label(event.kind, t);
             let party = if is_owner {
                 self.validator(event.delegate)
             } else {
@@ -322,6 +327,7 @@ impl<'a> Tables<'a> {
         let (t, words) = (self.t, &self.t.staking);
         let columns = [
             left(t.block),
+            left(t.time),
             left(t.validator),
             right(words.amount),
             right(words.release),
@@ -329,6 +335,7 @@ impl<'a> Tables<'a> {
         Table::new(words.reward_list, columns, page, |reward| {
             [
                 html::height_link(reward.height),
+                self.age(reward.time),
                 self.validator(Some(reward.delegate)),
                 amount(reward.amount_sat),
                 self.release(reward.release),

@@ -19,6 +19,7 @@ use super::validators::{
 use super::{has_validators, history_error_page, owner_link, percent};
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
+use crate::pages::filter::Dates;
 use crate::pages::html::{self, Html};
 use crate::pages::inputs_outputs::output_link;
 use crate::pages::page::{Page, Visit, respond};
@@ -53,12 +54,13 @@ pub(crate) async fn validator(
     visit: Visit,
     Path(delegate): Path<String>,
     PageQuery(query): PageQuery<ListQuery>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let t = visit.language.texts();
     let Ok(delegate) = delegate.parse::<KeyHashHex>() else {
         return not_found_page(&explorer, &visit, t.not_found, t.no_such_validator);
     };
-    match load(&explorer, &visit, delegate, query).await {
+    match load(&explorer, &visit, delegate, query, dates).await {
         Ok(view) => respond(StatusCode::OK, &view),
         Err(error) => history_error_page(&explorer, &visit, error),
     }
@@ -106,11 +108,16 @@ async fn load(
     visit: &Visit,
     delegate: KeyHashHex,
     query: ListQuery,
+    dates: Dates,
 ) -> Result<ValidatorView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Validator(delegate));
     let rules = commission_rules(explorer).await?;
     let (mut history, report) = History::of_validator(explorer, delegate).await?;
-    let (mut sections, tables) = (Sections::new(staker, query, t), Tables::new(explorer, t));
+    let (mut sections, tables) = (
+        Sections::new(staker, query, dates, t),
+        Tables::new(explorer, t),
+    );
+    sections.restrict(&mut history.snapshot).await?;
     let (reader, window) = (&mut history.snapshot.reader, sections.window);
     if sections.shows("slashings") && report.slashed_sat > 0 {
         let page = reader.slashings(delegate, window).await?;
@@ -202,6 +209,9 @@ fn stake_facts(
         fact(t.weight_share, percent(body.active_sat.to_sat(), active)),
         fact(t.commission, commission(details, t)),
         fact(t.annual_yield, annual_yield(details, &report.history)),
+        rich(t.staking.income_1d, amount(report.history.income_1d_sat)),
+        rich(t.staking.income_7d, amount(report.history.income_7d_sat)),
+        rich(t.staking.income_31d, amount(report.history.income_31d_sat)),
     ];
     if let Some(is_proven) = details.owner_proven {
         let words = if is_proven {

@@ -19,9 +19,12 @@ use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::preferences::encode;
 use crate::pages::proposers::{self, Roster};
-use crate::pages::table::{Table, coins, plain, untrusted};
+use crate::pages::table::{Columns, coins, download, optional, plain, untrusted, variant};
 use crate::pages::texts::Texts;
-use crate::stake::{ValidatorPage, add_histories, named_validators};
+use crate::stake::{
+    Order, RankingQuery, ValidatorPage, add_histories, apply_names, find_validators,
+    ranked_validators,
+};
 
 /// Validators on one page.
 pub(super) const PAGE: u32 = 50;
@@ -32,6 +35,8 @@ const TURNS: usize = 16;
 #[derive(Deserialize)]
 pub(crate) struct ListCursor {
     cursor: Option<String>,
+    #[serde(default)]
+    sort: Order,
 }
 
 /// A validator in the list.
@@ -46,10 +51,10 @@ struct Row {
     annual_yield: String,
     weight: String,
     share: u64,
-    sealed: String,
-    missed: String,
+    /// Its sealed slots and all its slots.
+    slots: String,
     uptime: String,
-    rewards: Html,
+    incomes: [(&'static str, Html); 3],
 }
 
 /// A slot to come.
@@ -85,22 +90,39 @@ struct Validators {
     slots: Html,
     unattributed: Option<String>,
     later: Option<String>,
+    order: Order,
 }
 
-/// Lists the validators by stake, the largest first.
+impl Validators {
+    fn orders(&self) -> [(Order, &'static str); 7] {
+        let t = self.page.t;
+        [
+            (Order::Stake, t.stake),
+            (Order::Yield, t.annual_yield),
+            (Order::Commission, t.commission),
+            (Order::Uptime, t.staking.uptime),
+            (Order::Day, t.staking.income_1d),
+            (Order::Week, t.staking.income_7d),
+            (Order::Month, t.staking.income_31d),
+        ]
+    }
+}
+
+/// Lists the validators, by default the largest stake first.
 pub(crate) async fn validators(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(from): PageQuery<ListCursor>,
 ) -> Response {
     let page = if has_validators(&explorer) {
-        let query = ValidatorsQuery {
-            cursor: from.cursor,
+        let query = RankingQuery {
+            cursor: from.cursor.clone(),
+            sort: Some(from.sort),
             limit: Some(PAGE),
         };
-        match named_validators(&explorer, &query).await {
+        match ranked_validators(&explorer, query).await {
             // The cursor is invalid, or its validator has left.
-            Err(error) if query.cursor.is_some() && matches!(error.status(), Some(400 | 410)) => {
+            Err(error) if from.cursor.is_some() && matches!(error.status(), Some(400 | 410)) => {
                 return Redirect::to("/validators").into_response();
             }
             listed => listed.map_err(StakeError::from),
@@ -110,7 +132,10 @@ pub(crate) async fn validators(
     };
     match page {
         Ok(mut found) => match read_index(&explorer, &mut found, visit.language.texts()).await {
-            Ok(indexed) => respond(StatusCode::OK, &full(&explorer, &visit, &found, indexed)),
+            Ok(indexed) => respond(
+                StatusCode::OK,
+                &full(&explorer, &visit, &found, indexed, from.sort),
+            ),
             Err(error) => error_page(&explorer, &visit, error),
         },
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
@@ -124,13 +149,13 @@ struct IndexedSlots {
     unattributed: u64,
 }
 
-/// Adds the validators' totals, and draws the last slots.
+/// Adds the validators' names, and draws the last slots.
 async fn read_index(
     explorer: &Explorer,
     found: &mut ValidatorPage,
     t: &Texts,
 ) -> Result<IndexedSlots, ExploreError> {
-    add_histories(explorer, found).await?;
+    apply_names(explorer, found);
     let mut snapshot = explorer.snapshot().await?;
     let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
     let unattributed = snapshot.reader.unattributed_slots().await?;
@@ -165,6 +190,7 @@ fn without(explorer: &Explorer, visit: &Visit) -> Validators {
         slots: Html::default(),
         unattributed: None,
         later: None,
+        order: Order::Stake,
     }
 }
 
@@ -173,6 +199,7 @@ fn full(
     visit: &Visit,
     found: &ValidatorPage,
     slots: IndexedSlots,
+    order: Order,
 ) -> Validators {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let active = found.totals.active_sat.to_sat();
@@ -186,7 +213,8 @@ fn full(
         turns: turns(found, TURNS, now, t),
         slots: slots.strip,
         unattributed: unattributed_note(slots.unattributed, t),
-        later: cursor.map(|cursor| format!("/validators?cursor={cursor}")),
+        later: cursor.map(|cursor| format!("/validators?cursor={cursor}&sort={}", order.name())),
+        order,
     }
 }
 
@@ -207,9 +235,13 @@ impl Summary {
 }
 
 /// `GET /validators.csv`: all of them.
-pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    match write_table(&explorer).await {
-        Ok(table) => table.download("validators"),
+pub(crate) async fn table(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    PageQuery(query): PageQuery<ListCursor>,
+) -> Response {
+    match write_table(&explorer, query.sort).await {
+        Ok(response) => response,
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
         Err(StakeError::NodeUnreachable) => node_unreachable_page(&explorer, &visit),
     }
@@ -223,70 +255,62 @@ pub(crate) async fn slots_table(State(explorer): State<Explorer>, visit: Visit) 
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
-    let mut table = Table::new(&["slot", "unix_time", "delegate"]);
-    for turn in turns {
-        table.row(&[plain(turn.slot), plain(turn.time), plain(turn.delegate)]);
-    }
-    table.download("slots")
+    download(
+        "slots",
+        &turns,
+        &[
+            ("slot", &|turn| plain(turn.slot)),
+            ("unix_time", &|turn| plain(turn.time)),
+            ("delegate", &|turn| plain(turn.delegate)),
+        ],
+    )
 }
 
-async fn write_table(explorer: &Explorer) -> Result<Table, StakeError> {
-    let columns = [
-        "rank",
-        "delegate",
-        "name",
-        "status",
-        "bond_btc",
-        "delegated_btc",
-        "active_btc",
-        "sealed",
-        "missed",
-        "state",
-        "commission_percent",
-        "yield_percent",
-        "is_online",
-        "total_blocks",
-        "total_missed",
-        "total_rewards_btc",
-    ];
-    let mut table = Table::new(&columns);
-    let mut query = ValidatorsQuery {
-        cursor: None,
-        limit: Some(PAGE),
-    };
-    loop {
-        let mut found = named_validators(explorer, &query).await?;
-        add_histories(explorer, &mut found)
-            .await
-            .map_err(|_| StakeError::NodeUnreachable)?;
-        for details in &found.validators {
-            let it = &details.body;
-            let history = details.history.clone().unwrap_or_default();
-            let btc = |sat: u64| coins(i64::try_from(sat).unwrap_or(i64::MAX));
-            table.row(&[
-                plain(it.rank),
-                plain(it.delegate),
-                untrusted(it.name.as_deref().unwrap_or_default()),
-                format!("{:?}", it.status).to_lowercase(),
-                btc(it.bond_sat.to_sat()),
-                btc(it.delegated_sat.to_sat()),
-                btc(it.active_sat.to_sat()),
-                plain(it.sealed),
-                plain(it.missed),
-                plain(details.state().name()),
-                details.commission_percent.map(plain).unwrap_or_default(),
-                details.yield_percent.map(plain).unwrap_or_default(),
-                history.is_online.map(plain).unwrap_or_default(),
-                plain(history.blocks),
-                plain(history.missed_slots),
-                btc(history.rewards_sat),
-            ]);
-        }
-        query.cursor = found.next_cursor;
-        if query.cursor.is_none() {
-            return Ok(table);
-        }
-    }
+fn history(details: &ValidatorDetails) -> ValidatorHistory {
+    details.history.clone().unwrap_or_default()
+}
+
+fn in_coins(sat: u64) -> String {
+    coins(i64::try_from(sat).unwrap_or(i64::MAX))
+}
+
+const COLUMNS: Columns<'_, ValidatorDetails> = &[
+    ("rank", &|row| plain(row.body.rank)),
+    ("delegate", &|row| plain(row.body.delegate)),
+    ("name", &|row| {
+        optional(row.body.name.as_deref().map(untrusted))
+    }),
+    ("status", &|row| variant(row.body.status)),
+    ("bond_btc", &|row| in_coins(row.body.bond_sat.to_sat())),
+    ("delegated_btc", &|row| {
+        in_coins(row.body.delegated_sat.to_sat())
+    }),
+    ("active_btc", &|row| in_coins(row.body.active_sat.to_sat())),
+    ("sealed", &|row| plain(row.body.sealed)),
+    ("missed", &|row| plain(row.body.missed)),
+    ("state", &|row| plain(row.state().name())),
+    ("commission_percent", &|row| {
+        optional(row.commission_percent)
+    }),
+    ("yield_percent", &|row| optional(row.yield_percent)),
+    ("is_online", &|row| optional(history(row).is_online)),
+    ("total_blocks", &|row| plain(history(row).blocks)),
+    ("total_missed", &|row| plain(history(row).missed_slots)),
+    ("total_rewards_btc", &|row| {
+        in_coins(history(row).rewards_sat)
+    }),
+    ("income_1d_sat", &|row| plain(history(row).income_1d_sat)),
+    ("income_7d_sat", &|row| plain(history(row).income_7d_sat)),
+    ("income_31d_sat", &|row| plain(history(row).income_31d_sat)),
+];
+
+async fn write_table(explorer: &Explorer, order: Order) -> Result<Response, StakeError> {
+    let mut found = find_validators(explorer, |_| true).await?;
+    add_histories(explorer, &mut found)
+        .await
+        .map_err(|_| StakeError::NodeUnreachable)?;
+    order.sort(&mut found.validators);
+    Ok(download("validators", &found.validators, COLUMNS))
 }
 
 /// The next slots, each with whose it is.
@@ -331,7 +355,7 @@ pub(super) fn unattributed_note(slots: u64, t: &Texts) -> Option<String> {
     })
 }
 
-/// The estimated yield; the past blocks of an offline validator predict none.
+/// The expected yield; none for an offline validator.
 pub(super) fn annual_yield(details: &ValidatorDetails, history: &ValidatorHistory) -> String {
     rate(
         details
@@ -401,10 +425,17 @@ impl Row {
             stake: compact(stake),
             weight: percent(weight, active),
             share: share(weight, active),
-            sealed: text::grouped(history.blocks),
-            missed: text::grouped(history.missed_slots),
+            slots: format!(
+                "{} / {}",
+                text::grouped(history.blocks),
+                text::grouped(history.blocks + history.missed_slots)
+            ),
             uptime: uptime(&history),
-            rewards: amount(history.rewards_sat),
+            incomes: [
+                (t.staking.income_1d, compact(history.income_1d_sat)),
+                (t.staking.income_7d, compact(history.income_7d_sat)),
+                (t.staking.income_31d, compact(history.income_31d_sat)),
+            ],
         }
     }
 }

@@ -186,8 +186,6 @@ catalogue! {
     sent: "Total sent", "总发送";
     history: "History", "历史记录";
     table: "Table (CSV)", "表格 (CSV)";
-    table_too_long: "Too many rows", "行数过多";
-    table_too_long_text: "A CSV file is limited to 50,000 rows. Use the API to page through all of them.", "表格最多 50,000 行。可通过 API 分批读取全部数据。";
     unspent_outputs: "Unspent outputs", "未花费输出";
     change: "Amount", "变动";
     never_used: "This address has no transactions.", "该地址在此链上从未使用过。";
@@ -421,7 +419,6 @@ catalogue! {
     vote_source: "Source", "来源";
     unknown_block: "unknown", "未知";
     open: "Open", "进行中";
-    by_stake: "By stake", "按质押排序";
     stake: "Stake", "质押";
     weight_share: "Share of the weight", "权重占比";
     voting_weight: "Weight", "权重";
@@ -450,7 +447,7 @@ catalogue! {
     ownership: "Ownership of the key", "密钥所有权";
     ownership_proven: "Proven", "已证明";
     ownership_unproven: "Not proven", "未证明";
-    annual_yield: "Annual yield", "年化收益率";
+    annual_yield: "Expected yield", "预期年化收益率";
     stake_reward: "Delegator's reward, or remainder of slashed stake", "委托奖励，或罚没后的剩余质押";
     standing_pending: "Pending", "待生效";
     standing_active: "Active", "活跃";

@@ -1,4 +1,4 @@
-//! The texts of the list of transactions, and of the axes of charts.
+//! The texts of lists, statements and payments, and of the axes of charts.
 
 catalogue! {
     ListTexts {}
@@ -10,7 +10,27 @@ catalogue! {
     sender: "From", "付款方";
     recipient: "Amount and recipient", "金额与收款方";
     no_match: "No transactions match these filters.", "没有符合筛选条件的交易。";
-    too_long: "A CSV file is limited to 50,000 rows. Choose a shorter period, or page through /v1/transactions.", "CSV 文件最多 50,000 行。请缩短时间范围，或通过 /v1/transactions 分页读取。";
+    omitted: "Not shown here:", "此处未显示的数量：";
+    more_matches: "There are more matches than these. Enter more characters.", "还有更多匹配结果，请输入更多字符。";
+    by_output: "Payments", "支付明细";
+    by_output_text: "One row for each output. Change to a new address looks like a payment.", "每个输出一行。找零到新地址时无法与支付区分。";
+    payee: "To", "收款方";
+    change: "Change", "找零";
+    more_outputs: "More outputs:", "其余输出：";
+    paid_instead: "✓ Paid by the replacement", "✓ 已由替换交易支付";
+    pending_instead: "In the unconfirmed replacement", "在未确认的替换交易中";
+    reduced: "Reduced to {amount}", "减少为 {amount}";
+    partly_replaced: "Replaced without some outputs", "已替换，部分输出未支付";
+    double_spent: "Not paid: double spend", "未支付：双花";
+    statement: "Statement", "对账单";
+    one_subject: "A statement needs one of the parameters address, wallet, owner and validator.", "对账单需要 address、wallet、owner、validator 参数之一。";
+    opening: "Opening balance", "期初余额";
+    closing: "Closing balance", "期末余额";
+    transfers: "Received less sent", "净转入";
+    received: "Received", "转入";
+    sent: "Sent", "转出";
+    oldest: "Oldest", "最早";
+    validator_balance: "The balance is the bonded and unbonding stake that names this validator. Rewards go to its payout address and its delegators, and do not change it.", "余额是指向该验证者的质押（含正在解除的部分）。奖励支付给其收款地址和委托人，不改变此余额。";
     payments: "Payments", "支付笔数";
     time_axis: "Time (UTC)", "时间 (UTC)";
 }

@@ -12,7 +12,12 @@ catalogue! {
     uptime: "Uptime", "出块率";
     missed_in_a_row: "Missed in a row", "连续错过";
     unattributed: "Empty slots of this chain whose validator is unknown: {count}. They are not counted as missed.", "本链有 {count} 个空时隙无法确定所属验证者，未计入错过数。";
-    choosing: "Uptime is the share of its slots that a validator has sealed. Rewards include fees and the delegators' shares. The yield is an estimate from its recent blocks, after commission; over few blocks it is mostly luck.", "出块率是验证者在其时隙中实际出块的比例。奖励含手续费和委托人的份额。收益率根据近期区块估算，已扣除佣金；区块较少时主要取决于运气。";
+    choosing: "Uptime is the share of its slots that a validator has sealed. The expected yield is per year: it follows from emission, stake, commission and recent uptime, without fees. Income is what its blocks paid, with fees and the delegators' shares.", "出块率是验证者在其时隙中实际出块的比例。预期年化收益率由发行量、质押、佣金和近期出块率算出，不含手续费。收入是其区块实际支付的金额，含手续费和委托人的份额。";
+    comparison: "Yield and income", "收益率与收入";
+    sort_by: "Sort by", "排序";
+    income_1d: "Income, 1 day", "1 天收入";
+    income_7d: "Income, 7 days", "7 天收入";
+    income_31d: "Income, 31 days", "31 天收入";
     unverified_names: "Validator names are neither unique nor verified. Compare the key hash before you delegate.", "验证者名称不唯一，也未经核实。委托前请核对密钥哈希。";
     income: "Income over time", "收入趋势";
     total_income: "Total so far", "累计";

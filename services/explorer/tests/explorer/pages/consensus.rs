@@ -46,6 +46,10 @@ async fn a_halt_is_announced_without_a_block_and_no_page_promises_one() {
     node.set_warnings(&["Block 3 is overdue by 12 s: 2 of 4 members are reachable"]);
     let notice = "BFT, halted: 2 of 4 members reachable, 3 needed";
     await_text(&explorer, events, notice).await;
+    assert_eq!(
+        explorer.json("/v1/network/condition").await,
+        json!({"state": "halted", "cause": "no_quorum", "detail": notice, "is_halted": true, "is_partitioned": false})
+    );
     let assert_halted = async |paths: &[&str]| {
         for path in paths {
             let (_, html) = page(&explorer, path).await;

@@ -7,12 +7,11 @@ use synod_explorer_index::stake::Staker;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Path, Query};
 
-use super::{
-    DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, StakeEventPage, window,
-};
+use super::{DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, StakeEventPage, open};
 use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
+use crate::pages::Dates;
 use crate::stake::{History, OwnerReport};
 
 /// Get an owner of stake
@@ -57,16 +56,16 @@ pub(crate) async fn outputs(
 /// What each block paid it as a delegator, whether withdrawn or not. Newest first.
 #[utoipa::path(
     get, path = "/v1/owners/{owner}/rewards", operation_id = "listOwnerRewards", tag = "synod",
-    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = DelegatorRewardPage), StakeProblem),
 )]
 pub(crate) async fn rewards(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<DelegatorRewardPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader
         .delegator_rewards(owner, history.reward_blocks, window)
@@ -101,16 +100,16 @@ pub(crate) async fn income(
 /// Bonds, delegations, renewals, unbondings, withdrawals and slashings. Newest first.
 #[utoipa::path(
     get, path = "/v1/owners/{owner}/events", operation_id = "listOwnerEvents", tag = "synod",
-    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn events(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader.stake_events(Staker::Owner(owner), window).await;
     let page = found.map_err(Refusal::from)?;

@@ -9,11 +9,12 @@ use synod_service::{ApiError, Path, Query};
 
 use super::{
     CommissionPage, DEFAULT_LIMIT, DelegatorPage, IncomePage, MissedSlotPage, StakeEventPage,
-    ValidatorBlockPage, ValidatorProblem, window,
+    ValidatorBlockPage, ValidatorProblem, open,
 };
 use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
+use crate::pages::Dates;
 use crate::stake::{History, ValidatorReport, commission_rules};
 
 /// Get a validator
@@ -37,16 +38,16 @@ pub(crate) async fn show(
 /// Newest first, each with what it paid.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/blocks", operation_id = "listValidatorBlocks", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = ValidatorBlockPage), StakeProblem),
 )]
 pub(crate) async fn blocks(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<ValidatorBlockPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader.validator_blocks(validator, window).await;
     let page = found.map_err(Refusal::from)?;
@@ -58,16 +59,16 @@ pub(crate) async fn blocks(
 /// Newest first. A slot is listed once a later block exists.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/missed-slots", operation_id = "listValidatorMissedSlots", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = MissedSlotPage), StakeProblem),
 )]
 pub(crate) async fn missed_slots(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<MissedSlotPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader.missed_slots(validator, window).await;
     let page = found.map_err(Refusal::from)?;
@@ -143,16 +144,16 @@ pub(crate) async fn delegators(
 /// What each owner lost for its offenses. Newest first.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/slashings", operation_id = "listValidatorSlashings", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn slashings(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader.slashings(validator, window).await;
     let page = found.map_err(Refusal::from)?;
@@ -164,16 +165,16 @@ pub(crate) async fn slashings(
 /// Bonds, delegations, renewals, unbondings, withdrawals and slashings. Newest first.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/events", operation_id = "listValidatorEvents", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn events(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
-    let window = window(&query)?;
-    let mut history = History::open(&explorer).await?;
+    let (mut history, window) = open(&explorer, &query, &dates).await?;
     let reader = &mut history.snapshot.reader;
     let found = reader
         .stake_events(Staker::Validator(validator), window)

@@ -14,9 +14,6 @@ use crate::http::esplora::body::address_of;
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
-/// The most miners that are listed.
-const MAX_MINERS: u32 = 200;
-
 /// The miner of a block.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Pool)]
@@ -83,7 +80,7 @@ pub(super) async fn shares(
     interval: &str,
 ) -> Result<(u32, Vec<MinerShare>), Refusal> {
     let from = snapshot.begin_of(interval).await?;
-    let miners = snapshot.reader.miners_since(from, MAX_MINERS).await?;
+    let miners = snapshot.reader.miners_since(from).await?;
     Ok((from, miners))
 }
 

@@ -1,0 +1,227 @@
+//! Reads what a statement needs: the history of scripts in chain order, their sums in a range, and stake.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use sqlx::AssertSqlSafe;
+use synod_api::KeyHashHex;
+use synod_seal::{DelegateHash, OwnerHash, StakeKind, StakeProgram};
+
+use super::query::query;
+use super::stake_read::{column_and_key, event_kind, key_hash, number};
+use super::value::Row;
+use super::{HashPrefix, Reader, StoreError, TxNumber};
+use crate::stake::{StakeEventKind, Staker};
+
+/// What scripts received and spent.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Turnover {
+    pub(crate) funded_sat: i64,
+    pub(crate) spent_sat: i64,
+}
+
+impl Turnover {
+    fn of(row: &Row) -> Result<Self, StoreError> {
+        Ok(Self {
+            funded_sat: row.try_get("funded_sat")?,
+            spent_sat: row.try_get("spent_sat")?,
+        })
+    }
+
+    pub(crate) fn net_sat(self) -> i64 {
+        self.funded_sat - self.spent_sat
+    }
+}
+
+/// What a validator's coinbases paid, and the delegators' part of it.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Proceeds {
+    pub(crate) reward_sat: i64,
+    pub(crate) shared_sat: i64,
+}
+
+impl Proceeds {
+    fn of(row: &Row) -> Result<Self, StoreError> {
+        Ok(Self {
+            reward_sat: row.get(0)?,
+            shared_sat: row.get(1)?,
+        })
+    }
+}
+
+/// # Errors
+/// Each of them fails when the database does.
+impl Reader {
+    /// Sums up a script's transactions before a position.
+    pub(crate) async fn turnover_before(
+        &mut self,
+        script: &[u8; 32],
+        end: TxNumber,
+    ) -> Result<Turnover, StoreError> {
+        let sql = "SELECT CAST(coalesce(sum(funded_sat), 0) AS BIGINT) AS funded_sat,
+                       CAST(coalesce(sum(spent_sat), 0) AS BIGINT) AS spent_sat
+                   FROM parts CROSS JOIN history WHERE history.part = parts.id AND history.script = $1
+                       AND history.tx_id = (SELECT max(last.tx_id) FROM history AS last
+                                            WHERE last.part = parts.id AND last.script = $1 AND last.tx_id < $2)";
+        let row = query(sql)
+            .bind(HashPrefix::of(script))
+            .bind(end)
+            .fetch_optional(&mut self.tx)
+            .await?;
+        row.as_ref().map_or(Ok(Turnover::default()), Turnover::of)
+    }
+
+    /// Sums up what a script received in a range from transactions other than coinbases.
+    pub(crate) async fn paid_sat(
+        &mut self,
+        script: &[u8; 32],
+        range: &Range<TxNumber>,
+    ) -> Result<i64, StoreError> {
+        let sql = "SELECT CAST(coalesce(sum(history.funded_sat - coalesce((
+                       SELECT last.funded_sat FROM history AS last
+                       WHERE last.part = history.part AND last.script = $1 AND last.tx_id < history.tx_id
+                       ORDER BY last.tx_id DESC LIMIT 1), 0)), 0) AS BIGINT)
+                   FROM parts CROSS JOIN history WHERE history.part = parts.id AND history.script = $1
+                       AND history.tx_id >= $2 AND history.tx_id < $3 AND (history.tx_id & 1048575) > 0";
+        let statement = query(sql)
+            .bind(HashPrefix::of(script))
+            .bind(range.start)
+            .bind(range.end);
+        statement
+            .fetch_optional(&mut self.tx)
+            .await?
+            .map_or(Ok(0), |row| row.get(0))
+    }
+
+    /// Reads the first `limit` transactions in a range that touch any of the scripts.
+    pub(crate) async fn turnovers(
+        &mut self,
+        scripts: &[[u8; 32]],
+        mut range: Range<TxNumber>,
+        limit: u32,
+    ) -> Result<BTreeMap<TxNumber, Turnover>, StoreError> {
+        // Rows hold running sums within their part, so the one before the range is read too.
+        let sql = "SELECT tx_id, funded_sat, spent_sat FROM history WHERE part = $1 AND script = $2 AND tx_id < $4
+                       AND tx_id >= coalesce((SELECT max(tx_id) FROM history WHERE part = $1 AND script = $2 AND tx_id < $3), 0)
+                   ORDER BY tx_id LIMIT $5";
+        let mut found: BTreeMap<TxNumber, Turnover> = BTreeMap::new();
+        for part in self.parts_from(range.start.height()).await? {
+            for script in scripts {
+                let statement = query(sql)
+                    .bind(part.id)
+                    .bind(HashPrefix::of(script))
+                    .bind(range.start)
+                    .bind(range.end);
+                let mut before = Turnover::default();
+                for row in statement.bind(limit + 1).fetch_all(&mut self.tx).await? {
+                    let (number, sums) = (TxNumber::from_column(row.get(0)?), Turnover::of(&row)?);
+                    if number >= range.start {
+                        let turnover = found.entry(number).or_default();
+                        turnover.funded_sat += sums.funded_sat - before.funded_sat;
+                        turnover.spent_sat += sums.spent_sat - before.spent_sat;
+                    }
+                    before = sums;
+                }
+                if let Some(&excess) = found.keys().nth(limit as usize) {
+                    found.split_off(&excess);
+                    range.end = excess;
+                }
+            }
+            if found.len() == limit as usize || part.last_height >= range.end.height() {
+                break;
+            }
+        }
+        Ok(found)
+    }
+
+    /// Lists the programs of all stake that an owner has held, or that has named a validator.
+    pub(crate) async fn stake_programs(
+        &mut self,
+        staker: Staker,
+    ) -> Result<Vec<StakeProgram>, StoreError> {
+        let (column, key) = column_and_key(staker);
+        let sql = format!(
+            "SELECT DISTINCT owner, delegate, is_bonded FROM stake_outputs WHERE {column} = $1"
+        );
+        let rows = query(AssertSqlSafe(sql))
+            .bind(key.to_bytes().to_vec())
+            .fetch_all(&mut self.tx)
+            .await?;
+        let program = |row: &Row| {
+            Ok(StakeProgram {
+                kind: match number::<i64>(row, "is_bonded")? {
+                    0 => StakeKind::Unbonding,
+                    _ => StakeKind::Bonded,
+                },
+                owner: OwnerHash(key_hash(row, "owner")?.to_bytes()),
+                delegate: DelegateHash(key_hash(row, "delegate")?.to_bytes()),
+            })
+        };
+        rows.iter().map(program).collect()
+    }
+
+    /// Lists the stake operations in a range, with their amounts.
+    pub(crate) async fn operations_in(
+        &mut self,
+        staker: Staker,
+        range: &Range<TxNumber>,
+    ) -> Result<Vec<(TxNumber, StakeEventKind, i64)>, StoreError> {
+        let (column, key) = column_and_key(staker);
+        let sql = format!(
+            "SELECT tx_id, kind, amount_sat FROM stake_events WHERE {column} = $1 AND tx_id >= $2 AND tx_id < $3"
+        );
+        let statement = query(AssertSqlSafe(sql))
+            .bind(key.to_bytes().to_vec())
+            .bind(range.start)
+            .bind(range.end);
+        let rows = statement.fetch_all(&mut self.tx).await?;
+        rows.iter()
+            .map(|row| {
+                Ok((
+                    TxNumber::from_column(row.get(0)?),
+                    event_kind(row)?,
+                    row.get(2)?,
+                ))
+            })
+            .collect()
+    }
+
+    /// Lists the first coinbases of a validator from a position on.
+    pub(crate) async fn proceeds_from(
+        &mut self,
+        delegate: KeyHashHex,
+        start: TxNumber,
+        limit: u32,
+    ) -> Result<Vec<(TxNumber, Proceeds)>, StoreError> {
+        let sql = "SELECT reward_sat, shared_sat, height FROM stake_blocks WHERE delegate = $1 AND height >= $2
+                   ORDER BY height LIMIT $3";
+        let height = start
+            .height()
+            .saturating_add(u32::from(start.position() > 0));
+        let rows = query(sql)
+            .bind(delegate.to_bytes().to_vec())
+            .bind(height)
+            .bind(limit)
+            .fetch_all(&mut self.tx)
+            .await?;
+        rows.iter()
+            .map(|row| Ok((TxNumber::new(number(row, "height")?, 0), Proceeds::of(row)?)))
+            .collect()
+    }
+
+    /// Sums up a validator's coinbases below a height.
+    pub(crate) async fn proceeds_below(
+        &mut self,
+        delegate: KeyHashHex,
+        height: u32,
+    ) -> Result<Proceeds, StoreError> {
+        let sql = "SELECT total_sat, total_shared_sat FROM stake_blocks WHERE delegate = $1 AND height < $2
+                   ORDER BY height DESC LIMIT 1";
+        let row = query(sql)
+            .bind(delegate.to_bytes().to_vec())
+            .bind(height)
+            .fetch_optional(&mut self.tx)
+            .await?;
+        row.as_ref().map_or(Ok(Proceeds::default()), Proceeds::of)
+    }
+}

@@ -1,0 +1,140 @@
+//! The filter that lists share in all their formats: `address`, `from` and `to`.
+
+use std::ops::Range;
+
+use serde::de::{self, IntoDeserializer};
+use serde::{Deserialize, Deserializer};
+use synod_explorer_index::explore::{ExploreError, parse_period};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::stake::Window;
+use synod_explorer_index::{ADDRESSES, text};
+use synod_primitives::hex;
+use synod_script::Address;
+use utoipa::IntoParams;
+
+use super::preferences::encode;
+
+/// A period; the whole chain by default.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct Dates {
+    /// The first day in UTC (`2026-01-31`) or second (`2026-01-31T09:00:00Z`).
+    #[serde(default, deserialize_with = "unless_empty")]
+    #[param(value_type = Option<String>)]
+    from: Option<DateBound>,
+    /// The last day or second, inclusive.
+    #[serde(default, deserialize_with = "unless_empty")]
+    #[param(value_type = Option<String>)]
+    to: Option<DateBound>,
+}
+
+/// A day or a second.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct DateBound {
+    text: String,
+    seconds: Range<i64>,
+}
+
+impl TryFrom<String> for DateBound {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let seconds = parse_period(&text)
+            .ok_or("expected a date such as 2026-01-31 or 2026-01-31T09:00:00Z")?;
+        Ok(Self { text, seconds })
+    }
+}
+
+impl Dates {
+    pub(super) fn seconds(&self) -> Range<i64> {
+        let start = self.from.as_ref().map_or(0, |bound| bound.seconds.start);
+        start..self.to.as_ref().map_or(i64::MAX, |bound| bound.seconds.end)
+    }
+
+    /// The first and the last day, for a form.
+    pub(super) fn days(&self) -> [String; 2] {
+        let day = |bound: &DateBound| {
+            text::iso_time(bound.seconds.start)
+                .chars()
+                .take(10)
+                .collect()
+        };
+        [&self.from, &self.to].map(|bound| bound.as_ref().map(day).unwrap_or_default())
+    }
+
+    /// Restricts a page of a list about stake to the period.
+    pub(crate) async fn restrict(
+        &self,
+        window: Window,
+        snapshot: &mut Snapshot,
+    ) -> Result<Window, ExploreError> {
+        let blocks = snapshot.blocks_of(&self.seconds()).await?;
+        Ok(Window {
+            heights: (blocks.start.height(), blocks.end.height()),
+            ..window
+        })
+    }
+
+    /// Appends other parameters, the period and a cursor to a path.
+    pub(super) fn link(
+        &self,
+        path: &str,
+        others: &[(&str, Option<&str>)],
+        cursor: Option<&str>,
+    ) -> String {
+        let [from, to] =
+            [&self.from, &self.to].map(|bound| bound.as_ref().map(|bound| bound.text.as_str()));
+        let pairs: Vec<String> = others
+            .iter()
+            .copied()
+            .chain([("from", from), ("to", to), ("cursor", cursor)])
+            .filter_map(|(name, value)| Some(format!("{name}={}", encode(value?))))
+            .collect();
+        let separator = if pairs.is_empty() { "" } else { "?" };
+        format!("{path}{separator}{}", pairs.join("&"))
+    }
+}
+
+/// An address, or the hash of a script.
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct ScriptId {
+    pub(super) text: String,
+    pub(super) key: [u8; 32],
+    pub(super) is_address: bool,
+}
+
+impl TryFrom<String> for ScriptId {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        if let Ok(address) = Address::parse(text.trim(), ADDRESSES) {
+            return Ok(Self {
+                text: address.format(ADDRESSES),
+                key: script_key(&address.script_pubkey()),
+                is_address: true,
+            });
+        }
+        let key = hex::decode_array(&text)
+            .map_err(|_| "expected an address of this network, or the SHA-256 of a script")?;
+        Ok(Self {
+            text: hex::encode(key),
+            key,
+            is_address: false,
+        })
+    }
+}
+
+/// A form also sends the fields that were left empty.
+pub(super) fn unless_empty<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let value: de::value::StringDeserializer<D::Error> = text.into_deserializer();
+    T::deserialize(value).map(Some)
+}
