@@ -369,7 +369,7 @@ fn block_1_must_pay_the_first_balances() {
     for block in &wrong {
         assert_eq!(code(&chain, block), Some("bad-cb-balances"));
     }
-    assert_eq!(code(&chain, &inflating), Some("bad-cb-amount"));
+    assert_eq!(chain.code(&inflating), Some("bad-cb-amount"));
     chain.connect(&right).expect("valid");
     assert_eq!(code(&chain, &chain.next().build()), None);
 }
