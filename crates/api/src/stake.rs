@@ -25,6 +25,12 @@ pub struct OwnerRewards {
     pub received_sat: AmountSat,
     /// The part that is not withdrawn yet.
     pub unspent_sat: AmountSat,
+    /// What it has earned beyond that, on a network whose rewards accrue; absent if the node does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_sat: Option<AmountSat>,
+    /// The first block that can pay some of the accrued rewards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_due_height: Option<u32>,
     /// The oldest 100 confirmed outputs that are not withdrawn yet.
     pub oldest: Vec<RewardOutput>,
 }

@@ -17,6 +17,7 @@ use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
 use utoipa::ToSchema;
 
 use self::online::Observation;
+pub(crate) use self::online::cycle_slots;
 pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
@@ -55,6 +56,9 @@ pub(crate) struct ValidatorReport {
     pub(crate) current: Option<ValidatorDetails>,
     /// Its totals.
     pub(crate) history: ValidatorHistory,
+    /// Its own share, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) accrued_sat: Option<u64>,
     /// What its owner and delegators lost to slashing.
     pub(crate) slashed_sat: u64,
     /// The empty slots of the whole chain whose validator is unknown, and which therefore count for none.
@@ -74,6 +78,9 @@ pub(crate) struct OwnerReport {
     pub(crate) name: Option<String>,
     /// Its stake and rewards.
     pub(crate) totals: OwnerTotals,
+    /// Its further rewards, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) accrued_sat: Option<u64>,
 }
 
 /// One state of the index of a network with stake.
@@ -100,19 +107,23 @@ impl History {
         })
     }
 
-    pub(crate) async fn owner(
-        &mut self,
+    /// Opens the history and reports on an owner. The node is asked first, so that no connection waits for it.
+    pub(crate) async fn of_owner(
         explorer: &Explorer,
         owner: KeyHashHex,
-    ) -> Result<OwnerReport, HistoryError> {
-        Ok(OwnerReport {
+    ) -> Result<(Self, OwnerReport), HistoryError> {
+        let pool = explorer.node.accrued_rewards(Staker::Owner(owner)).await;
+        let mut opened = Self::open(explorer).await?;
+        let report = OwnerReport {
             owner,
             name: explorer.names.of(&owner.to_string()),
-            totals: self
+            totals: opened
                 .snapshot
-                .owner_totals(owner, self.terms, self.reward_blocks)
+                .owner_totals(owner, opened.terms, opened.reward_blocks)
                 .await?,
-        })
+            accrued_sat: pool.map(|pool| pool.accrued_sat.to_sat()),
+        };
+        Ok((opened, report))
     }
 
     /// Opens the history and reports on a validator. The node is asked first, so that no connection waits for it.
@@ -121,6 +132,10 @@ impl History {
         delegate: KeyHashHex,
     ) -> Result<(Self, ValidatorReport), HistoryError> {
         let found = find_validators(explorer, |body| body.delegate == delegate).await;
+        let pool = explorer
+            .node
+            .accrued_rewards(Staker::Validator(delegate))
+            .await;
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
         let mut histories = opened.snapshot.validator_histories(&[delegate]).await?;
@@ -143,6 +158,7 @@ impl History {
             name: explorer.names.of(&delegate.to_string()).or(registered_name),
             current,
             history,
+            accrued_sat: pool.map(|pool| pool.accrued_sat.to_sat()),
             slashed_sat: reader.slashed_sat(staker).await?,
             unattributed_slots: reader.unattributed_slots().await?,
             total_active_sat: page.totals.active_sat.to_sat(),

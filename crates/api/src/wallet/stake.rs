@@ -17,6 +17,13 @@ pub struct WalletStakeReport {
     pub rewards_sat: AmountSat,
     /// The first block that can withdraw the oldest of them.
     pub rewards_free_height: Option<u32>,
+    /// The rewards that have accrued, and are not yet in `earned_sat`; absent where each block pays its own, or if the node
+    /// is unreachable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_sat: Option<AmountSat>,
+    /// The first block that can pay some of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_due_height: Option<u32>,
     /// The hash of the key that owns the stake, for `synod-validator key prove`.
     pub owner: Option<KeyHashHex>,
     /// Whether the network's stake amendment is in force.
@@ -57,6 +64,8 @@ impl From<WalletStake> for WalletStakeReport {
             stake,
             rewards_sat: AmountSat::default(),
             rewards_free_height: None,
+            accrued_sat: None,
+            accrued_due_height: None,
             owner: None,
             is_amended: false,
             notices: Vec::new(),

@@ -17,6 +17,7 @@ pub mod lightning;
 pub mod names;
 pub mod node;
 pub mod pool;
+pub mod reward;
 pub mod snapshot;
 pub mod stake;
 pub mod statistics;

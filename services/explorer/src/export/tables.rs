@@ -8,6 +8,7 @@ use parquet::file::reader::SerializedFileReader;
 use parquet::record::RowAccessor;
 use synod_api::records::RecordWrite;
 use synod_explorer_index::explore::TxView;
+use synod_explorer_index::reward::{payee, reward_sat};
 use synod_explorer_index::store::BlockRecord;
 use synod_primitives::TxOut;
 use synod_records::Change;
@@ -128,9 +129,7 @@ impl Tables {
 
     /// Adds a block with its transactions.
     pub(super) fn add(&mut self, record: &BlockRecord, views: &[TxView]) -> anyhow::Result<()> {
-        let coinbase = views.first();
-        let paid = coinbase.iter().flat_map(|view| view.transaction.outputs());
-        let greatest = paid.max_by_key(|output| output.value.sat());
+        let coinbase = views.first().map(|view| &view.transaction);
         self.blocks.row([
             record.height.into(),
             record.hash.to_string().into(),
@@ -139,11 +138,11 @@ impl Tables {
             record.size.into(),
             record.weight.into(),
             record.fees_sat.into(),
-            coinbase.map_or(0, TxView::output_sat).into(),
+            coinbase.map_or(0, reward_sat).into(),
             record.output_sat.into(),
             record.rates.unwrap_or_default().median().into(),
             record.header.bits.difficulty().into(),
-            address(greatest).into(),
+            address(coinbase.and_then(payee).as_ref()).into(),
         ])?;
         for (position, view) in views.iter().enumerate() {
             self.add_transaction(record, position, view)?;

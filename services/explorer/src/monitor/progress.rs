@@ -192,9 +192,10 @@ fn has_signed_recently(validator: &ValidatorBody, page: &ValidatorPage) -> bool 
     let sealed = validator
         .last_slot
         .map(|slot| slot / page.epoch_slots.max(1));
+    let epochs = ONLINE_EPOCHS * crate::stake::cycle_slots(page).div_ceil(page.epoch_slots.max(1));
     sealed
         .max(validator.last_vote_epoch)
-        .is_some_and(|epoch| epoch + ONLINE_EPOCHS >= page.epoch)
+        .is_some_and(|epoch| epoch + epochs >= page.epoch)
 }
 
 fn by_voting_power(online: u64, total: u64, is_weighted: bool) -> Progress {

@@ -7,6 +7,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::names::Names;
+use synod_explorer_index::reward::{payee, reward_sat};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
@@ -234,10 +235,10 @@ fn facts(
         rich(t.outputs_total, html::amount(record.output_sat)),
     ];
     if let Some(view) = coinbase.first() {
-        facts.push(rich(t.reward, html::amount(view.output_sat())));
-        let outputs = view.transaction.outputs().iter();
-        let greatest = outputs.max_by_key(|output| output.value.sat());
-        facts.extend(greatest.map(|output| rich(t.paid_to, owner(output, names, t))));
+        facts.push(rich(t.reward, html::amount(reward_sat(&view.transaction))));
+        facts.extend(
+            payee(&view.transaction).map(|output| rich(t.paid_to, owner(&output, names, t))),
+        );
         let script = view
             .transaction
             .inputs()

@@ -10,6 +10,16 @@ const MISSED_SLOTS: u64 = 2;
 /// It is also offline after this many whole epochs without a signature.
 const SILENT_EPOCHS: u64 = 2;
 
+/// Returns the slots in which every online validator signs: an epoch, or under `dpos` at least one for each seat.
+pub(crate) fn cycle_slots<V>(page: &synod_api::node::ValidatorPage<V>) -> u64 {
+    let seats = if page.engine == "dpos" {
+        page.seats.into()
+    } else {
+        1
+    };
+    page.epoch_slots.max(seats).max(1)
+}
+
 /// How far the network has come.
 pub(super) struct Observation {
     /// The tip's slot; the clock's while the chain is halted, when no block records missed slots.
@@ -23,7 +33,7 @@ impl Observation {
         let is_halted = explorer.consensus_health().is_halted();
         Self {
             slot: if is_halted { page.slot } else { tip_slot },
-            epoch_slots: page.epoch_slots.max(1),
+            epoch_slots: cycle_slots(page),
             is_halted,
         }
     }

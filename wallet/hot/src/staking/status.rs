@@ -22,6 +22,8 @@ impl Staking<'_> {
         report.is_amended = self.terms.is_amended;
         report.notices = self.notices(&stake).await;
         report.rewards_sat = amount(stake.rewards_sat)?;
+        report.accrued_sat = stake.accrued_sat.map(amount).transpose()?;
+        report.accrued_due_height = stake.accrued_due_height;
         report.rewards_free_height = self
             .reward_releases(&stake)
             .await?

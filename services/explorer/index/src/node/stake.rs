@@ -1,11 +1,28 @@
 //! What the history of stake needs from the node.
 
 use synod_api::ClientError;
-use synod_api::node::{ChainParameters, MissedSlots};
+use synod_api::node::{ChainParameters, MissedSlots, RewardPool, RewardPoolQuery};
 
 use super::{Node, PAGE_TIMEOUT};
+use crate::stake::Staker;
 
 impl Node {
+    /// Reads what a delegator or a validator itself is owed; `None` if rewards do not accrue, or the node does not report
+    /// them promptly.
+    pub async fn accrued_rewards(&self, staker: Staker) -> Option<RewardPool> {
+        let mut query = RewardPoolQuery::default();
+        match staker {
+            Staker::Owner(owner) => query.owner = Some(owner),
+            Staker::Validator(delegate) => query.delegate = Some(delegate),
+        }
+        let client = self.client();
+        let pool = tokio::time::timeout(PAGE_TIMEOUT, client.reward_pool(&query));
+        pool.await
+            .ok()?
+            .ok()
+            .filter(|pool| pool.interval_blocks.is_some())
+    }
+
     /// Reads whose the recent empty slots were; `None` if the node does not report it promptly.
     pub async fn missed_slots(&self) -> Option<MissedSlots> {
         let client = self.client();

@@ -194,7 +194,8 @@ impl Reader {
         // The coinbase is the first transaction of its block.
         let row = query(
             "SELECT CAST(sum(fees_sat) AS BIGINT) AS fees_sat, CAST(sum(tx_count) AS BIGINT) AS tx_count,
-                    CAST(sum((SELECT sum(value_sat) FROM outputs WHERE tx_id = height << 20)) AS BIGINT)
+                    CAST(sum(coalesce((SELECT reward_sat FROM stake_blocks WHERE stake_blocks.height = blocks.height),
+                                      (SELECT sum(value_sat) FROM outputs WHERE tx_id = height << 20))) AS BIGINT)
                         AS reward_sat
              FROM blocks WHERE height >= $1 AND height <= $2",
         )

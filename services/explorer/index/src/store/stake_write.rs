@@ -8,6 +8,7 @@ use synod_seal::{DelegateHash, Mode, OwnerHash, StakeKind, find_seal};
 use super::bulk::Bulk;
 use super::value::{Row, Value, bytes_column};
 use super::{StoreError, TxNumber, WriteTx};
+use crate::reward::{pool_record, reward_sat};
 use crate::stake::events::{
     StakeInput, may_have_stake, may_spend_stake, operations, program, stake_outputs,
 };
@@ -21,7 +22,10 @@ struct Payout {
     slot: i64,
     delegate: DelegateHash,
     reward_sat: i64,
+    shared_sat: i64,
+    /// What delegators get. Accrued rewards were earned by earlier blocks, perhaps of another validator.
     shares: BTreeMap<OwnerHash, i64>,
+    earned_with: DelegateHash,
 }
 
 impl Payout {
@@ -33,15 +37,18 @@ impl Payout {
         for (_, stake, sat) in stake_outputs(coinbase) {
             *shares.entry(stake.owner).or_default() += sat;
         }
+        let (delegate, record) = (seal.key.delegate_hash(), pool_record(coinbase));
         Some(Self {
             height: number.height(),
             slot: i64::try_from(seal.slot.0).ok()?,
-            delegate: seal.key.delegate_hash(),
-            reward_sat: coinbase
-                .outputs()
-                .iter()
-                .map(|output| output.value.sat())
-                .sum(),
+            delegate,
+            reward_sat: reward_sat(coinbase),
+            shared_sat: record
+                .as_ref()
+                .map_or_else(|| shares.values().sum(), |it| it.shared_sat.cast_signed()),
+            earned_with: record
+                .filter(|it| it.paid_sat > 0)
+                .map_or(delegate, |it| it.paid_for),
             shares,
         })
     }
@@ -119,18 +126,17 @@ impl WriteTx<'_> {
         let delegates = payouts.iter().map(|payout| payout.delegate.0).collect();
         let mut totals = self.running_totals::<3>(&TOTALS, &delegates)?;
         let rows = payouts.iter().map(|payout| {
-            let shared_sat: i64 = payout.shares.values().sum();
             let [blocks, total_sat, total_shared_sat] =
                 totals.entry(payout.delegate.0).or_default();
             *blocks += 1;
             *total_sat += payout.reward_sat;
-            *total_shared_sat += shared_sat;
+            *total_shared_sat += payout.shared_sat;
             [
                 payout.height.into(),
                 payout.delegate.0[..].into(),
                 payout.slot.into(),
                 payout.reward_sat.into(),
-                shared_sat.into(),
+                payout.shared_sat.into(),
                 (*blocks).into(),
                 (*total_sat).into(),
                 (*total_shared_sat).into(),
@@ -165,7 +171,7 @@ impl WriteTx<'_> {
             [
                 payout.height.into(),
                 owner.0[..].into(),
-                payout.delegate.0[..].into(),
+                payout.earned_with.0[..].into(),
                 sat.into(),
                 (*total_sat).into(),
             ]

@@ -7,6 +7,7 @@ use synod_api::stake::{OwnerRewards, RewardOutput};
 use synod_api::{AmountSat, HashHex, KeyHashHex};
 use synod_explorer_index::explore::TxStatus;
 use synod_explorer_index::pool::script_key;
+use synod_explorer_index::stake::Staker;
 use synod_seal::{OwnerHash, StakeProgram};
 use synod_service::{ApiError, Path};
 
@@ -33,7 +34,12 @@ pub(crate) async fn show(
     Path(owner): Path<KeyHashHex>,
 ) -> Result<Json<OwnerRewards>, ApiError> {
     let program = StakeProgram::reward(OwnerHash(owner.to_bytes()));
-    Ok(Json(load(&explorer, &script_key(&program.script())).await?))
+    let mut rewards = load(&explorer, &script_key(&program.script())).await?;
+    if let Some(pool) = explorer.node.accrued_rewards(Staker::Owner(owner)).await {
+        rewards.accrued_sat = Some(pool.accrued_sat);
+        rewards.accrued_due_height = pool.accounts.first().map(|account| account.due_height);
+    }
+    Ok(Json(rewards))
 }
 
 async fn load(explorer: &Explorer, script: &[u8; 32]) -> Result<OwnerRewards, Refusal> {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use axum::extract::State;
 use serde::Serialize;
 use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::reward::reward_sat;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, TxNumber};
 use synod_explorer_index::text;
@@ -163,7 +164,6 @@ impl<'e> Coinbases<'e> {
                 tip.saturating_sub(record.height) + 1,
             ),
         };
-        let rewards = coinbase.into_iter().flat_map(Transaction::outputs);
         let input = coinbase.and_then(|coinbase| coinbase.inputs().first());
         let seal = coinbase.and_then(|coinbase| find_seal(coinbase).ok());
         let rates = record.rates.filter(|_| record.tx_count > 1);
@@ -190,7 +190,7 @@ impl<'e> Coinbases<'e> {
             weight: record.weight,
             fees_sat: record.fees_sat,
             output_sat: record.output_sat,
-            reward_sat: rewards.map(|output| output.value.sat()).sum(),
+            reward_sat: coinbase.map_or(0, reward_sat),
             median_fee_rate_sat_vb: rates.map(|rates| rates.median()),
             coinbase_text: input
                 .map(|input| text::coinbase_note(input.script_sig.as_bytes()))

@@ -69,8 +69,7 @@ async fn load(
 ) -> Result<OwnerView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Owner(owner));
     let validators = current_validators(explorer).await;
-    let mut history = History::open(explorer).await?;
-    let report = history.owner(explorer, owner).await?;
+    let (mut history, report) = History::of_owner(explorer, owner).await?;
     let (mut sections, tables) = (
         Sections::new(staker, query, dates, t),
         Tables::new(explorer, t),
@@ -118,12 +117,19 @@ impl OwnerView {
                 rich(words.withdrawable, amount(totals.released_sat)),
                 rich(words.lost, amount(totals.slashed_sat)),
             ],
-            rewards: vec![
+            rewards: [
                 rich(words.earned, amount(totals.rewards_sat)),
                 rich(words.locked, amount(totals.locked_rewards_sat)),
                 rich(words.withdrawable, amount(totals.released_rewards_sat)),
                 rich(words.withdrawn, amount(totals.withdrawn_rewards_sat)),
-            ],
+            ]
+            .into_iter()
+            .chain(
+                report
+                    .accrued_sat
+                    .map(|sat| rich(words.accrued, amount(sat))),
+            )
+            .collect(),
             sections: sections.rendered,
         }
     }

@@ -256,6 +256,11 @@ fn work_facts(report: &ValidatorReport, t: &Texts) -> Vec<Fact> {
         ),
         rich(words.to_delegators, amount(history.shared_sat)),
     ]);
+    facts.extend(
+        report
+            .accrued_sat
+            .map(|sat| rich(words.own_accrued, amount(sat))),
+    );
     let Some(ValidatorDetails { body, .. }) = &report.current else {
         return facts;
     };

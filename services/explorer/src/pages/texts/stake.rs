@@ -45,6 +45,8 @@ catalogue! {
     outputs: "Stake and release dates", "质押及解锁时间";
     reward_list: "Rewards by block", "各区块的奖励";
     earned: "Earned", "累计获得";
+    accrued: "Accrued, not yet paid", "已累积，尚未支付";
+    own_accrued: "Own share not yet paid", "自身份额中尚未支付的部分";
     locked: "Still locked", "仍锁定";
     withdrawable: "Withdrawable", "可提取";
     withdrawn: "Withdrawn", "已提取";

@@ -8,6 +8,7 @@ use synod_api::node::StateDigest;
 use synod_api::{AmountSat, HashHex};
 use synod_ledger::Rules;
 use synod_primitives::{BlockHash, Height};
+use synod_seal::{PoolRecord, SealedHeader};
 use synod_service::{ApiError, Query, cache};
 use utoipa::ToSchema;
 
@@ -28,8 +29,10 @@ pub(crate) struct StateQuery {
 pub(crate) struct StateDetails {
     #[serde(flatten)]
     digest: StateDigest,
-    /// The coins issued so far: `total_sat` plus `burned_sat`.
+    /// The coins issued so far: `total_sat`, `accrued_sat` and `burned_sat`.
     supply_sat: AmountSat,
+    /// The rewards that are earned and not yet paid.
+    accrued_sat: AmountSat,
     /// The coins that no longer exist: slashed, paid to unspendable scripts, or not claimed by their block.
     burned_sat: AmountSat,
 }
@@ -51,6 +54,7 @@ pub(crate) struct StateDetails {
             "coins": 0,
             "total_sat": 0,
             "supply_sat": 0,
+            "accrued_sat": 0,
             "burned_sat": 0,
             "muhash": "dd5ad2a105c2d29495f577245c357409002329b9f4d6182c0af3dc2f462555c8",
         })),
@@ -78,9 +82,12 @@ pub(crate) async fn get_state(
                 .ok_or_else(|| unknown_height(height))?
         }
     };
-    let supply_sat = Rules::from(&state.spec)
-        .issued(digest.height)
-        .to_sat_unsigned();
+    let rules = Rules::from(&state.spec);
+    let supply_sat = rules.issued(digest.height).to_sat_unsigned();
+    let accrued_sat = match rules.terms.at(digest.height).reward_interval_blocks {
+        Some(_) => pool_balance(&state, digest.hash).await?,
+        None => 0,
+    };
     let body = response::to_json(&StateDetails {
         digest: StateDigest {
             height: digest.height.0,
@@ -90,11 +97,27 @@ pub(crate) async fn get_state(
             muhash: HashHex::from_internal(digest.muhash),
         },
         supply_sat: satoshis(supply_sat),
-        burned_sat: satoshis(supply_sat.saturating_sub(digest.total_sat)),
+        accrued_sat: satoshis(accrued_sat),
+        burned_sat: satoshis(supply_sat.saturating_sub(digest.total_sat + accrued_sat)),
     })?;
     Ok(cache::revalidated(&headers, &tag(digest.hash), || {
         response::json_bytes(body)
     }))
+}
+
+/// Reads the balance that a block left in the reward pool. Its header's proof has the coinbase, even after pruning.
+async fn pool_balance(state: &AppState, hash: BlockHash) -> Result<u64, ApiError> {
+    let found = state
+        .reader
+        .headers_with_proofs(&[hash])
+        .await
+        .map_err(error::store)?;
+    found
+        .first()
+        .and_then(|(header, proof)| SealedHeader::decode_proof(*header, proof).ok())
+        .and_then(|sealed| PoolRecord::find(sealed.coinbase.outputs()))
+        .map(|record| record.after_sat())
+        .ok_or_else(|| ApiError::internal("a block lacks its pool record"))
 }
 
 fn tag(hash: BlockHash) -> String {

@@ -107,10 +107,18 @@ pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
         "its bond and of the stake delegated to it"
     };
     let days = f64::from(rules.unbonding_blocks) * f64::from(rules.slot_s) / 86_400.0;
+    let rewards = rules.terms.latest().reward_interval_blocks.map_or_else(
+        || {
+            "paid by each block; with --terms recommended they accrue, and add far fewer coins"
+                .to_owned()
+        },
+        |blocks| format!("they accrue, and are paid every {blocks} blocks"),
+    );
     Some(format!(
         "Slashing: a key that signs conflicting blocks or votes is removed, and loses {} % of {liable}\n\
          A slashing starts a new unbonding period for the rest, also if that was unbonding already\n\
          Unbonding, and notice of a higher commission: {} blocks ({days:.1} days)\n\
+         Rewards: {rewards}\n\
          Minimum bond: {} sat; minimum delegation: {} sat",
         rules.slash_percent,
         rules.unbonding_blocks,

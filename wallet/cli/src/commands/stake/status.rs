@@ -28,6 +28,12 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
             format!("{amount} to withdraw, the first from block {height}"),
         ));
     }
+    if let Some((amount, height)) = report.accrued_sat.zip(report.accrued_due_height) {
+        totals.push((
+            "accrued",
+            format!("{}, paid from block {height}", btc(amount)),
+        ));
+    }
     totals.push(("height", stake.height.to_string()));
     totals.extend(report.owner.map(|owner| ("owner", owner.to_string())));
     let mut text = vec![table(

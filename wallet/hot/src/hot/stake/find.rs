@@ -69,6 +69,10 @@ pub struct Stake {
     pub earned_sat: u64,
     /// The rewards of delegated stake that are not withdrawn yet, in satoshis.
     pub rewards_sat: u64,
+    /// The rewards that are earned and not yet paid, where they accrue.
+    pub accrued_sat: Option<u64>,
+    /// The first block that can pay some of them.
+    pub accrued_due_height: Option<u32>,
     /// The oldest of them, each with the height of its block.
     pub oldest_rewards: Vec<(OutPoint, u32)>,
 }
@@ -124,7 +128,9 @@ pub async fn stake_sat(
 ) -> Result<u64, HotError> {
     let stake = look_up(explorer, owner, start).await?;
     let amounts = stake.entries.iter().map(|entry| entry.coin.amount_sat);
-    Ok(amounts.fold(stake.rewards_sat, u64::saturating_add))
+    Ok(amounts
+        .chain(stake.accrued_sat)
+        .fold(stake.rewards_sat, u64::saturating_add))
 }
 
 /// Finds stake and its rewards, without the chain's height.
@@ -146,6 +152,8 @@ async fn look_up(
         slashed: slashed(&found, owner),
         earned_sat: rewards.received_sat.to_sat(),
         rewards_sat: rewards.unspent_sat.to_sat(),
+        accrued_sat: rewards.accrued_sat.map(synod_api::AmountSat::to_sat),
+        accrued_due_height: rewards.accrued_due_height,
         oldest_rewards: oldest
             .filter(|(outpoint, _)| !found.contains_key(&outpoint.txid))
             .collect(),

@@ -26,8 +26,7 @@ pub(crate) async fn show(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
 ) -> Result<Json<OwnerReport>, ApiError> {
-    let mut history = History::open(&explorer).await?;
-    Ok(Json(history.owner(&explorer, owner).await?))
+    Ok(Json(History::of_owner(&explorer, owner).await?.1))
 }
 
 /// List an owner's stake

@@ -1,0 +1,89 @@
+"""A running network adopts accrued rewards and grows from four seats to seven.
+
+With `SYNOD_EARLIER_BIN=DIR`, the network starts on the programs of an earlier release."""
+
+import os
+import subprocess
+
+import pytest
+from edited_spec import network_with
+from network import PATIENCE_S, Network, get, program, wait_for
+from test_restarts import call
+from test_stake_amendment import COIN, Stakers, refusal
+
+INTERVAL, SUBSIDY = 12, 600_000
+
+
+def amend(folder, height, terms):
+    options = ["--network", "data/network.toml", "--height", str(height), "--terms", terms, "amended.toml"]
+    subprocess.run([program("synod-node"), "amend", *options], cwd=folder, check=True, timeout=PATIENCE_S)
+    (folder / "amended.toml").replace(folder / "data/network.toml")
+
+
+def restart(network, at):
+    for state in ("stopped", "running"):
+        assert call(network.endpoints["control"], f"/control/v1/nodes/node-{at + 1}/state", {"state": state}, "PUT").status == 200
+
+
+def compared(network, at):
+    """Returns the amended seats as a node sees them, once it has reached its peer."""
+    report = call(network.endpoints["nodes"][at], "/v1/amendments", method="GET").json
+    seats = [it for it in report["amendments"] if it["term"] == "seats=7" and report["compared_peers"]]
+    return [(it["is_pending"], it["is_adopted"], len(it["lacking_peers"])) for it in seats]
+
+
+def active(network):
+    return [it["delegate"] for it in get(f"{network.node()}/v1/validators").json["validators"] if it["state"] == "active"]
+
+
+def check_books(stakers, delegate):
+    """Bob is the only delegator, so he is paid or owed all that his validator has shared."""
+    network = stakers.network
+    stake, validator = stakers.status("bob"), get(f"{network.pages}/v1/validators/{delegate}").json
+    assert stake["earned_sat"] + stake["accrued_sat"] == validator["history"]["shared_sat"]
+    assert validator["history"]["rewards_sat"] // SUBSIDY == validator["history"]["blocks"]
+    owner = get(f"{network.pages}/v1/owners/{stake['owner']}").json
+    assert (owner["totals"]["rewards_sat"], owner["accrued_sat"]) == (stake["earned_sat"], stake["accrued_sat"])
+    payments = get(f"{network.pages}/v1/owners/{stake['owner']}/rewards").json["items"]
+    assert {it["delegate"] for it in payments} <= {delegate}
+    state, pool = get(f"{network.node()}/v1/state").json, get(f"{network.node()}/v1/reward-pool").json
+    assert (state["accrued_sat"], state["burned_sat"]) == (pool["balance_sat"], 0)
+    return stake
+
+
+@pytest.mark.parametrize("engine", ["pos", "dpos"])
+def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, engine):
+    options = ["--mine", "manual", "--engine", engine, "--nodes", "2", "--validators", "7"]
+    options += ["--epoch-slots", "3"] if engine == "pos" else []
+    settings = {"max_validators" if engine == "pos" else "seats": 4, "initial_sat": SUBSIDY}
+    with monkeypatch.context() as earlier:
+        if "SYNOD_EARLIER_BIN" in os.environ:
+            earlier.setenv("SYNOD_BIN", os.environ["SYNOD_EARLIER_BIN"])
+        stakers = Stakers(network_with(tmp_path, settings, *options, wallets=["bob=41btc"]))
+    try:
+        delegate, *others = active(stakers.network)
+        assert len(others) == 3
+        stakers.send("bob", "delegate", delegate=delegate, amount_sat=40 * COIN)
+        stakers.mine(10)
+        if "SYNOD_EARLIER_BIN" in os.environ:
+            assert stakers.network.stop() == 0
+            stakers.network = Network(tmp_path, *options)
+        network, before, former = stakers.network, stakers.chain(), (tmp_path / "data/network.toml").read_text()
+
+        amend(tmp_path, before["height"] + 3, f"recommended,seats=7,reward_interval_blocks={INTERVAL}")
+        restart(network, 1)
+        wait_for("a peer that lacks it", lambda: compared(network, 1) == [(True, True, 1)])
+        restart(network, 0)
+        wait_for("agreement", lambda: compared(network, 1) == [(True, True, 0)])
+
+        stakers.mine(36)
+        assert len(active(network)) == 7
+        assert stakers.chain()["chain_id"] == before["chain_id"]
+        assert stakers.chain()["finalized"]["height"] > before["height"] + 15
+        wait_for("a block of Bob's validator", lambda: stakers.mine(1) or stakers.status("bob")["accrued_sat"])
+        owed = check_books(stakers, delegate)
+        stakers.mine(INTERVAL)
+        assert check_books(stakers, delegate)["earned_sat"] >= owed["earned_sat"] + owed["accrued_sat"]
+    finally:
+        assert stakers.network.stop() == 0
+    assert "has applied the amendment seats=7" in refusal(tmp_path, former)
