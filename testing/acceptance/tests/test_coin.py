@@ -1,6 +1,7 @@
 """First balances, emission, fees and the name of a network's coin."""
 
 import contextlib
+import re
 import subprocess
 import tomllib
 
@@ -82,7 +83,7 @@ def test_a_consortium_has_only_its_first_balances_under_their_name(founder, tmp_
     assert (state["supply_sat"], state["total_sat"], state["burned_sat"]) == (1000 * COIN, 1000 * COIN, 0)
     for path in f"tx/{txid}", f"address/{address}", "block/1":
         page = get(f"http://{founder.listen}/{path}").text
-        assert "GOLD" in page and "BTC" not in page, path
+        assert "GOLD" in page and not re.search(r"\bBTC\b", page), path
 
 
 @pytest.mark.parametrize("engine, options", [("pow", ["--hash-rate=2", "--block-time=1h"]), ("bft", ["--fee-address", FEES])])
@@ -140,15 +141,16 @@ def test_a_development_network_names_its_coin_and_states_the_risk_of_stake(tmp_p
         person.hot("create", "alice")
         address = person.hot("address", "new").strip()
         person.run("synod", "faucet", address, "10silver", *data, code=2)
-        person.run("synod", "faucet", address, "10gold", *data)
+        for amount in "10gold", "1btc":
+            person.run("synod", "faucet", address, amount, *data)
         person.run("synod", "mine", "1", *data)
-        assert "10.00000000 GOLD" in person.run("synod", "balance", address, *data)
+        assert "11.00000000 GOLD" in person.run("synod", "balance", address, *data)
         for path in "", "faucet", "validators", "network":
-            assert "BTC" not in get(f"{network.pages}/{path}").text, path
+            assert not re.search(r"\bBTC\b", get(f"{network.pages}/{path}").text), path
         [validator] = get(f"{network.node()}/v1/validators").json["validators"]
         vote = person.hot("stake", "delegate", "--delegate", validator["delegate"], "5gold", "--dry-run")
         assert "never slashed" in vote and vote.count("slashed") == 1
-        bond = person.hot("stake", "bond", "--delegate", "11" * 20, "--anchor", "22" * 32, "5gold", "--dry-run")
+        bond = person.hot("stake", "bond", "--delegate", "11" * 20, "--anchor", "22" * 32, "10gold", "--dry-run")
         assert "starts a new unbonding period for the rest" in bond and "never slashed" not in bond
     finally:
         network.stop()
