@@ -29,7 +29,11 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         .options(["--validators", "2"])
         .start()
         .await?;
-    network.funded_wallet("hot", 10 * COIN).await?;
+    let hot = network.funded_wallet("hot", 10 * COIN).await?;
+    for _ in 0..3 {
+        network.faucet(&hot.address, 10 * COIN).await?;
+    }
+    network.mine(1).await?;
     let wallets = network.wallets()?;
     assert_eq!(
         wallets.deposits("hot", &[]).await?.items[0].amount_sat,
@@ -136,20 +140,20 @@ async fn stake(network: &Network, wallets: &WalletClient) -> Result {
             .to_owned()
     };
     let delegation = DelegateStake {
-        amount_sat: sat(5 * COIN),
+        amount_sat: sat(25 * COIN),
         delegate: key(0),
         fee_rate_sat_vb: None,
     };
     wallets.delegate("new", &delegation, None).await?;
     network.mine(1).await?;
     let mut part = UnbondRequest::default();
-    (part.delegate, part.amount_sat) = (Some(key(0)), Some(sat(2 * COIN)));
+    (part.delegate, part.amount_sat) = (Some(key(0)), Some(sat(10 * COIN)));
     wallets.unbond_stake("new", &part, None).await?;
     network.mine(1).await?;
     let mut rest = RedelegateStake::default();
     (rest.from, rest.delegate) = (Some(key(0)), key(1));
     wallets.redelegate("new", &rest, None).await?;
     network.mine(1).await?;
-    assert_eq!(wallets.stake("new").await?.unbonding_sat, sat(2 * COIN));
+    assert_eq!(wallets.stake("new").await?.unbonding_sat, sat(10 * COIN));
     Ok(())
 }

@@ -89,8 +89,8 @@ def test_records_stamps_contracts_consolidations_and_raw_transactions_are_previe
 def test_stake_operations_are_previewed(network):
     first, second = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
     for name, body in [
-        ("delegate", {"delegate": first, "amount_sat": 5 * COIN}),
-        ("unbond", {"delegate": first, "amount_sat": 2 * COIN}),
+        ("delegate", {"delegate": first, "amount_sat": 25 * COIN}),
+        ("unbond", {"delegate": first, "amount_sat": 10 * COIN}),
         ("redelegate", {"from": first, "delegate": second}),
         ("bond", example("/stake/bond")),
         ("renew", {"commission_percent": 5}),

@@ -15,7 +15,7 @@ COIN = 100_000_000
 @pytest.mark.synod("--nodes", "1", "--engine", "pos", "--validators", "2")
 def test_an_exchange_pays_restores_its_backup_and_stakes(synod_network):
     network = synod_network
-    hot, restored = network.create_wallet("hot", 10 * COIN), network.wallet("new")
+    hot, restored = network.create_wallet("hot", 40 * COIN), network.wallet("new")
     assert hot.deposits()[0]["amount_sat"] == 10 * COIN
     backup = hot.backup(WALLET_PASSPHRASE)
 
@@ -40,13 +40,13 @@ def test_an_exchange_pays_restores_its_backup_and_stakes(synod_network):
     assert network.explorer.address(CUSTOMER)["chain_stats"]["funded_txo_sum"] == 70_000
 
     first, second = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
-    restored.delegate(first, 5 * COIN)
+    restored.delegate(first, 25 * COIN)
     network.mine()
-    restored.unbond(first, amount_sat=2 * COIN)
+    restored.unbond(first, amount_sat=10 * COIN)
     network.mine()
     restored.redelegate(first, second)
     network.mine()
-    assert restored.stake()["unbonding_sat"] == 2 * COIN
+    assert restored.stake()["unbonding_sat"] == 10 * COIN
 
 
 @pytest.mark.skipif(shutil.which("node") is None, reason="Node.js is not installed")

@@ -10,7 +10,7 @@ const COIN = 100_000_000;
 
 test('an exchange pays, restores its backup and stakes', async (t) => {
   const network = await testNetwork(t, '--nodes', '1', '--engine', 'pos', '--validators', '2');
-  const [hot, restored] = [await network.createWallet('hot', 10 * COIN), network.wallet('new')];
+  const [hot, restored] = [await network.createWallet('hot', 40 * COIN), network.wallet('new')];
   assert.equal((await hot.deposits())[0].amount_sat, 10 * COIN);
   const backup = await hot.backup(WALLET_PASSPHRASE);
 
@@ -34,11 +34,11 @@ test('an exchange pays, restores its backup and stakes', async (t) => {
   assert.equal((await network.explorer.address(CUSTOMER)).chain_stats.funded_txo_sum, 70_000);
 
   const [first, second] = (await network.explorer.call('GET', '/v1/validators')).validators.map((it) => it.delegate);
-  await restored.delegate(first, 5 * COIN);
+  await restored.delegate(first, 25 * COIN);
   await network.mine();
-  await restored.unbond(first, { amountSat: 2 * COIN });
+  await restored.unbond(first, { amountSat: 10 * COIN });
   await network.mine();
   await restored.redelegate(first, second);
   await network.mine();
-  assert.equal((await restored.stake()).unbonding_sat, 2 * COIN);
+  assert.equal((await restored.stake()).unbonding_sat, 10 * COIN);
 });

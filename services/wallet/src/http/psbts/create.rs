@@ -6,6 +6,10 @@ use axum::{
 };
 use synod_api::wallet::{PaymentRequest, PsbtBody};
 use synod_service::{ApiError, Path};
+use utoipa::{
+    PartialSchema, ToSchema,
+    openapi::{RefOr, Schema},
+};
 
 use crate::{
     AppState,
@@ -18,8 +22,25 @@ use crate::{
 };
 
 /// Requests an unsigned payment: `POST /v1/wallets/{name}/psbts`.
-#[derive(Debug, serde::Deserialize, utoipa::ToSchema)]
-pub(crate) struct CreatePsbt(#[schema(inline)] PaymentRequest);
+#[derive(Debug, serde::Deserialize)]
+pub(crate) struct CreatePsbt(PaymentRequest);
+
+// A derived schema would be an `allOf`, which cannot be given the field `dry_run`.
+impl PartialSchema for CreatePsbt {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = PaymentRequest::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            object.description = Some("Requests an unsigned payment.".to_owned());
+        }
+        schema
+    }
+}
+
+impl ToSchema for CreatePsbt {
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        PaymentRequest::schemas(schemas);
+    }
+}
 
 /// Create an unsigned PSBT
 ///
