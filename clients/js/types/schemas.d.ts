@@ -810,6 +810,7 @@ export interface components {
             payment?: components["schemas"]["FullPaymentBody"] | null;
             /** @description The ids of its payouts; empty if there was nothing to pay. */
             payouts: number[];
+            preview?: components["schemas"]["SpendPreview"] | null;
         };
         /** @description The approval or rejection of a payout. */
         PayoutDecision: {
@@ -915,6 +916,16 @@ export interface components {
          * @enum {string}
          */
         PayoutState: "queued" | "cancelled" | "draft" | "unsent" | "pending" | "confirmed" | "failed";
+        /** @description An output of a previewed transaction. */
+        PreviewOutput: {
+            /** @description Its address, if its script has one. */
+            address?: string | null;
+            /**
+             * Format: int64
+             * @description Its amount.
+             */
+            amount_sat: number;
+        };
         /** @description A partially signed transaction. */
         PsbtBody: {
             /** @description Its fee. */
@@ -1038,6 +1049,25 @@ export interface components {
             mempool_stats: components["schemas"]["Stats"];
             /** @description The script hash, in responses for a script. */
             scripthash?: string | null;
+        };
+        /** @description The transaction that a spend would build now. The spend itself may select other coins. */
+        SpendPreview: {
+            /**
+             * Format: int64
+             * @description Its fee.
+             */
+            fee_sat: number;
+            /** @description The outputs that it spends, as `TXID:VOUT`. */
+            inputs: string[];
+            /** @description Remarks for people. */
+            notes: string[];
+            /** @description Its outputs, including change. */
+            outputs: components["schemas"]["PreviewOutput"][];
+            /**
+             * Format: int64
+             * @description Its estimated size in virtual bytes, once it is signed.
+             */
+            vsize: number;
         };
         /** @description The transaction that spends a contract's coins, or the PSBT that others have to sign. */
         SpentContract: {
@@ -1360,6 +1390,12 @@ export interface components {
         };
         /** @description A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`. */
         WalletStakeReport: components["schemas"]["WalletStake"] & {
+            /**
+             * Format: int64
+             * @description The first block that can pay some of them.
+             */
+            accrued_due_height?: number | null;
+            accrued_sat?: components["schemas"]["AmountSat"] | null;
             /** @description Whether the network's stake amendment is in force. */
             is_amended?: boolean;
             /** @description What may need the owner's action. */
@@ -1400,7 +1436,7 @@ export interface components {
         WalletWebhook: {
             /**
              * Format: int64
-             * @description Confirmations of a payment that are reported.
+             * @description The confirmations of a payment that are reported.
              */
             confirmations: number;
             /**
@@ -1410,7 +1446,7 @@ export interface components {
             id: number;
             /**
              * Format: int64
-             * @description Messages that wait for delivery.
+             * @description The messages that wait for delivery.
              */
             pending: number;
             /** @description The signing secret, only in the response that generated it. */
@@ -1541,6 +1577,7 @@ export type PayoutHold = components['schemas']['PayoutHold'];
 export type PayoutQueue = components['schemas']['PayoutQueue'];
 export type PayoutSettings = components['schemas']['PayoutSettings'];
 export type PayoutState = components['schemas']['PayoutState'];
+export type PreviewOutput = components['schemas']['PreviewOutput'];
 export type PsbtBody = components['schemas']['PsbtBody'];
 export type PublishedLag = components['schemas']['PublishedLag'];
 export type RecordChanges = components['schemas']['RecordChanges'];
@@ -1551,6 +1588,7 @@ export type RecordVersion = components['schemas']['RecordVersion'];
 export type RecordWrite = components['schemas']['RecordWrite'];
 export type RemovalReason = components['schemas']['RemovalReason'];
 export type ScriptStats = components['schemas']['ScriptStats'];
+export type SpendPreview = components['schemas']['SpendPreview'];
 export type SpentContract = components['schemas']['SpentContract'];
 export type StakeNotice = components['schemas']['StakeNotice'];
 export type Stats = components['schemas']['Stats'];

@@ -31,11 +31,14 @@ export class Wallet extends WebhookService {
     constructor(url: string, token: string, name: string);
     name: string;
     /**
-     * A new address; payments to it carry its label.
+     * A new address; payments to it carry its label. `minIndex` keeps it unique after a restore.
      * @param {string} [label]
+     * @param {{ minIndex?: number }} [options]
      * @returns {Promise<string>}
      */
-    newAddress(label?: string): Promise<string>;
+    newAddress(label?: string, options?: {
+        minIndex?: number;
+    }): Promise<string>;
     /**
      * Its balance.
      * @returns {Promise<schemas.FullBalance>}
@@ -47,14 +50,26 @@ export class Wallet extends WebhookService {
      */
     coins(): Promise<schemas.CoinBody[]>;
     /**
-     * Pays an address.
+     * Pays an address. `restored` repeats a request that a restored wallet may have paid.
      * @param {string} address
      * @param {number} amountSat
-     * @param {SpendOptions & { label?: string }} [options]
+     * @param {SpendOptions & { label?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
      */
     pay(address: string, amountSat: number, options?: SpendOptions & {
         label?: string;
+        metadata?: Record<string, string>;
+        restored?: boolean;
     }): Promise<string>;
+    /**
+     * The transaction that `pay` would build. Nothing is reserved or sent.
+     * @param {string} address
+     * @param {number} amountSat
+     * @param {{ feeRate?: number }} [options]
+     * @returns {Promise<schemas.SpendPreview>}
+     */
+    previewPayment(address: string, amountSat: number, options?: {
+        feeRate?: number;
+    }): Promise<schemas.SpendPreview>;
     /**
      * A payment that it sent or received.
      * @param {string} txid
@@ -180,6 +195,28 @@ export class Wallet extends WebhookService {
         gapLimit?: number;
     }): Promise<void>;
     /**
+     * Its encrypted backup, in Base64.
+     * @param {string} passphrase
+     * @returns {Promise<string>}
+     */
+    backup(passphrase: string): Promise<string>;
+    /**
+     * Creates the wallet of this name from a backup.
+     * @param {string} backup
+     * @param {string} passphrase
+     */
+    restore(backup: string, passphrase: string): Promise<void>;
+    /**
+     * Lets it sign.
+     * @param {string} passphrase
+     */
+    unlock(passphrase: string): Promise<void>;
+    /**
+     * Confirms that all requests since its backup were repeated; its payout queue then pays again.
+     * @returns {Promise<schemas.PayoutQueue>}
+     */
+    finishReconciliation(): Promise<schemas.PayoutQueue>;
+    /**
      * Its stake, under pos and dpos.
      * @returns {Promise<schemas.WalletStakeReport>}
      */
@@ -203,11 +240,20 @@ export class Wallet extends WebhookService {
      */
     delegate(delegate: string, amountSat: number, options?: SpendOptions): Promise<string>;
     /**
-     * Starts the unbonding period of its stake with a key.
+     * Starts the unbonding period of its stake with a key, or of a part of it.
+     * @param {string} delegate
+     * @param {SpendOptions & { amountSat?: number }} [options]
+     */
+    unbond(delegate: string, options?: SpendOptions & {
+        amountSat?: number;
+    }): Promise<string>;
+    /**
+     * Moves its delegations from one key to another.
+     * @param {string} from
      * @param {string} delegate
      * @param {SpendOptions} [options]
      */
-    unbond(delegate: string, options?: SpendOptions): Promise<string>;
+    redelegate(from: string, delegate: string, options?: SpendOptions): Promise<string>;
     /**
      * Returns stake outputs to the balance; by default all whose unbonding period is over.
      * @param {SpendOptions & { outputs?: string[] }} [options]

@@ -168,6 +168,13 @@ class PayoutSettings(TypedDict):
     retry_failed: NotRequired[bool]
 
 
+class PreviewOutput(TypedDict):
+    """An output of a previewed transaction."""
+
+    address: NotRequired[str | None]
+    amount_sat: int
+
+
 class PsbtBody(TypedDict):
     """A partially signed transaction."""
 
@@ -192,6 +199,16 @@ class RecordStore(TypedDict):
     state: Literal['pending', 'confirmed', 'final']
     version: str
     writers: list[str]
+
+
+class SpendPreview(TypedDict):
+    """The transaction that a spend would build now. The spend itself may select other coins."""
+
+    fee_sat: int
+    inputs: list[str]
+    notes: list[str]
+    outputs: list[PreviewOutput]
+    vsize: int
 
 
 class SpentContract(TypedDict):
@@ -646,6 +663,8 @@ class WalletStake(TypedDict):
 class WalletStakeReport(WalletStake):
     """A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`."""
 
+    accrued_due_height: NotRequired[int | None]
+    accrued_sat: NotRequired[int | None]
     is_amended: NotRequired[bool]
     notices: NotRequired[list[StakeNotice]]
     owner: NotRequired[str | None]
@@ -726,6 +745,7 @@ class PayoutBatch(TypedDict):
     draft: NotRequired[PsbtBody | None]
     payment: NotRequired[FullPaymentBody | None]
     payouts: list[int]
+    preview: NotRequired[SpendPreview | None]
 
 
 class RecordChanges(TypedDict):
