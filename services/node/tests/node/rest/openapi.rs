@@ -11,6 +11,7 @@ fn openapi_document_is_committed() {
 fn every_operation_is_described_and_operator_routes_require_the_token() {
     let guarded = [
         "/v1/peers",
+        "/v1/amendments",
         "/v1/outputs/scan",
         "/v1/outputs/stats",
         "/v1/mempool/priorities",
