@@ -79,7 +79,7 @@ fn state(rival: &Conflict, has_next: bool, t: &Texts) -> Html {
             html::labeled(t.confirmed, html::height_link(number.height()))
         }
         TxStatus::Mempool { .. } => html::badge("pending", t.in_mempool),
-        TxStatus::Stale | TxStatus::Left { .. } if has_next => html::badge("stale", t.replaced),
+        TxStatus::Stale | TxStatus::Left { .. } if has_next => html::badge("quiet", t.replaced),
         TxStatus::Stale => html::badge("stale", t.stale),
         TxStatus::Left { .. } => html::badge("stale", t.dropped_gone),
     }

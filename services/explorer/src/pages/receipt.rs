@@ -38,7 +38,7 @@ pub(super) fn is_gone(view: &TxView) -> bool {
     matches!(view.status, TxStatus::Stale | TxStatus::Left { .. })
 }
 
-/// Lists the indexes of the spendable outputs, each with whether it is known to be change; those come last.
+/// Lists the indexes of the spendable outputs from the largest, each with whether it is known to be change; those come last.
 fn spendable(view: &TxView, explorer: &Explorer) -> Vec<(bool, usize)> {
     let (change, _) = change_and_paid(view, &explorer.names);
     let mut change = change.into_iter().peekable();
@@ -46,7 +46,8 @@ fn spendable(view: &TxView, explorer: &Explorer) -> Vec<(bool, usize)> {
         .filter(|(_, output)| !synod_script::is_unspendable(output.script_pubkey.as_bytes()))
         .map(|(vout, output)| (change.next_if_eq(&output).is_some(), vout))
         .collect();
-    found.sort_unstable();
+    let outputs = view.transaction.outputs();
+    found.sort_by_key(|&(is_change, vout)| (is_change, -outputs[vout].value.sat()));
     found
 }
 
