@@ -70,6 +70,7 @@ def test_a_consortium_has_only_its_first_balances_under_their_name(founder, tmp_
     assert "payout" not in str(founder.node.chain()["warnings"])
     for mode in [], ["--offline"]:
         assert "spendable  850.50000000 GOLD" in person.hot(*mode, "balance")
+        person.hot(*mode, "consolidate", "--below", "1gold", "--dry-run")
 
     person.hot("psbt", "create", "--to", f"{TAPROOT}:2silver", code=2)
     person.hot("psbt", "create", "--to", f"{TAPROOT}:2gold", "--to", f"{SOMEBODY}:0.5btc", "-o", "pay.psbt")
@@ -132,6 +133,21 @@ def test_a_member_without_a_payout_warns_and_its_coins_can_be_swept(founder, tmp
     founder.person.hot("create", "member")
     founder.person.hot("sweep", "--key-file", "data/member.key", "--yes")
     assert founder.person.json("balance")["total_sat"] > 49 * COIN
+
+
+def test_a_key_with_many_rewards_is_swept_in_several_runs(founder, tmp_path):
+    founder.spec = "regtest"
+    founder.start()
+    founder.node.mine(520, FEES)
+    founder.mine(95)
+    (tmp_path / "key").write_text(f"{1:064x}\n")  # The key of FEES.
+    founder.person.hot("create", "member")
+    sweep = ["sweep", "--key-file", "key", "--fee-rate", "1", "--yes"]
+    runs = [founder.person.json(*sweep), founder.person.json(*sweep)]
+    founder.mine(4)
+    runs.append(founder.person.json(*sweep))
+    assert [(it["coins"], it["coins_left"]) for it in runs] == [(500, 20), (16, 4), (4, 0)]
+    assert sum(it["amount_sat"] + it["fee_sat"] for it in runs) == founder.received(FEES)
 
 
 def test_a_development_network_names_its_coin_and_states_the_risk_of_stake(tmp_path):

@@ -162,6 +162,10 @@ impl HotSession {
     pub(crate) async fn amount(&self, text: &str) -> Result<Amount, Failure> {
         if parse_amount(text).is_err() {
             self.find_ticker().await;
+            if self.offline {
+                // The wallet has stored the ticker. Without a wallet, the error is that of the amount.
+                drop(Box::pin(self.wallet()).await);
+            }
         }
         Ok(parse_amount(text)?)
     }

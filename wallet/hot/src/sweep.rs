@@ -49,10 +49,10 @@ impl PreparedSweep {
         let keys = SweepKeys::parse(keys).map_err(|error| of_sweep(&error))?;
         let FoundCoins {
             mut coins,
-            immature,
+            deferred,
             unconfirmed,
         } = find_coins(explorer, &keys, gap).await?;
-        let found = coins.len() + immature;
+        let found = coins.len() + deferred;
         let parents: Vec<Txid> = unconfirmed.keys().copied().collect();
         wallet
             .fetch_ancestors(Some(explorer), parents, false)
@@ -188,7 +188,8 @@ pub fn public_identity(keys: &str) -> Result<String, Failure> {
 struct FoundCoins {
     /// The mature coins, confirmed or not.
     coins: Vec<SweepCoin>,
-    immature: usize,
+    /// The number of other coins: immature ones, and rewards that are too many for one sweep.
+    deferred: usize,
     /// The value of the coins of each unconfirmed transaction.
     unconfirmed: HashMap<Txid, Amount>,
 }
@@ -205,7 +206,8 @@ async fn find_coins(
         .map_err(unreachable)?
         .saturating_add(1);
     let maturity = explorer.coinbase_maturity().await.map_err(unreachable)?;
-    let (mut coins, mut immature) = (BTreeMap::new(), 0);
+    let is_mature = |height: u32| height.saturating_add(maturity) <= next_height;
+    let (mut coins, mut deferred) = (BTreeMap::new(), 0);
     let mut unconfirmed: HashMap<Txid, Amount> = HashMap::new();
     for (branch, is_ranged) in keys.ranged().into_iter().enumerate() {
         let mut start = 0;
@@ -221,7 +223,10 @@ async fn find_coins(
             let places: Result<HashMap<ScriptBuf, KeyPlace>, SweepError> = places.collect();
             let places = places.map_err(|error| of_sweep(&error))?;
             let scripts: Vec<ScriptBuf> = places.keys().cloned().collect();
-            let history = explorer.history_of(&scripts).await.map_err(unreachable)?;
+            let read = explorer.history_and_rewards(&scripts).await;
+            let (mut history, rewards) = read.map_err(unreachable)?;
+            let lacking = explorer.add_rewards(&mut history, &rewards, is_mature);
+            deferred += lacking.await.map_err(unreachable)?;
             for (outpoint, output) in history.unspent() {
                 let known = places
                     .get(&output.script_pubkey)
@@ -229,9 +234,8 @@ async fn find_coins(
                 let Some((place, (previous, height))) = known else {
                     continue;
                 };
-                let is_mature = height.is_some_and(|it| it.saturating_add(maturity) <= next_height);
-                if previous.is_coinbase() && !is_mature {
-                    immature += 1;
+                if previous.is_coinbase() && !height.is_some_and(is_mature) {
+                    deferred += 1;
                     continue;
                 }
                 let (place, previous, vout) = (*place, previous.clone(), outpoint.vout);
@@ -251,7 +255,9 @@ async fn find_coins(
             }
             let used = history
                 .outputs()
-                .filter_map(|(_, it)| places.get(&it.script_pubkey));
+                .map(|(_, it)| it)
+                .chain(rewards.iter().map(|it| &it.output))
+                .filter_map(|it| places.get(&it.script_pubkey));
             let last = used.map(|place| place.index).max().filter(|_| is_ranged);
             start = batch_end;
             end = last.map_or(end, |last| (last + 1 + gap).clamp(end, MAX_SWEEP_ADDRESSES));
@@ -259,7 +265,7 @@ async fn find_coins(
     }
     Ok(FoundCoins {
         coins: coins.into_values().collect(),
-        immature,
+        deferred,
         unconfirmed,
     })
 }

@@ -1,7 +1,11 @@
 //! The ways to write recipients and amounts on the command line.
 
 use clap::Args;
-use synod_wallet_core::{amount::parse_amount, bitcoin::Amount, payment_text::PaymentText};
+use synod_wallet_core::{
+    amount::{Ticker, parse_amount},
+    bitcoin::Amount,
+    payment_text::PaymentText,
+};
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::HotSession;
@@ -88,7 +92,8 @@ fn with_unit(text: &str) -> Result<Amount, Failure> {
     {
         return Ok(amount);
     }
-    let message = format!("'{text}' has no unit: write {text}sat or {text}btc");
+    let unit = Ticker::unit().to_string().to_ascii_lowercase();
+    let message = format!("'{text}' has no unit: write {text}sat or {text}{unit}");
     Err(Failure::new(Exit::Usage, "amount-malformed", message))
 }
 
