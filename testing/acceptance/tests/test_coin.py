@@ -106,7 +106,9 @@ def test_burned_coins_are_part_of_the_supply(tmp_path):
         node.kill()
 
 
-def test_an_impossible_coin_is_refused(founder):
+def test_an_impossible_coin_is_refused(founder, tmp_path):
+    (tmp_path / "bare.csv").write_text(f"address,amount\n{FEES},600000\n")
+    assert "line 2: '600000' has no unit" in founder.create("pow", "--balances", tmp_path / "bare.csv", code=1)
     for engine, options, reason in [
         ("pow", f"--balance {FEES}=1btc --emission 21000000btc", "21 million"),
         ("raft", f"--balance {FEES}=21000000btc --balance {FEES}=1btc --fee-address {FEES}", "21 million"),

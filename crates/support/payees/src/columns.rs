@@ -187,6 +187,7 @@ impl Columns {
             line: row.line,
             address,
             amount_sat: sat,
+            has_unit,
             label: self.label.map_or("", |at| row.cell(at)).to_owned(),
         })
     }

@@ -35,6 +35,8 @@ pub struct Payee<A> {
     pub address: A,
     /// How much.
     pub amount_sat: u64,
+    /// The file states the unit; without one, the number was read as satoshis.
+    pub has_unit: bool,
     /// Untrusted text; may be empty.
     pub label: String,
 }

@@ -175,11 +175,13 @@ fn read_balances(file: &Path) -> Result<Vec<(String, u64)>> {
             Err(error) => Err(format!("{text:?}: {error}")),
         }
     });
-    let (payees, doubtful_word) =
-        parsed.map_err(|(line, reason)| anyhow!("line {line}: {reason}"))?;
-    if let Some(word) = doubtful_word {
+    let (payees, _) = parsed.map_err(|(line, reason)| anyhow!("line {line}: {reason}"))?;
+    if let Some(payee) = payees.iter().find(|it| !it.has_unit) {
         bail!(
-            "{word:?} may be the unit of the amounts; name their column amount_sat or amount_btc"
+            "line {}: '{}' has no unit: add {unit} or sat, or name the column amount_{unit} or amount_sat",
+            payee.line,
+            payee.amount_sat,
+            unit = Ticker::unit()
         );
     }
     Ok(payees
@@ -209,10 +211,12 @@ pub(super) fn distribution(spec: &ChainSpec, payouts: &[String]) -> String {
         };
         lines.push(format!("First blocks: {coins} to {payout}{bond}"));
     }
-    let recipient = spec
-        .fee_address
-        .as_deref()
-        .unwrap_or("the producer of each block");
+    let producer = if rules.stake.is_some() {
+        "the validator of each block and its delegators"
+    } else {
+        "the producer of each block"
+    };
+    let recipient = spec.fee_address.as_deref().unwrap_or(producer);
     lines.push(
         match rules.issued(Height(u32::MAX)).to_sat_unsigned() - first_sat {
             0 => "Emission: none".to_owned(),
