@@ -99,6 +99,17 @@ def test_wallet_and_explorer_accept_each_others_filters(network):
     assert refused_field(send(network, f"GET wallet {ALICE}/deposits?state=pending&status=settled")) == "status"
 
 
+def test_new_lists_and_downloads_apply_both_spellings(network):
+    txid = network.wallet("alice").pay(SOMEBODY, 8000)
+    for query in "state=pending", "status=unconfirmed":
+        assert txid in send(network, f"GET explorer /v1/payments?{query}").text
+    network.mine()
+    for path in "/v1/payments?", f"/v1/addresses/{SOMEBODY}/statement?", f"/statement.csv?address={SOMEBODY}&":
+        for query in "since=2099-01-01", "from=2099-01-01", "until=2001-01-01", "to=2001-01-01", "since=2001-01-01":
+            response = send(network, f"GET explorer {path}{query}")
+            assert (response.status, txid in response.text) == (200, query == "since=2001-01-01"), path + query
+
+
 def exemptions():
     """Returns the handling of each operation that is not strict, by its package and id."""
     lines = [it.split() for it in (ROOT / "openapi/query-exemptions.txt").read_text().splitlines() if it[:1].isalpha()]

@@ -1,5 +1,6 @@
 //! The filter that lists share in all their formats: `address`, `from` and `to`.
 
+use std::marker::PhantomData;
 use std::ops::Range;
 
 use serde::de::{self, IntoDeserializer};
@@ -12,6 +13,7 @@ use synod_explorer_index::{ADDRESSES, text};
 use synod_primitives::hex;
 use synod_script::Address;
 use utoipa::IntoParams;
+use utoipa::openapi::path::{Parameter, ParameterIn};
 
 use super::preferences::encode;
 
@@ -20,13 +22,32 @@ use super::preferences::encode;
 #[into_params(parameter_in = Query)]
 pub(crate) struct Dates {
     /// The first day in UTC (`2026-01-31`) or second (`2026-01-31T09:00:00Z`).
-    #[serde(default, deserialize_with = "unless_empty")]
+    #[serde(default, alias = "since", deserialize_with = "unless_empty")]
     #[param(value_type = Option<String>)]
     from: Option<DateBound>,
     /// The last day or second, inclusive.
-    #[serde(default, deserialize_with = "unless_empty")]
+    #[serde(default, alias = "until", deserialize_with = "unless_empty")]
     #[param(value_type = Option<String>)]
     to: Option<DateBound>,
+}
+
+/// Documents the filters `T` under the names that new routes use (docs/api.md, "Names").
+pub(super) struct Renamed<T>(PhantomData<T>);
+
+impl<T: IntoParams> IntoParams for Renamed<T> {
+    fn into_params(location: impl Fn() -> Option<ParameterIn>) -> Vec<Parameter> {
+        let mut parameters = T::into_params(location);
+        for parameter in &mut parameters {
+            let name = match parameter.name.as_str() {
+                "from" => "since",
+                "to" => "until",
+                "status" => "state",
+                _ => continue,
+            };
+            name.clone_into(&mut parameter.name);
+        }
+        parameters
+    }
 }
 
 /// A day or a second.

@@ -22,7 +22,7 @@ use utoipa::ToSchema;
 
 use super::counterparties::{Party, change_and_paid, senders};
 use super::failure::{PageQuery, PageResult, page_or_error};
-use super::filter::Dates;
+use super::filter::{Dates, Renamed};
 use super::html::{self, Html};
 use super::json::read_error;
 use super::page::{Page, Visit, respond};
@@ -177,7 +177,7 @@ pub(crate) struct OutputPaymentPage {
 /// One item for each spendable output, the newest transaction first; 50 by default. Repeat the filters with each cursor.
 #[utoipa::path(
     get, path = "/v1/payments", operation_id = "listOutputPayments", tag = "synod",
-    params(Filters, Dates, page::PageQuery),
+    params(Renamed<Filters>, Renamed<Dates>, page::PageQuery),
     responses((status = 200, description = "A page of payments.", body = OutputPaymentPage)),
 )]
 pub(crate) async fn list(

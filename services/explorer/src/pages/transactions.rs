@@ -29,7 +29,7 @@ pub(crate) struct Filters {
     #[serde(default, deserialize_with = "unless_empty")]
     kind: Option<TxKind>,
     /// `confirmed` (the default) lists the chain, `unconfirmed` the mempool.
-    #[serde(default, deserialize_with = "unless_empty")]
+    #[serde(default, alias = "state", deserialize_with = "unless_empty")]
     #[param(inline)]
     status: Option<Source>,
     /// An address, or the SHA-256 of a script: only its transactions, or the payments to it.

@@ -15,7 +15,7 @@ use super::read_error;
 use super::wallet::{WalletQuery, invalid};
 use crate::http::native::stake::StakeProblem;
 use crate::http::state::Explorer;
-use crate::pages::filter::Dates;
+use crate::pages::filter::{Dates, Renamed};
 use crate::pages::statement::{AccountStatement, OpenStatement, Subject};
 use crate::pages::texts::ENGLISH;
 use crate::stake::History;
@@ -58,7 +58,7 @@ fn read<'a>(
 /// Its opening and closing balance, rewards and confirmed transactions in a period.
 #[utoipa::path(
     get, path = "/v1/addresses/{address}/statement", operation_id = "getAddressStatement", tag = "synod",
-    params(("address" = String, Path, description = "An address, or the SHA-256 of a script.", example = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"), Dates, PageQuery),
+    params(("address" = String, Path, description = "An address, or the SHA-256 of a script.", example = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"), Renamed<Dates>, PageQuery),
     responses((status = 200, description = "The statement.", body = AccountStatement)),
 )]
 pub(crate) async fn of_address(
@@ -75,7 +75,7 @@ pub(crate) async fn of_address(
 /// As for an address, over all addresses of a descriptor or extended public key. Change is netted.
 #[utoipa::path(
     get, path = "/v1/wallet/statement", operation_id = "getWalletStatement", tag = "synod",
-    params(WalletQuery, WalletStake, Dates, PageQuery),
+    params(WalletQuery, WalletStake, Renamed<Dates>, PageQuery),
     responses((status = 200, description = "The statement.", body = AccountStatement)),
 )]
 pub(crate) async fn of_wallet(
@@ -99,7 +99,7 @@ pub(crate) async fn of_wallet(
 /// Its rewards, slashings and stake operations in a period. The balance is its stake and rewards that are not withdrawn.
 #[utoipa::path(
     get, path = "/v1/owners/{owner}/statement", operation_id = "getOwnerStatement", tag = "synod",
-    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
+    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Renamed<Dates>, PageQuery),
     responses((status = 200, description = "The statement.", body = AccountStatement), StakeProblem),
 )]
 pub(crate) async fn of_owner(
@@ -122,7 +122,7 @@ pub(crate) async fn of_owner(
 /// What its blocks paid in a period, and its slashings. The balance is the bonded and unbonding stake that names it.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/statement", operation_id = "getValidatorStatement", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Renamed<Dates>, PageQuery),
     responses((status = 200, description = "The statement.", body = AccountStatement), StakeProblem),
 )]
 pub(crate) async fn of_validator(
