@@ -9,7 +9,7 @@ use axum::{
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
-use synod_api::wallet::SpendPreview;
+use synod_api::{problem::code, wallet::SpendPreview};
 use synod_service::{ApiError, Json, extract::read_body};
 use synod_wallet_hot::hot::Order;
 use utoipa::{
@@ -80,7 +80,8 @@ fn mentions_field(body: &[u8]) -> bool {
     String::from_utf8_lossy(body).contains(FIELD)
 }
 
-fn without_field(body: &[u8]) -> Option<Bytes> {
+/// Returns the rest of a body that has the field.
+pub(crate) fn without_field(body: &[u8]) -> Option<Bytes> {
     let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
     fields.remove(FIELD)?;
     Some(Value::Object(fields).to_string().into())
@@ -90,7 +91,43 @@ impl<S: Send + Sync> FromRequest<S> for SpendOptions {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
-        Ok(Self::take(request).await?.0)
+        let (options, rest) = Self::take(request).await?;
+        // Released callers may send any body, so other unknown fields stay ignored.
+        let rest = serde_json::from_slice(&read_body(rest).await?).unwrap_or_default();
+        if has_similar_field(&rest) {
+            return Err(refusal(
+                "The field must be spelled `dry_run` and be at the top level of the body.",
+            ));
+        }
+        Ok(options)
+    }
+}
+
+fn has_similar_field(value: &Value) -> bool {
+    value
+        .as_object()
+        .into_iter()
+        .flatten()
+        .any(|(name, inner)| {
+            name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun") || has_similar_field(inner)
+        })
+}
+
+fn refusal(detail: &str) -> ApiError {
+    ApiError::unprocessable(code::BAD_BODY, detail).with("field", FIELD)
+}
+
+/// Refuses `dry_run` on a route that reads no body and would otherwise take effect.
+pub(crate) struct NoDryRun;
+
+impl<S: Send + Sync> FromRequest<S> for NoDryRun {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
+        if SpendOptions::from_request(request, state).await?.dry_run {
+            return Err(refusal("This route has no dry run."));
+        }
+        Ok(Self)
     }
 }
 

@@ -22,8 +22,12 @@ use utoipa::openapi::{
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::{
-    AppState, Wallets, auth::wallet_name, bodies::idempotency_key, dry_run::SpendOptions,
-    payouts::update_batch, webhooks::store_error,
+    AppState, Wallets,
+    auth::wallet_name,
+    bodies::idempotency_key,
+    dry_run::{SpendOptions, without_field},
+    payouts::update_batch,
+    webhooks::store_error,
 };
 
 const DESCRIPTION: &str = "A unique text of up to 128 printable characters. A repeated request gets the first \
@@ -78,7 +82,11 @@ async fn run_once(
     let _running = wallet.request_locks.lock(&key.id).await;
     let store = wallet.hot().responses();
     if let Some(mut stored) = store.find(&key).await.map_err(store_error)? {
-        if stored.key.fingerprint != key.fingerprint {
+        // An upgraded client may add `"dry_run": false` to a request that it repeats.
+        let plain = without_field(&body).map(|it| fingerprint(parts.uri.path(), &it));
+        if stored.key.fingerprint != key.fingerprint
+            && plain.as_ref() != Some(&stored.key.fingerprint)
+        {
             return Err(key_taken());
         }
         if let Ok(batch) = serde_json::from_slice(&stored.body) {

@@ -117,3 +117,27 @@ def test_a_dry_run_needs_no_keys_and_is_refused_like_the_spend(network):
         with pytest.raises(ControlError) as refused:
             locked.call("POST", path, {"dry_run": True} | body)
         assert refused.value.code == code
+
+
+def test_a_route_without_other_fields_never_ignores_a_dry_run(network):
+    wallet = network.create_wallet("queue", COIN)
+    wallet.configure_payouts(paused=True)
+    payout = wallet.create_payout(SOMEBODY, 5000)["id"]
+    dry = {"dry_run": True}
+    for method, path, body in [
+        *(("POST", "/payout-queue/flush", it) for it in ({"dryRun": True}, {"dry-run": True}, {"options": dry})),
+        ("POST", f"/payouts/{payout}/approve", dry),
+        ("POST", f"/payouts/{payout}/reject", dry),
+        ("DELETE", f"/payouts/{payout}", dry),
+        ("DELETE", "?confirmed=true", dry),
+    ]:
+        with pytest.raises(ControlError) as refused:
+            wallet.call(method, path, body)
+        assert refused.value.code == "bad-body"
+    assert wallet.call("POST", "/payout-queue/flush", {"reason": "ignored"})["payouts"] == [payout]
+
+
+def test_a_repeated_request_may_add_the_default(network):
+    wallet = network.create_wallet("repeats", COIN)
+    first = wallet.call("POST", "/psbts", PAYMENT, "once")
+    assert wallet.call("POST", "/psbts", PAYMENT | {"dry_run": False}, "once") == first
