@@ -80,6 +80,10 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
             None,
         )
         .await?;
+    let batch: serde_json::Value = wallets
+        .dry_run("new", "payout-queue/flush", &json!({}))
+        .await?;
+    assert!(batch["payment"].is_null());
     wallets.flush_payouts("new").await?;
     network.mine(1).await?;
     let target = format!("/api/address/{CUSTOMER}");

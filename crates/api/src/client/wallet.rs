@@ -221,7 +221,24 @@ impl WalletClient {
         let mut fields: serde_json::Map<_, _> =
             fields.map_err(|error| ClientError::Body(error.to_string()))?;
         fields.insert("dry_run".to_owned(), true.into());
+        if route.ends_with("/flush") || route.ends_with("/retry") {
+            self.require_dry_runs(name).await?;
+        }
         self.post(name, route, &fields, None).await
+    }
+
+    /// Fails for a 0.5.0 service, which ignores the body of a flush or retry and would pay.
+    ///
+    /// That version refuses an empty payment because of `dry_run`; later ones refuse it because it has no recipients.
+    async fn require_dry_runs(&self, name: &str) -> Result<(), ClientError> {
+        let probe = serde_json::json!({"recipients": [], "dry_run": true});
+        match self
+            .post::<serde_json::Value>(name, "payments", &probe, None)
+            .await
+        {
+            Err(ClientError::Problem(problem)) if problem.code == "recipients" => Ok(()),
+            other => other.map(drop),
+        }
     }
 
     async fn post<T: DeserializeOwned>(
