@@ -129,3 +129,12 @@ def test_check_finality_says_that_it_cannot_verify_a_proof_of_stake(tmp_path):
     done = subprocess.run(command, input=proof.text, capture_output=True, text=True, timeout=PATIENCE_S)
     assert (proof.status, done.returncode) == (200, 1)
     assert "finality under pos cannot be verified offline" in done.stderr
+
+
+def test_check_finality_says_that_a_bootstrap_block_has_no_certificate(network):
+    block = get(f"{network.node()}/v1/blocks/at/0").json["hash"]
+    proof = get(f"{network.node()}/v1/blocks/{block}/finality")
+    command = [program("synod-node"), "check-finality", "--network", network.folder / "data/network.toml", "-"]
+    done = subprocess.run(command, input=proof.text, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.returncode == 1
+    assert "did not sign the bootstrap blocks" in done.stderr

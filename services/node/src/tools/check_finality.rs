@@ -97,7 +97,13 @@ pub(super) fn verify(
         "finality under {} cannot be verified offline, only under bft, raft and paxos; request GET /v1/finality from a node that you trust",
         response.engine
     );
+    let bootstrap = spec.bootstrap_height().0;
+    ensure!(
+        response.certificate.is_some() || response.height > bootstrap,
+        "the members did not sign the bootstrap blocks; check a block above height {bootstrap}"
+    );
     let certificate = Certificate::decode(response.proof.as_bytes())
+        .ok()
         .context("the response has no certificate: request it again shortly")?;
     let headers = response.certificate.iter().flat_map(|it| &it.headers);
     let headers: Vec<Header> = headers.map(decode_header).collect::<Result<_>>()?;
