@@ -40,6 +40,8 @@ def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
     network.mine()
     for target, body in [
         (f"wallet {ALICE}/payments?dry_run=true", PAYMENT),
+        (f"wallet {ALICE}/payments?dryRun=true", PAYMENT),
+        (f"wallet {ALICE}/payments?dry-run=true", PAYMENT),
         (f"wallet {ALICE}/payments?dry_run", PAYMENT),
         (f"wallet {ALICE}/payments?dry_run=true", PAYMENT | {"dry_run": False, "metadata": {"dry_run": "true"}}),
         (f"wallet {ALICE}/payments?fee_rate_sat_vb=2&fee_rate_sat_vb=3", PAYMENT | {"fee_rate_sat_vb": 2}),

@@ -17,8 +17,12 @@ pub(crate) const IGNORED: &str = "ignored-parameters";
 const MAX_IGNORED: usize = 16;
 /// The most bytes of a name in that header; a longer one is cut.
 const MAX_NAME_BYTES: usize = 64;
-/// No write ignores this parameter, even if its body has no such field.
 const DRY_RUN: &str = "dry_run";
+
+/// Returns whether a name is a spelling of `dry_run`, which no write ignores, even if its body has no such field.
+fn is_dry_run(name: &str) -> bool {
+    name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun")
+}
 
 /// One parameter of a query.
 struct Parameter<'a> {
@@ -83,7 +87,7 @@ impl QueryRules {
         unknown: &[Parameter<'_>],
     ) -> Result<Request, ApiError> {
         let is_field =
-            |it: &&Parameter<'_>| it.name == DRY_RUN || self.fields.contains_key(&it.name);
+            |it: &&Parameter<'_>| is_dry_run(&it.name) || self.fields.contains_key(&it.name);
         let fields = Vec::from_iter(unknown.iter().filter(is_field));
         if fields.is_empty() {
             return Ok(request);
@@ -97,7 +101,7 @@ impl QueryRules {
                 .into_iter()
                 .flatten()
                 .find_map(|it| body.pointer(it));
-            let sent = sent.or((name == DRY_RUN).then_some(&Value::Bool(false)));
+            let sent = sent.or(is_dry_run(name).then_some(&Value::Bool(false)));
             if !sent.is_some_and(|it| is_same(it, value)) {
                 return Err(pointers.map_or_else(|| self.unknown(name), |_| misplaced(name)));
             }

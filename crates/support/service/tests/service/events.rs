@@ -20,7 +20,7 @@ struct Source {
     shutdown: Shutdown,
 }
 
-#[utoipa::path(get, path = "/v1/events", responses((status = 200, description = "Events.")))]
+#[utoipa::path(get, path = "/v1/events", params(("topics" = Option<String>, Query)), responses((status = 200, description = "Events.")))]
 async fn events(State(source): State<Source>, request: EventRequest) -> Result<Response, ApiError> {
     request.check_topics(&["blocks", "transactions", "finality"])?;
     Ok(source.log.respond(request, &source.shutdown))

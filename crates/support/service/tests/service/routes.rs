@@ -21,7 +21,7 @@ struct Page {
     limit: Option<u32>,
 }
 
-#[utoipa::path(get, path = "/blocks/{hash}", security(("bearer" = [])), responses((status = 200, description = "The hash.")))]
+#[utoipa::path(get, path = "/blocks/{hash}", params(("limit" = Option<u32>, Query)), security(("bearer" = [])), responses((status = 200, description = "The hash.")))]
 async fn block(Path(hash): Path<HashHex>, Query(page): Query<Page>) -> String {
     format!("{hash} {}", page.limit.unwrap_or(0))
 }
