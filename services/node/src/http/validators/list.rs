@@ -205,9 +205,12 @@ fn details(
     // An announced increase applies for most of the year.
     let commission = commission.max(details.next_commission_percent);
     details.yield_percent = commission.and_then(|percent| match state {
-        KeyState::Active => {
-            emission.yield_percent(summary.sealed, summary.missed, summary.amount_sat, percent)
-        }
+        KeyState::Active => emission.yield_percent(
+            summary.sealed,
+            emission.missed(summary),
+            summary.amount_sat,
+            percent,
+        ),
         _ => Some(0.0),
     });
     details

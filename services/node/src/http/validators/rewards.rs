@@ -1,6 +1,6 @@
 //! Estimates a validator's recent rewards and its expected yield.
 
-use synod_engine::{ValidatorOverview, ValidatorStatus};
+use synod_engine::{Turn, ValidatorOverview, ValidatorStatus, ValidatorSummary};
 use synod_ledger::Rules;
 use synod_primitives::Height;
 
@@ -24,6 +24,8 @@ pub(super) struct Emission {
     schedule: Schedule,
     /// Whether the chain pays delegators.
     is_shared: bool,
+    /// The counted slots before the first counted block.
+    unstarted: Vec<Turn>,
 }
 
 impl Emission {
@@ -50,7 +52,17 @@ impl Emission {
                 total_sat: active.map(|summary| summary.amount_sat).sum(),
             }
         };
+        let last_slot = overview
+            .validators
+            .iter()
+            .filter_map(|it| it.last_slot)
+            .max()
+            .unwrap_or_default();
         Self {
+            unstarted: leading(
+                &overview.missed,
+                (last_slot.0 + 1).saturating_sub(overview.counted_slots),
+            ),
             supply_sat,
             annual_sat,
             subsidy_sat: rules.subsidy(overview.at.height.next()).to_sat_unsigned(),
@@ -61,6 +73,15 @@ impl Emission {
 
     pub(super) fn commission_percent(&self, declared: u8) -> u8 {
         if self.is_shared { declared } else { 100 }
+    }
+
+    /// Returns a validator's missed slots without those in which a new network waited for its first block.
+    pub(super) fn missed(&self, summary: &ValidatorSummary) -> u64 {
+        let excused = self
+            .unstarted
+            .iter()
+            .filter(|turn| turn.delegate == summary.delegate);
+        summary.missed.saturating_sub(excused.count() as u64)
     }
 
     pub(super) fn rewards_sat(&self, sealed: u64) -> u64 {
@@ -89,6 +110,17 @@ impl Emission {
     }
 }
 
+/// Returns the missed slots that follow each other from slot `first` on.
+fn leading(missed: &[Turn], first: u64) -> Vec<Turn> {
+    let counted = missed
+        .iter()
+        .skip_while(|turn| turn.slot.0 < first)
+        .zip(first..);
+    counted
+        .map_while(|(turn, slot)| (turn.slot.0 == slot).then_some(*turn))
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -100,7 +132,20 @@ mod tests {
             annual_sat: 100,
             schedule,
             is_shared: true,
+            unstarted: Vec::new(),
         }
+    }
+
+    #[test]
+    fn only_the_slots_before_the_first_counted_block_are_excused() {
+        let missed = [1, 2, 3, 5, 6].map(|slot| Turn {
+            slot: synod_seal::Slot(slot),
+            delegate: synod_seal::DelegateHash::ZERO,
+        });
+        assert_eq!(
+            [1, 3, 4].map(|first| leading(&missed, first).len()),
+            [3, 1, 0]
+        );
     }
 
     #[test]
