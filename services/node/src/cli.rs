@@ -243,6 +243,12 @@ async fn repair(node: NodeArgs, source: &Path, reindexes: bool) -> Result<()> {
 }
 
 async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Result<()> {
+    if !node.member.is_empty() && network.has_halving_without_emission() {
+        let message = "--halving with --member needs --emission";
+        command()
+            .error(clap::error::ErrorKind::ArgumentConflict, message)
+            .exit();
+    }
     let config = if network.is_mined() {
         without_data(node)?
     } else {

@@ -73,6 +73,10 @@ impl NewNetwork {
         synod_registry::find(&self.engine).is_some_and(|kind| !kind.is_sealed())
     }
 
+    pub(crate) fn has_halving_without_emission(&self) -> bool {
+        self.halving.is_some() && self.coin.emission.is_none()
+    }
+
     fn sealed_block_time_s(&self) -> u32 {
         self.block_time.unwrap_or(SEALED_BLOCK_TIME_S)
     }
@@ -222,7 +226,7 @@ fn permissioned_spec(
         "name each member with --member; `synod-node member` prints its key"
     );
     ensure!(
-        network.halving.is_none() || coin.has_emission(),
+        !network.has_halving_without_emission(),
         "--halving is for pow, pos and dpos, or needs --emission"
     );
     let members: Vec<String> = config

@@ -32,7 +32,7 @@ pub(super) struct CoinArgs {
     /// The coins that all blocks together mint, or 0 [default: the rest of 21 million; under bft, raft and paxos 0 with first
     /// balances, else about 15000btc]
     #[arg(long, value_name = "AMOUNT")]
-    emission: Option<String>,
+    pub(super) emission: Option<String>,
     /// Under pos and dpos, the coins that the founders share equally [default: 10500000btc]
     #[arg(long, value_name = "AMOUNT", requires = "founder")]
     allocation: Option<String>,
