@@ -3,6 +3,7 @@
 import collections
 import io
 import re
+import time
 
 import pytest
 from browsed import operate
@@ -77,6 +78,12 @@ def check_income(url, payments):
     periods = rows(f"{url}/income", "height", "total_sat", "reward_sat")
     assert all(total == sum(it[2] for it in payments if it[0] <= height) for height, total, _ in periods)
     assert sum(sat for *_, sat in periods) == sum(it[2] for it in payments)
+    assert get(f"{url}/income?to=2020-12-31").json["items"] == []
+    (middle,) = rows(f"{url}/income", "time")[len(periods) // 2]
+    for bound in ("from", "to"):
+        query = time.strftime(f"{bound}=%Y-%m-%dT%H:%M:%SZ", time.gmtime(middle))
+        earned = sum(item["reward_sat"] for item in get(f"{url}/income?{query}").json["items"])
+        assert earned == get(f"{url}/statement?{query}").json["totals"]["rewards_sat"]
 
 
 def check_statement(url, rewards_sat, stakes):

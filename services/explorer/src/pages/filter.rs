@@ -85,15 +85,23 @@ impl Dates {
         [&self.from, &self.to].map(|bound| bound.as_ref().map(day).unwrap_or_default())
     }
 
+    /// Finds the first height of the period, and the one after its last.
+    pub(crate) async fn heights(
+        &self,
+        snapshot: &mut Snapshot,
+    ) -> Result<(u32, u32), ExploreError> {
+        let blocks = snapshot.blocks_of(&self.seconds()).await?;
+        Ok((blocks.start.height(), blocks.end.height()))
+    }
+
     /// Restricts a page of a list about stake to the period.
     pub(crate) async fn restrict(
         &self,
         window: Window,
         snapshot: &mut Snapshot,
     ) -> Result<Window, ExploreError> {
-        let blocks = snapshot.blocks_of(&self.seconds()).await?;
         Ok(Window {
-            heights: (blocks.start.height(), blocks.end.height()),
+            heights: self.heights(snapshot).await?,
             ..window
         })
     }

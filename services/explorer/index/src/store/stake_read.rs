@@ -223,18 +223,32 @@ impl Reader {
         })
     }
 
-    /// Divides all rewards into periods of equally many blocks, oldest first.
-    pub async fn income(&mut self, staker: Staker) -> Result<Vec<IncomePeriod>, StoreError> {
+    /// Divides the rewards from `start` to below `end` into periods of equally many blocks, oldest first.
+    pub async fn income(
+        &mut self,
+        staker: Staker,
+        (start, end): (u32, u32),
+    ) -> Result<Vec<IncomePeriod>, StoreError> {
         let range = self.sealed_range().await?;
+        let (first, last) = (
+            range.first_height.max(start),
+            range.height.min(end.saturating_sub(1)),
+        );
+        if last == 0 || last < first {
+            return Ok(Vec::new());
+        }
         // A power of two, so that the periods rarely change as the chain grows.
-        let step = (range.height - range.first_height)
-            .div_ceil(PERIODS - 1)
-            .next_power_of_two();
-        let mut heights: Vec<u32> = (range.first_height..range.height)
-            .step_by(step as usize)
+        let step = (last - first).div_ceil(PERIODS - 1).next_power_of_two();
+        // An extra period takes the rewards before the start.
+        let before = start.checked_sub(1);
+        let heights: Vec<u32> = before
+            .into_iter()
+            .chain((first..last).step_by(step as usize))
+            .chain([last])
             .collect();
-        heights.extend((range.height > 0).then_some(range.height));
-        self.income_at(staker, &heights).await
+        let mut periods = self.income_at(staker, &heights).await?;
+        periods.retain(|period| period.height >= start);
+        Ok(periods)
     }
 
     /// Reads the periods that end at ascending heights.

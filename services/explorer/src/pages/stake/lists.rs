@@ -41,7 +41,7 @@ struct ListSection<'a> {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<section class="card" id="income"><header><h2>{{ title }}</h2><a href="{{ json }}/income" aria-label="JSON: {{ title }}">JSON</a></header><div class="charts">{{ total }}{{ periodic }}</div></section>"#
+    source = r#"<section class="card" id="income"><header><h2>{{ title }}</h2><a href="{{ json }}" aria-label="JSON: {{ title }}">JSON</a></header><div class="charts">{{ total }}{{ periodic }}</div></section>"#
 )]
 struct IncomeSection<'a> {
     title: &'a str,
@@ -161,7 +161,7 @@ impl Sections {
         let per_period = t.staking.income_per_period.replace("{count}", &count);
         self.rendered.push(Html::of(&IncomeSection {
             title: t.staking.income,
-            json: &self.json,
+            json: &self.dates.link(&format!("{}/income", self.json), &[], None),
             total: draw(t.staking.total_income, totals.collect()),
             periodic: draw(&per_period, rewards.collect()),
         }));

@@ -84,7 +84,7 @@ async fn load(
         );
     }
     if sections.is_overview() {
-        sections.add_income(&reader.income(staker).await?);
+        sections.add_income(&reader.income(staker, window.heights).await?);
     }
     if sections.shows("rewards") {
         let page = reader

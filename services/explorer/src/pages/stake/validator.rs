@@ -124,7 +124,7 @@ async fn load(
         sections.add("slashings", tables.slashings(page));
     }
     if sections.is_overview() {
-        sections.add_income(&reader.income(staker).await?);
+        sections.add_income(&reader.income(staker, window.heights).await?);
     }
     if sections.shows("delegators") {
         let page = sections.cut(reader.delegators(delegate, history.terms).await?);

@@ -12,7 +12,7 @@ use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::pages::Dates;
-use crate::stake::{History, OwnerReport};
+use crate::stake::{History, HistoryError, OwnerReport};
 
 /// Get an owner of stake
 ///
@@ -75,20 +75,25 @@ pub(crate) async fn rewards(
 
 /// List an owner's income over time
 ///
-/// Its rewards as a delegator, in up to 60 periods that cover the whole chain. Oldest first.
+/// Its rewards as a delegator, in up to 60 periods that cover the requested dates. Oldest first.
 #[utoipa::path(
     get, path = "/v1/owners/{owner}/income", operation_id = "listOwnerIncome", tag = "synod",
-    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = IncomePage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn income(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<IncomePage>>, ApiError> {
     let mut history = History::open(&explorer).await?;
+    let heights = dates
+        .heights(&mut history.snapshot)
+        .await
+        .map_err(HistoryError::from)?;
     let reader = &mut history.snapshot.reader;
-    let found = reader.income(Staker::Owner(owner)).await;
+    let found = reader.income(Staker::Owner(owner), heights).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, ALL, |period| period.height)?;
     Ok(Json(page.into_body(|items| IncomePage { items })))

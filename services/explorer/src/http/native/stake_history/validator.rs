@@ -15,7 +15,7 @@ use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::pages::Dates;
-use crate::stake::{History, ValidatorReport, commission_rules};
+use crate::stake::{History, HistoryError, ValidatorReport, commission_rules};
 
 /// Get a validator
 ///
@@ -77,20 +77,25 @@ pub(crate) async fn missed_slots(
 
 /// List a validator's income over time
 ///
-/// What its blocks paid, including the delegators' shares, in up to 60 periods that cover the whole chain. Oldest first.
+/// What its blocks paid, including the delegators' shares, in up to 60 periods that cover the requested dates. Oldest first.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/income", operation_id = "listValidatorIncome", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Dates, PageQuery),
     responses((status = 200, description = "A page of the list.", body = IncomePage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn income(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<IncomePage>>, ApiError> {
     let mut history = History::open(&explorer).await?;
+    let heights = dates
+        .heights(&mut history.snapshot)
+        .await
+        .map_err(HistoryError::from)?;
     let reader = &mut history.snapshot.reader;
-    let found = reader.income(Staker::Validator(validator)).await;
+    let found = reader.income(Staker::Validator(validator), heights).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, ALL, |period| period.height)?;
     Ok(Json(page.into_body(|items| IncomePage { items })))
