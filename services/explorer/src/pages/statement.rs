@@ -18,7 +18,7 @@ use synod_service::page::Paged;
 use utoipa::ToSchema;
 
 use super::failure::{PageQuery, PageResult, page_or_error, refusal_page};
-use super::filter::{Dates, ScriptId};
+use super::filter::{Dates, ScriptId, unless_empty};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
@@ -34,6 +34,11 @@ pub(super) enum Subject {
     /// With the stake of an owner.
     Wallet(String, Option<KeyHashHex>),
     Staker(Staker),
+}
+
+/// The owner of a wallet's stake: the given one, or else that of a demo wallet.
+fn stake_owner(explorer: &Explorer, wallet: &str, given: Option<KeyHashHex>) -> Option<KeyHashHex> {
+    given.or_else(|| explorer.names.stake_owner(wallet)?.parse().ok())
 }
 
 /// The totals of a period, and a page of its transactions.
@@ -76,7 +81,7 @@ impl OpenStatement {
                             .iter()
                             .map(|address| script_key(&address.script))
                             .collect(),
-                        owner.map(Staker::Owner),
+                        stake_owner(explorer, query, *owner).map(Staker::Owner),
                     ),
                     Err(reason) => return Ok(Err(reason)),
                 }
@@ -170,6 +175,7 @@ const COLUMNS: Columns<'_, StatementEntry> = &[
 pub(crate) struct StatementQuery {
     address: Option<ScriptId>,
     wallet: Option<String>,
+    #[serde(default, deserialize_with = "unless_empty")]
     owner: Option<KeyHashHex>,
     validator: Option<KeyHashHex>,
     cursor: Option<i64>,
@@ -184,6 +190,8 @@ struct StatementView<'a> {
     parameters: &'a [(&'a str, Option<&'a str>)],
     days: [String; 2],
     is_validator: bool,
+    /// Whether it is of a wallet whose stake is unknown.
+    lacks_owner: bool,
     statement: AccountStatement,
     csv: String,
     first: Option<String>,
@@ -260,7 +268,12 @@ fn show(
     let t = visit.language.texts();
     let (kind, collection, id, owner) = match subject {
         Subject::Script(script) => ("address", "addresses", script.text.clone(), None),
-        Subject::Wallet(query, owner) => ("wallet", "", query.clone(), owner.map(plain)),
+        Subject::Wallet(query, owner) => (
+            "wallet",
+            "",
+            query.clone(),
+            stake_owner(explorer, query, *owner).map(plain),
+        ),
         Subject::Staker(Staker::Owner(key)) => ("owner", "owners", plain(key), None),
         Subject::Staker(Staker::Validator(key)) => ("validator", "validators", plain(key), None),
     };
@@ -287,6 +300,7 @@ fn show(
         parameters: &parameters,
         days: dates.days(),
         is_validator: kind == "validator",
+        lacks_owner: kind == "wallet" && owner.is_none(),
         statement: found.body,
         csv: dates.link("/statement.csv", &parameters, None),
         first: is_continued.then(|| dates.link("/statement", &parameters, None)),

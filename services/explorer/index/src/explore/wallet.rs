@@ -34,6 +34,7 @@ const VERSIONS: [([u8; 4], &[&str]); 6] = [
     ([0x04, 0x5f, 0x1c, 0xf6], &["wpkh(KEY)"]),
     ([0x04, 0xb2, 0x47, 0x46], &["wpkh(KEY)"]),
 ];
+const INVALID_KEY: &str = "This is not a valid extended public key.";
 const ALL_KINDS: &[&str] = &["wpkh(KEY)", "tr(KEY)", "sh(wpkh(KEY))", "pkh(KEY)"];
 
 /// A branch of a wallet: receiving addresses, or those for change.
@@ -151,11 +152,11 @@ fn of_key(text: &str) -> Result<Vec<String>, String> {
         format!("{origin}]")
     };
     let key = key.split('/').next().unwrap_or_default();
-    let mut bytes = base58::decode_check(key).map_err(|error| error.to_string())?;
+    let mut bytes = base58::decode_check(key).map_err(|_| INVALID_KEY)?;
     let known = VERSIONS
         .iter()
         .find(|(version, _)| bytes.starts_with(version));
-    let (_, kinds) = known.ok_or("This is not a valid extended public key.")?;
+    let (_, kinds) = known.ok_or(INVALID_KEY)?;
     bytes[..4].copy_from_slice(&TPUB);
     let key = format!("{origin}{}/<0;1>/*", base58::encode_check(&bytes));
     Ok(kinds.iter().map(|kind| kind.replace("KEY", &key)).collect())

@@ -24,6 +24,7 @@ catalogue! {
     double_spent: "Not paid: double spend", "未支付：双花";
     statement: "Statement", "对账单";
     one_subject: "A statement needs one of the parameters address, wallet, owner and validator.", "对账单需要 address、wallet、owner、validator 参数之一。";
+    without_stake: "Stake, its rewards and slashings are not included. To add them, enter the owner hash that your wallet reports.", "未包含质押及其奖励和罚没。如需包含，请输入钱包显示的所有者哈希。";
     opening: "Opening balance", "期初余额";
     closing: "Closing balance", "期末余额";
     transfers: "Received less sent", "净转入";
