@@ -20,6 +20,7 @@ mod left_transactions;
 mod legacy_tables;
 mod mempool_history;
 mod open;
+mod pool_start;
 mod postgres;
 mod query;
 mod read_blocks;

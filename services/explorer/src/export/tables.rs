@@ -8,7 +8,7 @@ use parquet::file::reader::SerializedFileReader;
 use parquet::record::RowAccessor;
 use synod_api::records::RecordWrite;
 use synod_explorer_index::explore::TxView;
-use synod_explorer_index::reward::{payee, reward_sat};
+use synod_explorer_index::reward::{PoolStart, Reward};
 use synod_explorer_index::store::BlockRecord;
 use synod_primitives::TxOut;
 use synod_records::Change;
@@ -128,8 +128,15 @@ impl Tables {
     }
 
     /// Adds a block with its transactions.
-    pub(super) fn add(&mut self, record: &BlockRecord, views: &[TxView]) -> anyhow::Result<()> {
-        let coinbase = views.first().map(|view| &view.transaction);
+    pub(super) fn add(
+        &mut self,
+        record: &BlockRecord,
+        views: &[TxView],
+        pool: PoolStart,
+    ) -> anyhow::Result<()> {
+        let reward = views
+            .first()
+            .map(|view| pool.reward(record.height, &view.transaction));
         self.blocks.row([
             record.height.into(),
             record.hash.to_string().into(),
@@ -138,11 +145,11 @@ impl Tables {
             record.size.into(),
             record.weight.into(),
             record.fees_sat.into(),
-            coinbase.map_or(0, reward_sat).into(),
+            reward.as_ref().map_or(0, Reward::sat).into(),
             record.output_sat.into(),
             record.rates.unwrap_or_default().median().into(),
             record.header.bits.difficulty().into(),
-            address(coinbase.and_then(payee).as_ref()).into(),
+            address(reward.as_ref().and_then(Reward::payee).as_ref()).into(),
         ])?;
         for (position, view) in views.iter().enumerate() {
             self.add_transaction(record, position, view)?;

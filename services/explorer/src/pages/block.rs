@@ -7,7 +7,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::reward::{payee, reward_sat};
+use synod_explorer_index::reward::PoolStart;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
@@ -132,6 +132,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         return Ok(not_found_page(explorer, visit, t.not_found, t.search_none));
     };
     let coinbase = snapshot.block_txs(&record, 0, 1).await?;
+    let pool = snapshot.reader.pool_start().await?;
     let title = format!("{} {}", t.block, record.height);
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
@@ -140,7 +141,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         height: text::grouped(u64::from(record.height)),
         hash: record.hash.to_string(),
         standing: standing(explorer, &mut snapshot, &record, t).await?,
-        facts: facts(&record, &coinbase, &explorer.names, now, t),
+        facts: facts(&record, &coinbase, pool, &explorer.names, now, t),
         more: header_facts(explorer, &record, t),
         seal: seal::facts(explorer, coinbase.first(), t).await,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
@@ -220,6 +221,7 @@ async fn map(
 fn facts(
     record: &BlockRecord,
     coinbase: &[synod_explorer_index::explore::TxView],
+    pool: PoolStart,
     names: &Names,
     now: i64,
     t: &Texts,
@@ -235,9 +237,12 @@ fn facts(
         rich(t.outputs_total, html::amount(record.output_sat)),
     ];
     if let Some(view) = coinbase.first() {
-        facts.push(rich(t.reward, html::amount(reward_sat(&view.transaction))));
+        let reward = pool.reward(record.height, &view.transaction);
+        facts.push(rich(t.reward, html::amount(reward.sat())));
         facts.extend(
-            payee(&view.transaction).map(|output| rich(t.paid_to, owner(&output, names, t))),
+            reward
+                .payee()
+                .map(|output| rich(t.paid_to, owner(&output, names, t))),
         );
         let script = view
             .transaction

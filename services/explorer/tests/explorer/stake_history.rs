@@ -4,7 +4,9 @@ use serde_json::{Value, json};
 use synod_explorer::ExplorerConfig;
 use synod_fixtures::output;
 use synod_primitives::{OutPoint, Script, Transaction, Witness};
-use synod_seal::{Anchor, DelegateHash, Mode, OwnerHash, SealKey, StakeKind, StakeProgram};
+use synod_seal::{
+    Anchor, DelegateHash, Mode, OwnerHash, PoolRecord, SealKey, StakeKind, StakeProgram,
+};
 
 use crate::sealed::{seal, stake, validator};
 use crate::statements::{cells, totals};
@@ -337,5 +339,28 @@ async fn validators_are_sorted_by_their_income_of_1_7_and_31_days() {
     let (_, list) = html.split_once("id=\"list\"").expect("the list");
     assert!(list.find(">new<").expect("new") < list.find(">old<").expect("old"));
     assert_eq!(explorer.get("/v1/validators?sort=luck").await.status(), 400);
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn a_pool_record_is_ignored_where_rewards_do_not_accrue() {
+    let node = node().await;
+    let record = PoolRecord {
+        before_sat: 1 << 50,
+        paid_sat: 0,
+        paid_for: delegate(),
+        shared_sat: 1 << 50,
+        own_sat: 1 << 50,
+        payout: p2wpkh(9),
+        direct_sat: 0,
+    };
+    let mut chain = node.chain().fork_at(FORK);
+    let hash = chain.mine_sealed_with(&seal(Mode::Pos, 6, 2), vec![record.output()], Vec::new());
+    node.set_chain(chain);
+    let explorer = start(&node).await;
+    let block = explorer.json(&format!("/v1/blocks/{hash}")).await;
+    assert_eq!(block["reward_sat"], SUBSIDY);
+    let report = explorer.json(&paths()[0]).await;
+    assert_eq!(report["history"]["rewards_sat"], 4 * SUBSIDY + 321);
     explorer.stop().await.expect("a clean stop");
 }

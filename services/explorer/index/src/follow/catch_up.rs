@@ -1,6 +1,7 @@
 //! Syncs the index to the node's tip.
 
 use synod_primitives::{Block, BlockHash};
+use synod_seal::PoolRecord;
 
 use super::identity::FollowError;
 use crate::index::{BATCH_BYTES, BranchSwitch, Indexer};
@@ -116,6 +117,7 @@ pub(super) async fn step(
             _ => None,
         }
     };
+    learn_pool_start(indexer, node, &read).await?;
     let (written, more) = tokio::join!(indexer.advance(switch, read, now, is_live), more);
     written?;
     *prefetched = more;
@@ -148,6 +150,7 @@ pub(super) async fn add_newest(
     if !blocks.iter().all(follows) {
         return Ok(false);
     }
+    learn_pool_start(indexer, node, &blocks).await?;
     indexer.advance(None, blocks, now, true).await?;
     Ok(true)
 }
@@ -192,4 +195,29 @@ pub(super) async fn find_reorg(
         // Correctness: the ranges overlap, so that one response has both the fork and the difference above it.
         (from, to) = (from.saturating_sub(FORK_STRIDE - 1), from);
     }
+}
+
+/// Asks from which height pool records count, if the next blocks have any.
+///
+/// Correctness: the node may adopt or cancel an amendment while the explorer runs, so a pending one is not stored.
+async fn learn_pool_start(
+    indexer: &Indexer,
+    node: &Node,
+    blocks: &[Block],
+) -> Result<(), FollowError> {
+    let has_record = blocks.iter().any(|block| {
+        let coinbase = block.transactions().first();
+        coinbase.is_some_and(|it| PoolRecord::find(it.outputs()).is_some())
+    });
+    if !has_record {
+        return Ok(());
+    }
+    let last = u64::from(indexer.tip().map_or(0, |tip| tip.height)) + blocks.len() as u64;
+    let parameters = node.parameters().await.map_err(NodeError::from)?;
+    if let Some(height) = parameters.reward_pool_height
+        && u64::from(height) <= last
+    {
+        indexer.set_pool_start(height).await?;
+    }
+    Ok(())
 }

@@ -303,6 +303,19 @@ impl Indexer {
         Ok(found.await?)
     }
 
+    /// Stores the height from which rewards accrue.
+    pub(crate) async fn set_pool_start(&self, height: u32) -> Result<(), IndexError> {
+        let written = self.write(move |writer| {
+            let tx = writer.begin()?;
+            if tx.pool_start()?.0 != height {
+                tx.set_pool_start(height)?;
+                tx.commit()?;
+            }
+            Ok::<_, StoreError>(())
+        });
+        Ok(written.await?)
+    }
+
     /// Adds blocks to the active chain, after leaving it at a fork if it is said so, all at once.
     ///
     /// `now` is in Unix seconds; `is_live` says that the blocks are new and not caught up on.

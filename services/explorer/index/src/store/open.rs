@@ -68,6 +68,11 @@ static SCHEMA: Schema = Schema::new(
             "stake",
             include_str!("../../../../../migrations/explorer/0010_stake.sql"),
         ),
+        (
+            11,
+            "pool payees",
+            include_str!("../../../../../migrations/explorer/0011_pool_payees.sql"),
+        ),
     ],
 );
 

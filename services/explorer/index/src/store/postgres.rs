@@ -46,6 +46,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../migrations/explorer-postgres/0004_key_value_stores.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0005_blocks_with_payments.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0006_stake.sql"),
+    include_str!("../../../../../migrations/explorer-postgres/0007_pool_payees.sql"),
 ];
 
 /// A database server and the readers' connections to it.

@@ -15,7 +15,7 @@ const SEGMENT_BLOCKS: u32 = 4096;
 /// A segment with more miners is not cached, so that a new address in each block cannot fill the memory.
 const MAX_CACHED_MINERS: usize = 256;
 
-/// A script that coinbases paid most to.
+/// A script that coinbases paid or credited most to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MinerShare {
     /// The output script.
@@ -59,8 +59,9 @@ impl Reader {
         // The coinbase is the first transaction of its block. `MATERIALIZED` looks it up once, not for each use.
         let sql = "WITH mined AS MATERIALIZED (
                        SELECT height, tx_count, fees_sat,
-                           (SELECT script FROM outputs WHERE tx_id = height << 20
-                            ORDER BY value_sat DESC, vout LIMIT 1) AS script
+                           coalesce((SELECT script FROM pool_payees WHERE pool_payees.height = blocks.height),
+                                    (SELECT script FROM outputs WHERE tx_id = height << 20
+                                     ORDER BY value_sat DESC, vout LIMIT 1)) AS script
                        FROM blocks WHERE height >= $1 AND height <= $2)
                    SELECT script, count(*) AS blocks, CAST(sum(fees_sat) AS BIGINT) AS fees_sat,
                           CAST(sum(CASE WHEN tx_count = 1 THEN 1 ELSE 0 END) AS BIGINT) AS empty,
@@ -86,24 +87,35 @@ impl Reader {
         Ok(miners)
     }
 
-    /// Lists the heights below one at which a coinbase pays a script, the highest first.
+    /// Lists the heights below one at which a coinbase pays or credits its reward to a script, the highest first.
     pub async fn rewarded_below(
         &mut self,
         script_hash: &[u8; 32],
         height: u32,
         limit: u32,
     ) -> Result<Vec<u32>, StoreError> {
+        let sql = "SELECT height FROM pool_payees WHERE script_hash = $1 AND height < $2 ORDER BY height DESC LIMIT $3";
+        let credited = query(sql)
+            .bind(HashPrefix::of(script_hash))
+            .bind(height)
+            .bind(limit)
+            .fetch_all(&mut self.tx)
+            .await?;
+        let paid_below = height.min(self.pool_start().await?.0);
         let sql = "SELECT history.tx_id >> 20 AS height FROM parts CROSS JOIN history
                    WHERE history.part = parts.id AND history.script = $1 AND history.tx_id < $2
                        AND history.tx_id % (1 << 20) = 0
                    ORDER BY parts.id DESC, history.tx_id DESC LIMIT $3";
         let rows = query(sql)
             .bind(HashPrefix::of(script_hash))
-            .bind(TxNumber::new(height, 0))
+            .bind(TxNumber::new(paid_below, 0))
             .bind(limit)
             .fetch_all(&mut self.tx)
             .await?;
-        rows.iter()
+        credited
+            .iter()
+            .chain(&rows)
+            .take(limit as usize)
             .map(|row| number_column(row, "history", "height"))
             .collect()
     }
@@ -115,8 +127,9 @@ impl Reader {
         script: &Script,
     ) -> Result<Vec<u32>, StoreError> {
         let sql = "SELECT height FROM blocks WHERE height >= $1
-                   AND (SELECT script FROM outputs WHERE tx_id = height << 20
-                        ORDER BY value_sat DESC, vout LIMIT 1) = $2 ORDER BY height";
+                   AND coalesce((SELECT script FROM pool_payees WHERE pool_payees.height = blocks.height),
+                                (SELECT script FROM outputs WHERE tx_id = height << 20
+                                 ORDER BY value_sat DESC, vout LIMIT 1)) = $2 ORDER BY height";
         let rows = query(sql).bind(height).bind(script.as_bytes());
         let rows = rows.fetch_all(&mut self.tx).await?;
         rows.iter()

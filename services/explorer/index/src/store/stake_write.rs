@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_primitives::{OutPoint, Transaction};
+use synod_primitives::{OutPoint, Script, Transaction};
 use synod_seal::{DelegateHash, Mode, OwnerHash, StakeKind, find_seal};
 
 use super::bulk::Bulk;
 use super::value::{Row, Value, bytes_column};
-use super::{StoreError, TxNumber, WriteTx};
-use crate::reward::{pool_record, reward_sat};
+use super::{HashPrefix, StoreError, TxNumber, WriteTx};
+use crate::pool::script_key;
+use crate::reward::PoolStart;
 use crate::stake::events::{
     StakeInput, may_have_stake, may_spend_stake, operations, program, stake_outputs,
 };
@@ -26,10 +27,12 @@ struct Payout {
     /// What delegators get. Accrued rewards were earned by earlier blocks, perhaps of another validator.
     shares: BTreeMap<OwnerHash, i64>,
     earned_with: DelegateHash,
+    /// Who gets the proposer's share, where rewards accrue.
+    payee: Option<Script>,
 }
 
 impl Payout {
-    fn of(number: TxNumber, coinbase: &Transaction) -> Option<Self> {
+    fn of(number: TxNumber, coinbase: &Transaction, pool: PoolStart) -> Option<Self> {
         let seal = find_seal(coinbase)
             .ok()
             .filter(|seal| matches!(seal.mode, Mode::Pos | Mode::Dpos))?;
@@ -37,18 +40,21 @@ impl Payout {
         for (_, stake, sat) in stake_outputs(coinbase) {
             *shares.entry(stake.owner).or_default() += sat;
         }
-        let (delegate, record) = (seal.key.delegate_hash(), pool_record(coinbase));
+        let reward = pool.reward(number.height(), coinbase);
+        let (delegate, record) = (seal.key.delegate_hash(), reward.record.as_ref());
         Some(Self {
             height: number.height(),
             slot: i64::try_from(seal.slot.0).ok()?,
             delegate,
-            reward_sat: reward_sat(coinbase),
+            reward_sat: reward.sat(),
             shared_sat: record
-                .as_ref()
                 .map_or_else(|| shares.values().sum(), |it| it.shared_sat.cast_signed()),
             earned_with: record
                 .filter(|it| it.paid_sat > 0)
                 .map_or(delegate, |it| it.paid_for),
+            payee: record
+                .and_then(|_| reward.payee())
+                .map(|it| it.script_pubkey),
             shares,
         })
     }
@@ -69,23 +75,56 @@ impl WriteTx<'_> {
         &self,
         transactions: &[(TxNumber, Transaction)],
     ) -> Result<(), StoreError> {
-        let payouts: Vec<Payout> = transactions
-            .iter()
-            .filter(|(number, _)| number.position() == 0)
-            .filter_map(|(number, coinbase)| Payout::of(*number, coinbase))
-            .collect();
-        if !payouts.is_empty() {
-            self.insert_gaps(&payouts)?;
-            self.insert_payouts(&payouts)?;
-            self.insert_rewards(&payouts)?;
-        }
+        let payouts = self.write_payouts(transactions)?;
+        self.insert_gaps(&payouts)?;
         self.insert_stake_outputs(transactions)?;
         self.insert_stake_events(transactions)
     }
 
+    fn write_payouts(
+        &self,
+        transactions: &[(TxNumber, Transaction)],
+    ) -> Result<Vec<Payout>, StoreError> {
+        let pool = self.pool_start()?;
+        let payouts: Vec<Payout> = transactions
+            .iter()
+            .filter(|(number, _)| number.position() == 0)
+            .filter_map(|(number, coinbase)| Payout::of(*number, coinbase, pool))
+            .collect();
+        if !payouts.is_empty() {
+            self.insert_payouts(&payouts)?;
+            self.insert_payees(&payouts)?;
+            self.insert_rewards(&payouts)?;
+        }
+        Ok(payouts)
+    }
+
+    /// Reads the rewards of the blocks from a height on again.
+    pub(super) fn rewrite_payouts(&self, from: u32) -> Result<(), StoreError> {
+        self.undo_payouts(from)?;
+        let sql = "SELECT id, raw FROM transactions
+                   WHERE id IN (SELECT height << 20 FROM blocks WHERE height >= $1 ORDER BY height LIMIT $2) ORDER BY id";
+        let mut next = Some(from);
+        while let Some(height) = next {
+            let coinbases = self.tx.rows(
+                sql,
+                &[height.into(), BACKLOG_STEP.into()],
+                numbered_transaction,
+            )?;
+            self.write_payouts(&coinbases)?;
+            next = coinbases.last().map(|(number, _)| number.height() + 1);
+        }
+        Ok(())
+    }
+
     fn insert_gaps(&self, payouts: &[Payout]) -> Result<(), StoreError> {
-        let sql = "SELECT slot FROM stake_blocks ORDER BY height DESC LIMIT 1";
-        let mut last: Option<i64> = self.tx.first(sql, &[], |row| row.get(0))?;
+        let Some(oldest) = payouts.first() else {
+            return Ok(());
+        };
+        let sql = "SELECT slot FROM stake_blocks WHERE height < $1 ORDER BY height DESC LIMIT 1";
+        let mut last: Option<i64> = self
+            .tx
+            .first(sql, &[oldest.height.into()], |row| row.get(0))?;
         // The slots before the first block are not missed: the network had not started.
         let rows = payouts.iter().filter_map(|payout| {
             let first = last.replace(payout.slot)?.saturating_add(1);
@@ -144,6 +183,16 @@ impl WriteTx<'_> {
         });
         let sql = "INSERT INTO stake_blocks (height, delegate, slot, reward_sat, shared_sat, total_blocks, total_sat,
                    total_shared_sat)";
+        self.tx.run_bulk(&Bulk::insert(sql), rows).map(drop)
+    }
+
+    fn insert_payees(&self, payouts: &[Payout]) -> Result<(), StoreError> {
+        let rows = payouts.iter().filter_map(|payout| {
+            let script = payout.payee.as_ref()?;
+            let hash = HashPrefix::of(&script_key(script));
+            Some([payout.height.into(), script.as_bytes().into(), hash.into()])
+        });
+        let sql = "INSERT INTO pool_payees (height, script, script_hash)";
         self.tx.run_bulk(&Bulk::insert(sql), rows).map(drop)
     }
 
@@ -281,12 +330,22 @@ impl WriteTx<'_> {
         self.tx.run_bulk(&Bulk::insert(sql), rows).map(drop)
     }
 
-    /// Removes what the blocks from a height on have added.
-    pub(super) fn undo_stake(&self, from: u32) -> Result<(), StoreError> {
+    fn undo_payouts(&self, from: u32) -> Result<(), StoreError> {
         self.add_earnings(from, -1)?;
         for sql in [
             "DELETE FROM stake_blocks WHERE height >= $1",
             "DELETE FROM stake_rewards WHERE height >= $1",
+            "DELETE FROM pool_payees WHERE height >= $1",
+        ] {
+            self.tx.run(sql, &[from.into()])?;
+        }
+        Ok(())
+    }
+
+    /// Removes what the blocks from a height on have added.
+    pub(super) fn undo_stake(&self, from: u32) -> Result<(), StoreError> {
+        self.undo_payouts(from)?;
+        for sql in [
             "DELETE FROM stake_gaps WHERE height >= $1",
             "DELETE FROM stake_misses WHERE height >= $1",
         ] {
@@ -306,7 +365,8 @@ impl WriteTx<'_> {
     pub(super) fn clear_stake(&self) -> Result<(), StoreError> {
         self.tx.run_script(
             "DELETE FROM stake_blocks; DELETE FROM stake_rewards; DELETE FROM stake_earnings; DELETE FROM stake_outputs;
-             DELETE FROM stake_events; DELETE FROM stake_gaps; DELETE FROM stake_misses; DELETE FROM stake_backlog",
+             DELETE FROM stake_events; DELETE FROM stake_gaps; DELETE FROM stake_misses; DELETE FROM stake_backlog;
+             DELETE FROM pool_payees",
         )
     }
 

@@ -4,7 +4,6 @@ use axum::extract::{Path, State};
 use serde::Serialize;
 use synod_explorer_index::index::Audit;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::reward::{payee, reward_outputs, reward_sat};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_primitives::hex;
@@ -192,12 +191,14 @@ pub(super) async fn extended(
     let virtual_size = record.weight.div_ceil(4);
     let orphans = snapshot.reader.stale_at(record.height).await?;
     let orphans = orphans.into_iter().filter(|hash| *hash != record.hash);
-    let mut outputs = reward_outputs(&coinbase.transaction).into_iter();
+    let pool = snapshot.reader.pool_start().await?;
+    let reward = pool.reward(record.height, &coinbase.transaction);
+    let mut outputs = reward.outputs().into_iter();
     let audit = snapshot.reader.audit(record.hash).await?;
     let rates = record.rates.unwrap_or_default();
     let extras = Extras {
         total_fees: record.fees_sat,
-        reward: reward_sat(&coinbase.transaction),
+        reward: reward.sat(),
         avg_fee: record.fees_sat / payments,
         avg_fee_rate: average_fee_rate(record, coinbase.transaction.weight().0),
         coinbase_raw: hex::encode(script.as_bytes()),
@@ -216,7 +217,9 @@ pub(super) async fn extended(
             .collect(),
         median_fee: rates.median(),
         fee_range: rates.0.to_vec(),
-        pool: payee(&coinbase.transaction).map(|output| PoolBody::of(&output.script_pubkey, names)),
+        pool: reward
+            .payee()
+            .map(|output| PoolBody::of(&output.script_pubkey, names)),
         match_rate: audit.as_ref().map(Audit::match_rate),
         expected_fees: audit.as_ref().map(|it| it.expected_fees_sat),
         expected_weight: audit.as_ref().map(|it| it.expected_weight),

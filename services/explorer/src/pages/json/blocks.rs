@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use axum::extract::State;
 use serde::Serialize;
 use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::reward::reward_sat;
+use synod_explorer_index::reward::PoolStart;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, TxNumber};
 use synod_explorer_index::text;
@@ -109,6 +109,7 @@ pub(super) struct Coinbases<'e> {
     roster: Roster,
     /// Correctness: it is the snapshot's, since the index may have switched branches meanwhile.
     final_height: Option<u32>,
+    pool: PoolStart,
     by_height: HashMap<u32, Transaction>,
 }
 
@@ -124,6 +125,7 @@ impl<'e> Coinbases<'e> {
             .map(|height| TxNumber::new(*height, 0))
             .collect();
         let stored = snapshot.reader.transactions(&numbers).await?;
+        let pool = snapshot.reader.pool_start().await?;
         // Speed: waiting for a node that hangs would occupy one of the few database connections.
         let roster = if heights.is_empty() || !explorer.follower.is_connected() {
             Roster::new()
@@ -138,6 +140,7 @@ impl<'e> Coinbases<'e> {
             explorer,
             roster,
             final_height: snapshot.pool.final_height,
+            pool,
             by_height,
         })
     }
@@ -190,7 +193,7 @@ impl<'e> Coinbases<'e> {
             weight: record.weight,
             fees_sat: record.fees_sat,
             output_sat: record.output_sat,
-            reward_sat: coinbase.map_or(0, reward_sat),
+            reward_sat: coinbase.map_or(0, |it| self.pool.reward(record.height, it).sat()),
             median_fee_rate_sat_vb: rates.map(|rates| rates.median()),
             coinbase_text: input
                 .map(|input| text::coinbase_note(input.script_sig.as_bytes()))
