@@ -15,9 +15,10 @@ pub(crate) fn listed(spec: &ChainSpec) -> Vec<AmendedTerm> {
         .collect()
 }
 
-/// Only the response to a handshake has amendments.
+/// Only the response to a handshake has amendments. A configured peer's last one stays valid, because nodes with
+/// different terms disconnect at the amendment's height.
 fn states_amendments(peer: &PeerState) -> bool {
-    peer.is_connected && !peer.is_inbound()
+    !peer.is_inbound() && (peer.is_connected || (peer.is_configured() && peer.handshake.is_some()))
 }
 
 /// Lists the amendments of this node and its configured peers, with the peers that lack each.

@@ -4,14 +4,17 @@ With `SYNOD_EARLIER_BIN=DIR`, the network starts on the programs of an earlier r
 
 import os
 import subprocess
+from collections import Counter
+from contextlib import ExitStack
 
 import pytest
 from edited_spec import network_with
-from network import PATIENCE_S, Network, get, program, wait_for
+from network import PATIENCE_S, Network, Node, bearer, get, program, wait_for
 from test_restarts import call
 from test_stake_amendment import COIN, Stakers, refusal
 
 INTERVAL, SUBSIDY = 12, 600_000
+PAYOUT = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk"
 
 
 def amend(folder, height, terms):
@@ -51,6 +54,19 @@ def check_books(stakers, delegate):
     return stake
 
 
+def check_payees(network):
+    """The statistics by miner agree with the blocks, whose outputs pay what others earned."""
+    payees, height = {}, get(f"{network.node()}/v1/chain").json["height"]
+    while height >= 0:
+        payees |= {it["height"]: it["extras"]["pool"]["slug"] for it in get(f"{network.api}/v1/blocks/{height}").json}
+        height = min(payees) - 1
+    pools = get(f"{network.api}/v1/mining/pools/all").json["pools"]
+    assert {it["slug"]: it["blockCount"] for it in pools} == Counter(payees.values())
+    slug = payees[max(payees)]
+    listed = [it["height"] for it in get(f"{network.api}/v1/mining/pool/{slug}/blocks").json]
+    assert listed[:2] == [height for height, payee in payees.items() if payee == slug][:2]
+
+
 @pytest.mark.parametrize("engine", ["pos", "dpos"])
 def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, engine):
     options = ["--mine", "manual", "--engine", engine, "--nodes", "2", "--validators", "7"]
@@ -84,6 +100,26 @@ def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, eng
         owed = check_books(stakers, delegate)
         stakers.mine(INTERVAL)
         assert check_books(stakers, delegate)["earned_sat"] >= owed["earned_sat"] + owed["accrued_sat"]
+        check_payees(network)
     finally:
         assert stakers.network.stop() == 0
     assert "has applied the amendment seats=7" in refusal(tmp_path, former)
+
+
+def test_a_node_that_lacks_an_amendment_names_it_after_losing_its_peer(tmp_path):
+    for command in (
+        "create-network --engine pow --hash-rate 10 former.toml",
+        "amend --network former.toml --height 3 --terms half_life_s=600 amended.toml",
+    ):
+        subprocess.run([program("synod-node"), *command.split()], cwd=tmp_path, check=True, timeout=PATIENCE_S)
+    with ExitStack() as nodes:
+        late = Node(tmp_path / "late", tmp_path / "former.toml")
+        nodes.callback(late.stop)
+        ahead = Node(tmp_path / "ahead", tmp_path / "amended.toml", "--dev")
+        nodes.callback(ahead.stop)
+        ahead.mine(4, PAYOUT)
+        late.connect(ahead)
+        wait_for("the split", lambda: "invalid headers" in (late.folder / "node.log").read_text())
+        assert any("half_life_s=600" in text for text in late.chain()["warnings"])
+        report = get(f"{late.url}/v1/amendments", headers=bearer(late.token)).json
+        assert [(it["term"], it["is_adopted"]) for it in report["amendments"]] == [("half_life_s=600", False)]
