@@ -7,8 +7,8 @@ from network import SOMEBODY, Network, bearer, get, post
 
 # The first address of BIP86, with the prefix of regtest.
 TAPROOT = "bcrt1p5cyxnuxmeuwuvkwfem96lqzszd02n6xdcjrs20cac6yqjjwudpxqvg32hk"
-# Lists that this network leaves with fewer than two items: they need stake, members, records, devices or a log file.
-SHORT = re.compile("validators|owners|rewards|evidence|missed-slots|members|stores|signers|logs")
+# Lists that this network leaves with fewer than two items: they need stake, members, amendments, records, devices or a log file.
+SHORT = re.compile("validators|owners|rewards|evidence|missed-slots|members|stores|signers|logs|amendments")
 
 
 def read_all(url, token, limit):
