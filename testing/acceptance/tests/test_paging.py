@@ -11,8 +11,8 @@ TAPROOT = "bcrt1p5cyxnuxmeuwuvkwfem96lqzszd02n6xdcjrs20cac6yqjjwudpxqvg32hk"
 SHORT = re.compile("validators|owners|rewards|evidence|missed-slots|members|stores|signers|logs|amendments")
 
 
-def read_all(url, token, limit):
-    items, query = [], {"limit": limit} | ({"q": "bcrt1q"} if url.endswith("/search") else {})
+def read_all(url, token, limit, subject=None):
+    items, query = [], {"limit": limit} | ({"q": subject} if subject else {})
     for _ in range(1000):
         response = get(f"{url}?{urllib.parse.urlencode(query)}", headers=bearer(token))
         assert response.status == 200, (url, response.text)
@@ -68,16 +68,17 @@ def test_every_paged_route_returns_each_item_once(tmp_path):
         token = network.endpoints["control"]["token"]
         fill(network, token)
         block = get(f"{network.api}/address/{TAPROOT}/txs").json[0]["status"]["block_hash"]
-        counts = {}
+        shop = get(f"{network.endpoints['wallet']['url']}/v1/wallets/shop", headers=bearer(token)).json
+        counts, subjects = {}, {"/v1/search": "bcrt1q", "/v1/wallet/statement": shop["external_descriptor"]}
         for service in (network.node(), network.pages, network.endpoints["wallet"]["url"], network.endpoints["control"]["url"]):
             for path, methods in get(f"{service}/openapi.json").json["paths"].items():
                 parameters = [parameter.get("name") for parameter in methods.get("get", {}).get("parameters", [])]
                 if "cursor" not in parameters or SHORT.search(path):
                     continue
-                url = service + path.format(name="shop", block=block, id="ID")
+                url = service + path.format(name="shop", block=block, id="ID", address=TAPROOT)
                 if "/ID/" in url:
                     url = url.replace("ID", str(read_all(url.split("/ID/")[0], token, 100)[0]["id"]))
-                whole, *paged = ([identity(item) for item in read_all(url, token, limit)] for limit in (100, 1, 2))
+                whole, *paged = ([identity(item) for item in read_all(url, token, limit, subjects.get(path))] for limit in (100, 1, 2))
                 for items in paged:
                     assert len(set(items)) == len(items), path
                     # Deliveries are queued in the background, so a later read may have more.
