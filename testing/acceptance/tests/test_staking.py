@@ -110,10 +110,13 @@ def test_a_development_network_has_a_plausible_yield(tmp_path):
 def test_equal_validators_have_the_same_expected_yield_whatever_their_luck(tmp_path):
     network = Network(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "2", "--mine", "manual", "--seed", "yields")
     try:
+        # The first block comes 50 slots late, which is no validator's fault. The clock is then ahead, so no other is missed.
+        node, late = network.endpoints["nodes"][0], get(f"{network.node()}/dev/v1/time").json["unix"] + 100
+        assert post(f"{node['url']}/dev/v1/slot", {"unix": late}, headers=bearer(node["token"])).status == 200
         network.control.mine(41)
         listed = get(f"{network.node()}/v1/validators").json["validators"]
-        # A slow start makes them miss slots.
-        first, second = (row["yield_percent"] * (1 + row["missed"] / row["sealed"]) for row in listed)
+        assert sum(row["missed"] for row in listed) >= 49
+        first, second = (row["yield_percent"] for row in listed)
         assert abs(first / second - 1) < 0.01
     finally:
         assert network.stop() == 0
