@@ -170,15 +170,16 @@
   });
 
   // Shows a chart's value under the pointer or finger.
-  const readout = Object.assign(document.createElement("div"), { className: "readout", hidden: true });
-  document.body.append(readout);
+  const readout = Object.assign(document.createElement("div"), { className: "readout" });
   const point = ({ target, clientX, clientY }) => {
     document.querySelector(".pointed")?.removeAttribute("class");
     const bands = [...target.closest?.(".plot")?.querySelectorAll("rect") ?? []];
     // They are ordered from right to left.
     const band = bands.find((rect) => rect.getBoundingClientRect().left <= clientX);
-    readout.hidden = !band;
+    // A live update removes it from the page.
+    readout.remove();
     if (!band) return;
+    document.body.append(readout);
     band.classList.add("pointed");
     readout.textContent = band.textContent;
     const width = readout.offsetWidth;
