@@ -1,5 +1,9 @@
 """What the explorer reports for replaced payments, and in the statement of a wallet with stake."""
 
+import base64
+import contextlib
+import sqlite3
+
 import pytest
 from browsed import operate
 from embit import script
@@ -19,11 +23,26 @@ def network(tmp_path_factory):
     assert started.stop() == 0
 
 
-def pay(network, coins, amounts, fee_sat):
+def new_coins(network, count):
+    address = PAYER.address(NETWORKS["regtest"])
+    txids = [network.faucet(address, COIN_SAT) for _ in range(count)]
+    network.control.mine(1)
+    return [coin for coin in get(f"{network.api}/address/{address}/utxo").json if coin["txid"] in txids]
+
+
+def payment(coins, amounts, fee_sat):
     inputs = [TransactionInput(bytes.fromhex(it["txid"]), it["vout"], sequence=1, witness=script.Witness([ANYONE.data])) for it in coins]
     change = TransactionOutput(len(coins) * COIN_SAT - sum(amounts) - fee_sat, PAYER)
-    transaction = Transaction(vin=inputs, vout=[*(TransactionOutput(sat, SHOP) for sat in amounts), change])
-    sent = post(f"{network.api}/tx", transaction.serialize().hex())
+    return Transaction(vin=inputs, vout=[*(TransactionOutput(sat, SHOP) for sat in amounts), change])
+
+
+def settlements(network, txids):
+    found = [output["settlement"] for txid in txids for output in get(f"{network.pages}/v1/transactions/{txid}").json["outputs"][:-1]]
+    return sorted((it["status"], it["amount_sat"]) for it in found)
+
+
+def pay(network, coins, amounts, fee_sat):
+    sent = post(f"{network.api}/tx", payment(coins, amounts, fee_sat).serialize().hex())
     assert sent.status == 200, sent.text
     wait_for("the explorer to see it", lambda: sent.text in get(f"{network.api}/mempool/txids").json)
     return sent.text
@@ -39,16 +58,66 @@ def pay(network, coins, amounts, fee_sat):
     ],
 )
 def test_each_satoshi_of_a_replacement_counts_once(network, payments, replacement, expected):
-    address = PAYER.address(NETWORKS["regtest"])
-    for _ in payments:
-        network.faucet(address, COIN_SAT)
-    network.control.mine(1)
-    coins = [coin for coin in get(f"{network.api}/address/{address}/utxo").json if coin["value"] == COIN_SAT]
+    coins = new_coins(network, len(payments))
     txids = [pay(network, [coin], amounts, 1000) for coin, amounts in zip(coins, payments, strict=True)]
     pay(network, coins, replacement, 9000)
     network.control.mine(1)
-    found = [output["settlement"] for txid in txids for output in get(f"{network.pages}/v1/transactions/{txid}").json["outputs"][:-1]]
-    assert sorted((it["status"], it["amount_sat"]) for it in found) == expected
+    assert settlements(network, txids) == expected
+
+
+@pytest.mark.parametrize("second_version", [[], [7001]])
+def test_another_version_of_a_payment_does_not_hide_it(network, second_version):
+    coins, txids = new_coins(network, 2), []
+    for coin in coins:
+        # Ties are resolved by txid, so the second version gets the lower one.
+        txids.append(pay(network, [coin], [7000], max(range(1000, 1050), key=lambda fee: payment([coin], [7000], fee).txid()[::-1])))
+        pay(network, [coin], second_version, min(range(2000, 2050), key=lambda fee: payment([coin], second_version, fee).txid()[::-1]))
+    pay(network, coins, [7000], 9000)
+    network.control.mine(1)
+    assert settlements(network, txids) == [("paid", 7000), ("unpaid", 0)]
+
+
+def test_the_heading_of_a_reduced_payment_says_so(network):
+    coins = new_coins(network, 1)
+    txid = pay(network, coins, [7000], 1000)
+    pay(network, coins, [600], 9000)
+    assert "Replaced with a smaller amount" in get(f"{network.pages}/tx/{txid}").text
+
+
+def test_payments_of_stale_blocks_share_their_replacement_also_after_a_migration(tmp_path):
+    network = Network(tmp_path, "--preset", "regtest", "--mine", "manual", "--nodes", "1")
+
+    def rpc(method, *params):
+        login = base64.b64encode("{user}:{password}".format(**network.endpoints["rpc"]).encode()).decode()
+        body = {"id": 1, "method": method, "params": params}
+        response = post(network.endpoints["rpc"]["url"], body, headers={"Authorization": f"Basic {login}"})
+        assert response.status == 200, response.text
+        return response.json["result"]
+
+    def mine(*transactions):
+        return rpc("generateblock", SOMEBODY, [it.serialize().hex() for it in transactions])["hash"]
+
+    def wait_for_tip(block):
+        wait_for("the explorer", lambda: get(f"{network.api}/blocks/tip/hash").text == block)
+
+    try:
+        coins = new_coins(network, 2)
+        lost = [payment([coin], [7000], 1000) for coin in coins]
+        winning = [mine(payment(coins, [7000], 9000)), mine(), mine()]
+        rpc("invalidateblock", winning[0])
+        for transaction in lost:
+            wait_for_tip(mine(transaction))
+        rpc("reconsiderblock", winning[0])
+        wait_for_tip(winning[-1])
+        txids = [it.txid().hex() for it in lost]
+        assert settlements(network, txids) == [("paid", 7000), ("unpaid", 0)]
+        assert network.stop() == 0
+        with contextlib.closing(sqlite3.connect(tmp_path / "data/explorer/explorer.sqlite")) as index:
+            index.executescript("DROP TABLE stale_inputs; DROP TABLE stale_backlog; DELETE FROM _sqlx_migrations WHERE version = 12")
+        network.start()
+        assert settlements(network, txids) == [("paid", 7000), ("unpaid", 0)]
+    finally:
+        network.stop()
 
 
 def test_a_wallet_statement_includes_stake_or_says_that_it_does_not(network):

@@ -322,7 +322,7 @@ macro_rules! constructors {
             }
 
             /// Calls any route by its percent-encoded path and query, such as `/v1/wallets?limit=1`, and returns its JSON.
-            /// A string stands for a text body, in both directions, and null for an empty response.
+            /// A JSON string is sent as a text body. A text response is returned as a string, and an empty one as null.
             ///
             /// # Errors
             /// The service's problem document, a transport error, or a binary response.

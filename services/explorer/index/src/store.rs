@@ -42,6 +42,7 @@ mod stake_misses;
 mod stake_outputs;
 mod stake_read;
 mod stake_write;
+mod stale_inputs;
 mod transaction;
 mod value;
 mod webhook_messages;

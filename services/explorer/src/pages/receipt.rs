@@ -111,16 +111,18 @@ pub(super) fn overall(
     if !settlement.is_replaced {
         return html::badge("stale", t.not_paid);
     }
-    let (mut has_unpaid, mut has_repeated) = (false, false);
+    let (mut has_unpaid, mut has_reduced, mut has_repeated) = (false, false, false);
     for (_, vout) in spendable(view, explorer)
         .into_iter()
         .filter(|(is_change, _)| !is_change)
     {
         let output = &settlement.outputs[vout];
         has_unpaid |= output.status == SettlementStatus::Unpaid;
+        has_reduced |= output.status == SettlementStatus::Reduced;
         has_repeated |= output.amount_sat == view.transaction.outputs()[vout].value.sat();
     }
     match (has_unpaid, has_repeated) {
+        (false, false) if has_reduced => html::badge("pending", t.lists.replaced_with_less),
         (false, _) => html::badge("quiet", t.replaced),
         (true, true) => html::badge("pending", t.lists.partly_replaced),
         (true, false) => html::badge("stale", t.lists.double_spent),

@@ -1,7 +1,7 @@
 //! Whether the outputs of a replaced, dropped or disconnected transaction are paid by the transactions that won.
 
-use std::cmp::max_by_key;
-use std::collections::{HashMap, HashSet};
+use std::cmp::{Reverse, max_by_key};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures_util::future::BoxFuture;
 use serde::Serialize;
@@ -82,80 +82,142 @@ fn coins(transaction: &Transaction) -> impl Iterator<Item = OutPoint> {
     transaction.inputs().iter().map(|input| input.prevout)
 }
 
-/// Divides what the winners pay to each script among the lost outputs: equal amounts first, then from the largest down.
-fn match_outputs(lost: &[Transaction], winners: &[TxView]) -> Vec<OutputSettlement> {
-    let mut offered: HashMap<&[u8], Vec<Payment<'_>>> = HashMap::new();
-    for winner in winners {
-        for output in winner.transaction.outputs() {
-            offered
-                .entry(output.script_pubkey.as_bytes())
-                .or_default()
-                .push((output.value.sat(), winner));
-        }
+/// Divides the payments to one script, given from the smallest, among the amounts that it was owed: equal amounts first, then from the largest down.
+fn divide<'v>(owed: &[i64], mut payments: Vec<Payment<'v>>) -> Vec<Option<Payment<'v>>> {
+    let mut shares = Vec::new();
+    for owed_sat in owed {
+        let equal = payments.binary_search_by_key(owed_sat, |(sat, _)| *sat);
+        shares.push(equal.ok().map(|index| payments.remove(index)));
     }
-    for payments in offered.values_mut() {
-        payments.sort_by_key(|(sat, _)| *sat);
-    }
-    let mut pairs = Vec::new();
-    for output in lost.iter().flat_map(Transaction::outputs) {
-        let payments = offered.entry(output.script_pubkey.as_bytes()).or_default();
-        let equal = payments.binary_search_by_key(&output.value.sat(), |(sat, _)| *sat);
-        pairs.push((output, equal.ok().map(|index| payments.remove(index))));
-    }
-    let mut open: Vec<_> = pairs
-        .iter_mut()
-        .filter(|(_, payment)| payment.is_none())
-        .collect();
-    open.sort_by_key(|(output, _)| -output.value.sat());
-    for (output, payment) in &mut open {
-        let payments = offered.entry(output.script_pubkey.as_bytes()).or_default();
-        *payment = draw(payments, output.value.sat());
+    let mut open: Vec<usize> = (0..owed.len()).filter(|&it| shares[it].is_none()).collect();
+    open.sort_by_key(|&index| -owed[index]);
+    for &index in &open {
+        shares[index] = draw(&mut payments, owed[index]);
     }
     // The largest output gets any surplus.
-    for (output, payment) in open {
-        if let Some((sat, payer)) = payment
-            && let Some(rest) = offered.remove(output.script_pubkey.as_bytes())
-        {
-            let surplus = rest
-                .iter()
-                .filter(|(_, view)| view.transaction.txid() == payer.transaction.txid());
-            *sat += surplus.map(|(extra_sat, _)| extra_sat).sum::<i64>();
+    if let Some(&largest) = open.first()
+        && let Some((sat, payer)) = &mut shares[largest]
+    {
+        payments.retain(|(_, view)| view.transaction.txid() == payer.transaction.txid());
+        *sat += payments.iter().map(|(extra_sat, _)| extra_sat).sum::<i64>();
+    }
+    shares
+}
+
+/// The outputs of a transaction to one script.
+struct Claim<'t> {
+    transaction: &'t Transaction,
+    vouts: Vec<usize>,
+}
+
+impl Claim<'_> {
+    fn amounts(&self) -> impl Iterator<Item = i64> {
+        let outputs = self.transaction.outputs();
+        self.vouts.iter().map(|&vout| outputs[vout].value.sat())
+    }
+}
+
+fn claims(transaction: &Transaction) -> HashMap<&[u8], Claim<'_>> {
+    let mut found = HashMap::new();
+    for (vout, output) in transaction.outputs().iter().enumerate() {
+        let claim = found
+            .entry(output.script_pubkey.as_bytes())
+            .or_insert(Claim {
+                transaction,
+                vouts: Vec::new(),
+            });
+        claim.vouts.push(vout);
+    }
+    found
+}
+
+/// What the winners pay to one script, and the other lost payments that it must cover.
+#[derive(Default)]
+struct Account<'t> {
+    payments: Vec<Payment<'t>>,
+    rivals: Vec<Claim<'t>>,
+}
+
+impl Account<'_> {
+    /// Settles each output of a claim. Of equal claims, the one with the lowest txid is paid first.
+    fn settle(self, own: &Claim<'_>) -> Vec<OutputSettlement> {
+        let Self {
+            mut payments,
+            mut rivals,
+        } = self;
+        payments.sort_by_key(|(sat, _)| *sat);
+        // Security: one version of each rival counts, the one that takes most. A cancellation must not hide the payment.
+        let is_repeated = |sat: &i64| payments.binary_search_by_key(sat, |it| it.0).is_ok();
+        rivals.sort_by_cached_key(|it| {
+            let repeated_sat: i64 = it.amounts().filter(is_repeated).sum();
+            (
+                Reverse((repeated_sat, it.amounts().sum::<i64>())),
+                it.transaction.txid(),
+            )
+        });
+        let (mut spent, mut earlier, mut later) = (HashSet::new(), Vec::new(), Vec::new());
+        for rival in &rivals {
+            if coins(rival.transaction).all(|coin| !spent.contains(&coin)) {
+                spent.extend(coins(rival.transaction));
+                match rival.transaction.txid() < own.transaction.txid() {
+                    true => earlier.extend(rival.amounts()),
+                    false => later.extend(rival.amounts()),
+                }
+            }
+        }
+        let first = earlier.len();
+        let owed = [earlier, own.amounts().collect(), later].concat();
+        own.amounts()
+            .zip(divide(&owed, payments).split_off(first))
+            .map(|(sat, share)| OutputSettlement::new(sat, share))
+            .collect()
+    }
+}
+
+/// Security: one output of a winner must not settle two separate payments, so `lost` shares with its rivals.
+fn match_outputs(
+    lost: &Transaction,
+    rivals: &[Transaction],
+    winners: &[TxView],
+) -> Vec<OutputSettlement> {
+    let mut accounts: HashMap<&[u8], Account<'_>> = HashMap::new();
+    for winner in winners {
+        for output in winner.transaction.outputs() {
+            let account = accounts.entry(output.script_pubkey.as_bytes()).or_default();
+            account.payments.push((output.value.sat(), winner));
         }
     }
-    pairs
-        .into_iter()
-        .map(|(output, payment)| OutputSettlement::new(output.value.sat(), payment))
-        .collect()
+    for (script, claim) in rivals.iter().flat_map(claims) {
+        accounts.entry(script).or_default().rivals.push(claim);
+    }
+    let mut settled = BTreeMap::new();
+    for (script, own) in claims(lost) {
+        let outputs = accounts.remove(script).unwrap_or_default().settle(&own);
+        settled.extend(own.vouts.into_iter().zip(outputs));
+    }
+    settled.into_values().collect()
 }
 
 impl Snapshot {
-    /// Lists a transaction and the others that its winners evicted from the mempool, by txid, with one version of each.
-    ///
-    /// Security: one output of a winner must not settle two separate payments.
+    /// Lists the separate payments that a transaction's winners also replaced, in the mempool or in stale blocks.
     async fn replaced_together(
         &mut self,
         lost: &Transaction,
         winners: &[TxView],
     ) -> Result<Vec<Transaction>, ExploreError> {
-        let mut spent: HashSet<OutPoint> = coins(lost).collect();
+        let spent: HashSet<OutPoint> = coins(lost).collect();
         let others: Vec<OutPoint> = winners
             .iter()
             .flat_map(|winner| coins(&winner.transaction))
             .filter(|coin| !spent.contains(coin))
             .collect();
-        let mut rivals = self.reader.left_spenders(&others).await?;
-        rivals.sort_by_key(|rival| rival.txid);
-        let mut found = vec![lost.clone()];
-        for rival in rivals {
-            if let Some((_, transaction, _)) = self.reader.left_transaction(rival.txid).await?
-                && coins(&transaction).all(|coin| !spent.contains(&coin))
-            {
-                spent.extend(coins(&transaction));
-                found.push(transaction);
-            }
+        let mut rivals = self.reader.stale_spenders(&others).await?;
+        for rival in self.reader.left_spenders(&others).await? {
+            let found = self.reader.left_transaction(rival.txid).await?;
+            rivals.extend(found.map(|(_, transaction, _)| transaction));
         }
-        found.sort_by_key(Transaction::txid);
-        Ok(found)
+        rivals.retain(|rival| coins(rival).all(|coin| !spent.contains(&coin)));
+        Ok(rivals)
     }
 
     /// Finds out which outputs of a transaction are paid.
@@ -190,16 +252,10 @@ impl Snapshot {
                     winners.push(winner);
                 }
             }
-            let lost = self.replaced_together(&view.transaction, &winners).await?;
-            let earlier = lost
-                .iter()
-                .take_while(|it| it.txid() != view.transaction.txid());
-            let mut outputs = match_outputs(&lost, &winners)
-                .split_off(earlier.map(|it| it.outputs().len()).sum());
-            outputs.truncate(view.transaction.outputs().len());
+            let rivals = self.replaced_together(&view.transaction, &winners).await?;
             Ok(Settlement {
                 is_replaced: !winners.is_empty(),
-                outputs,
+                outputs: match_outputs(&view.transaction, &rivals, &winners),
             })
         })
     }

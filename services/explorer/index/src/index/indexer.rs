@@ -204,7 +204,7 @@ impl Indexer {
         Ok(self.write(|writer| writer.begin()?.final_height()).await?)
     }
 
-    /// Applies the writes to key-value stores in blocks that an earlier release indexed. Call it before anything else reads
+    /// Fills the tables that an earlier release lacked, from the blocks that it indexed. Call it before anything else reads
     /// or extends the index; it resumes where a stop interrupted it.
     ///
     /// # Errors

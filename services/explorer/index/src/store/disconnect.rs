@@ -26,7 +26,7 @@ pub(crate) struct Fork {
 }
 
 /// The transactions of a block without the coinbase.
-fn payments(block: &Block) -> &[Transaction] {
+pub(super) fn payments(block: &Block) -> &[Transaction] {
     block.transactions().get(1..).unwrap_or_default()
 }
 
@@ -117,7 +117,7 @@ impl WriteTx<'_> {
                 height.into(),
             ],
         )?;
-        Ok(())
+        self.insert_stale_inputs(block)
     }
 
     /// Deletes all rows of the last block.

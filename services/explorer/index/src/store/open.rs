@@ -73,6 +73,11 @@ static SCHEMA: Schema = Schema::new(
             "pool payees",
             include_str!("../../../../../migrations/explorer/0011_pool_payees.sql"),
         ),
+        (
+            12,
+            "stale inputs",
+            include_str!("../../../../../migrations/explorer/0012_stale_inputs.sql"),
+        ),
     ],
 );
 

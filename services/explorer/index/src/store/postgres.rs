@@ -47,6 +47,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../migrations/explorer-postgres/0005_blocks_with_payments.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0006_stake.sql"),
     include_str!("../../../../../migrations/explorer-postgres/0007_pool_payees.sql"),
+    include_str!("../../../../../migrations/explorer-postgres/0008_stale_inputs.sql"),
 ];
 
 /// A database server and the readers' connections to it.

@@ -171,7 +171,8 @@ impl Writer {
              DELETE FROM dropped_transactions; DELETE FROM left_transactions;
              DELETE FROM left_inputs; DELETE FROM addresses; DELETE FROM audits;
              DELETE FROM mempool_history; DELETE FROM kv_writes; DELETE FROM kv_stores;
-             DELETE FROM kv_versions; DELETE FROM kv_keys; DELETE FROM kv_backlog;",
+             DELETE FROM kv_versions; DELETE FROM kv_keys; DELETE FROM kv_backlog;
+             DELETE FROM stale_inputs; DELETE FROM stale_backlog;",
         )?;
         tx.commit()
     }
@@ -262,7 +263,9 @@ impl WriteTx<'_> {
     /// # Errors
     /// The database failed.
     pub(crate) fn apply_backlog(&self) -> Result<bool, StoreError> {
-        Ok(self.apply_payload_backlog()? || self.apply_stake_backlog()?)
+        Ok(self.apply_payload_backlog()?
+            || self.apply_stake_backlog()?
+            || self.apply_stale_backlog()?)
     }
 
     /// Finds the part that has the rows of a block.

@@ -20,6 +20,7 @@ catalogue! {
     paid_instead: "✓ Paid by the replacement", "✓ 已由替换交易支付";
     pending_instead: "In the unconfirmed replacement", "在未确认的替换交易中";
     reduced: "Reduced to {amount}", "减少为 {amount}";
+    replaced_with_less: "Replaced with a smaller amount", "已替换，金额减少";
     partly_replaced: "Replaced without some outputs", "已替换，部分输出未支付";
     double_spent: "Not paid: double spend", "未支付：双花";
     statement: "Statement", "对账单";
