@@ -24,8 +24,6 @@ use crate::store::Tip;
 const PARALLEL: usize = 16;
 /// Entries of the mempool in one page.
 const MEMPOOL_PAGE: u32 = 1000;
-/// Transactions of the mempool that are followed at most.
-const MAX_MEMPOOL: usize = 500_000;
 
 /// How long a page waits for a node.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -283,7 +281,7 @@ impl Node {
             let new = page.items.iter();
             entries.extend(new.map(|entry| (entry.ancestor_count, entry.time, txid(entry.txid))));
             cursor = page.next_cursor;
-            if cursor.is_none() || entries.len() >= MAX_MEMPOOL {
+            if cursor.is_none() {
                 break;
             }
         }

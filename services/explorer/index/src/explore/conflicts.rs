@@ -8,9 +8,9 @@ use super::{ExploreError, TxStatus, TxView};
 use crate::snapshot::Snapshot;
 use crate::store::{Dropped, LeftTransaction};
 
-/// Inputs by which others are looked for that spend the same coins, and parents that are looked at.
-const MAX_INPUTS: usize = 1_000;
-const MAX_PARENTS: usize = 25;
+/// The most lost ancestors that are searched for a conflict, each of which may need a stale block decoded. Past it, a
+/// transaction counts as dropped. Ancestors in the chain or the mempool do not count.
+const MAX_LOST_ANCESTORS: usize = 100;
 
 /// A transaction among those that spend the same coins, of which one at most stays.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +91,7 @@ impl Snapshot {
             return Ok(vec![Conflict::of(view)]);
         }
         let txid = view.transaction.txid();
-        let inputs = view.transaction.inputs().iter().take(MAX_INPUTS);
+        let inputs = view.transaction.inputs().iter();
         let coins: Vec<OutPoint> = inputs.map(|input| input.prevout).collect();
         let left = self.reader.left_spenders(&coins).await?;
         let mut rivals: Vec<Conflict> = left.iter().map(Conflict::of_left).collect();
@@ -115,16 +115,18 @@ impl Snapshot {
     /// Finds what conflicts with a transaction that is gone, or with one of its ancestors that are gone too.
     pub async fn conflict(&mut self, gone: &Transaction) -> Result<Option<TxView>, ExploreError> {
         let (mut queue, mut visited) = (VecDeque::from([gone.clone()]), HashSet::new());
+        let mut lost_count = 0;
         while let Some(transaction) = queue.pop_front() {
             if let Some(by) = self.replaced_by(&transaction).await? {
                 return self.tx(by).await;
             }
             for input in transaction.inputs() {
                 let parent = input.prevout.txid;
-                if visited.len() < MAX_PARENTS
+                if lost_count < MAX_LOST_ANCESTORS
                     && visited.insert(parent)
                     && self.tx_status(parent).await?.is_none()
                 {
+                    lost_count += 1;
                     let dropped = self.reader.last_drop(parent).await?;
                     let view = self.gone_tx(parent, dropped).await?;
                     queue.extend(view.map(|it| it.transaction));
@@ -141,11 +143,10 @@ impl Snapshot {
             .transaction
             .inputs()
             .iter()
-            .take(MAX_INPUTS)
             .map(|input| input.prevout.txid)
             .collect();
         parents.dedup();
-        for parent in parents.into_iter().take(MAX_PARENTS) {
+        for parent in parents {
             let is_gone = self.reader.left_transaction(parent).await?.is_some();
             if is_gone && self.tx_status(parent).await?.is_none() {
                 return Ok(Some(parent));

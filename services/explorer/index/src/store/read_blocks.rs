@@ -170,12 +170,10 @@ impl Reader {
 
     /// Lists the hash of the stale blocks at a height.
     pub async fn stale_at(&mut self, height: u32) -> Result<Vec<BlockHash>, StoreError> {
-        let rows = query(
-            "SELECT hash FROM stale_blocks WHERE height = $1 ORDER BY reorg_id DESC LIMIT 50",
-        )
-        .bind(i64::from(height))
-        .fetch_all(&mut self.tx)
-        .await?;
+        let rows = query("SELECT hash FROM stale_blocks WHERE height = $1 ORDER BY reorg_id DESC")
+            .bind(i64::from(height))
+            .fetch_all(&mut self.tx)
+            .await?;
         rows.iter()
             .map(|row| bytes_column(row, "stale_blocks", "hash").map(BlockHash::from_bytes))
             .collect()

@@ -18,9 +18,6 @@ use crate::http::v1::fees::FeesBody;
 use crate::http::v1::mempool_blocks::MempoolBlockBody;
 use crate::http::v1::overview::{BLOCKS, MempoolInfoBody, TRANSACTIONS};
 
-/// Stale blocks that are followed back to the active chain; deeper reorganizations are reported from there on.
-const MAX_DEPTH: u32 = 100;
-
 /// A state that a client knows.
 #[derive(Clone)]
 pub(super) struct Seen {
@@ -39,13 +36,13 @@ impl Seen {
     /// The height of the last block that this state and another one share.
     async fn fork_height(&self, now: &mut Snapshot) -> Result<u32, ExploreError> {
         let mut hash = self.tip.hash;
-        for height in (0..=self.tip.height).rev().take(MAX_DEPTH as usize) {
+        for height in (0..=self.tip.height).rev() {
             match now.block(hash).await? {
                 Some(block) if block.stale.is_some() => hash = block.header.previous_block_hash,
                 _ => return Ok(height),
             }
         }
-        Ok(self.tip.height.saturating_sub(MAX_DEPTH))
+        Ok(0)
     }
 }
 
