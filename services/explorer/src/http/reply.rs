@@ -29,12 +29,21 @@ pub(crate) enum CachePolicy {
     NoStore,
 }
 
+/// The header that marks a body as cut off at a limit, for formats without a field or cursor that says so.
+pub(crate) type TruncatedHeader = Option<[(&'static str, &'static str); 1]>;
+
+/// Returns `X-Truncated: true`, or no header for a complete body.
+pub(crate) fn truncated_header(is_truncated: bool) -> TruncatedHeader {
+    is_truncated.then_some([("x-truncated", "true")])
+}
+
 /// A successful response.
 #[derive(Debug)]
 pub(crate) struct Reply {
     content_type: &'static str,
     body: Vec<u8>,
     cache: CachePolicy,
+    is_truncated: bool,
 }
 
 impl Reply {
@@ -45,6 +54,7 @@ impl Reply {
             content_type: TEXT,
             body: text.to_string().into_bytes(),
             cache,
+            is_truncated: false,
         }
     }
 
@@ -55,7 +65,15 @@ impl Reply {
             content_type: JSON,
             body,
             cache,
+            is_truncated: false,
         })
+    }
+
+    /// A JSON document with a list that may be cut off at a limit.
+    pub(crate) fn capped<T: Serialize>(body: &T, is_truncated: bool) -> Result<Self, Refusal> {
+        let mut reply = Self::json(body, CachePolicy::Revalidate)?;
+        reply.is_truncated = is_truncated;
+        Ok(reply)
     }
 
     /// The list of what a private network has nothing of.
@@ -69,6 +87,7 @@ impl Reply {
             content_type: BYTES,
             body,
             cache,
+            is_truncated: false,
         }
     }
 }
@@ -76,14 +95,14 @@ impl Reply {
 impl IntoResponse for Reply {
     fn into_response(self) -> Response {
         let mut hasher = DefaultHasher::new();
-        self.body.hash(&mut hasher);
+        (&self.body, self.is_truncated).hash(&mut hasher);
         let etag = format!("\"{:016x}\"", hasher.finish());
         let control = match self.cache {
             CachePolicy::Immutable => "public, max-age=31536000, immutable",
             CachePolicy::Revalidate => "no-cache",
             CachePolicy::NoStore => "no-store",
         };
-        let mut response = self.body.into_response();
+        let mut response = (truncated_header(self.is_truncated), self.body).into_response();
         let headers = response.headers_mut();
         headers.insert(
             header::CONTENT_TYPE,

@@ -65,6 +65,7 @@ struct StorePage {
     facts: Vec<Fact>,
     prefix: String,
     rows: Vec<KeyRow>,
+    has_more_pending: bool,
     later: Option<String>,
 }
 
@@ -82,6 +83,7 @@ struct RecordPage {
     store: Html,
     key: Html,
     versions: Vec<VersionCard>,
+    has_more_pending: bool,
     later: Option<String>,
 }
 
@@ -165,13 +167,9 @@ async fn show_store(
         state: parts::state(record.state, t),
     };
     let (body, filter) = (&store.body, format!("prefix={}", encode(&prefix)));
+    let api = format!("/v1/stores/{name}/records?{filter}");
     let page = StorePage {
-        page: frame(
-            explorer,
-            visit,
-            &name,
-            format!("/v1/stores/{name}/records?{filter}"),
-        ),
+        page: frame(explorer, visit, &name, api),
         state: parts::state(body.state, t),
         facts: vec![
             rich(t.records.owner, parts::writer(explorer, &body.owner)),
@@ -185,6 +183,7 @@ async fn show_store(
             ),
         ],
         rows: found.items.iter().map(row).collect(),
+        has_more_pending: store.has_more_pending(),
         later: found
             .next_cursor
             .map(|it| format!("/store/{name}?{filter}&cursor={it}")),
@@ -235,6 +234,7 @@ async fn show_record(
             .iter()
             .map(|it| version_card(explorer, it, t))
             .collect(),
+        has_more_pending: store.has_more_pending(),
         later: found
             .next_cursor
             .map(|it| format!("/store/{name}/record?{filter}&cursor={it}")),

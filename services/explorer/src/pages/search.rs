@@ -61,6 +61,8 @@ enum Finding {
     At(String),
     /// Several pages.
     Several(Vec<Hit>),
+    /// The matches among some of too many candidates.
+    Partial(Vec<Hit>),
     /// A height that the chain has not reached.
     AboveTip,
     /// A store with this name, and nothing else in the chain.
@@ -121,6 +123,10 @@ pub(super) async fn resolve(
         Finding::At(path) => return Ok(Outcome::Page(path)),
         Finding::Several(mut hits) => {
             let reason = shorten(&mut hits, t);
+            return Ok(Outcome::List { reason, hits });
+        }
+        Finding::Partial(mut hits) => {
+            let reason = shorten(&mut hits, t).or(Some(t.lists.partial_search));
             return Ok(Outcome::List { reason, hits });
         }
         Finding::AboveTip => {
@@ -237,8 +243,9 @@ async fn find(snapshot: &mut Snapshot, query: &str) -> Result<Finding, ExploreEr
     let Some(part) = Part::parse(query) else {
         return Ok(nothing);
     };
-    let hits = search_by_prefix::find(snapshot, &part).await?;
+    let (hits, is_truncated) = search_by_prefix::find(snapshot, &part).await?;
     Ok(match &*hits {
+        _ if is_truncated => Finding::Partial(hits),
         [] => nothing,
         [Hit { kind, name }] => Finding::At(format!("/{kind}/{name}")),
         _ => Finding::Several(hits),

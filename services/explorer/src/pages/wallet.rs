@@ -49,6 +49,7 @@ struct WalletPage {
     query: String,
     /// `None` for a descriptor or key that the visitor entered.
     name: Option<String>,
+    has_unnamed_addresses: bool,
     stake_owner: Option<String>,
     history: Vec<TxRow>,
     confirmed: Html,
@@ -164,6 +165,7 @@ fn show(
             .names
             .wallet(&asked.q)
             .map(|wallet| wallet.name.clone()),
+        has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
         stake_owner: explorer.names.stake_owner(&asked.q),
         history,
         confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),

@@ -4,5 +4,6 @@ mod feeds;
 mod lightning;
 mod mining;
 mod routes;
+mod truncation;
 mod user_input;
 mod websocket;

@@ -26,15 +26,17 @@ const HASHES: [(u16, usize, &[u8]); 2] = [(0x6f, 34, &[0x76, 0xa9, 20]), (0xc4, 
 pub(crate) type BlockRange = (Vec<u8>, Vec<u8>);
 
 impl Snapshot {
-    /// Lists addresses of the active chain that begin with a text, in their order.
+    /// Lists addresses of the active chain that begin with a text, in their order, and returns whether there may be more.
     pub async fn addresses_with(
         &mut self,
         prefix: &str,
         limit: usize,
-    ) -> Result<Vec<String>, ExploreError> {
-        let mut found = BTreeSet::new();
+    ) -> Result<(Vec<String>, bool), ExploreError> {
+        let (mut found, mut is_truncated) = (BTreeSet::new(), false);
         for range in script_ranges(prefix) {
-            for script in self.reader.scripts_between(&range, CANDIDATES).await? {
+            let scripts = self.reader.scripts_between(&range, CANDIDATES + 1).await?;
+            is_truncated |= scripts.len() > CANDIDATES as usize;
+            for script in scripts {
                 let address = Address::from_script(script.as_bytes());
                 let address = address.map(|it| it.format(ADDRESSES));
                 let Some(address) = address.filter(|it| it.starts_with(prefix)) else {
@@ -47,14 +49,14 @@ impl Snapshot {
                     .tx_count
                     > 0
                 {
+                    if found.len() == limit {
+                        return Ok((found.into_iter().collect(), true));
+                    }
                     found.insert(address);
-                }
-                if found.len() == limit {
-                    return Ok(found.into_iter().collect());
                 }
             }
         }
-        Ok(found.into_iter().collect())
+        Ok((found.into_iter().collect(), is_truncated))
     }
 }
 

@@ -109,12 +109,12 @@ impl Snapshot {
     }
 
     /// Lists the difficulty adjustments from a height on, the oldest first. Without an interval there is only the
-    /// difficulty that the chain began with.
+    /// difficulty that the chain began with. Also returns whether older ones are omitted.
     pub async fn adjustments(
         &mut self,
         from: u32,
         interval: Option<u32>,
-    ) -> Result<Vec<Adjustment>, ExploreError> {
+    ) -> Result<(Vec<Adjustment>, bool), ExploreError> {
         let interval = interval.map_or(u32::MAX, |interval| interval.max(1));
         let last = self.tip.height / interval;
         let first = from
@@ -134,7 +134,7 @@ impl Snapshot {
                 adjustments.push(adjustment(before, block));
             }
         }
-        Ok(adjustments)
+        Ok((adjustments, first > from.div_ceil(interval)))
     }
 
     /// Adds up what the last `count` blocks paid.

@@ -44,10 +44,15 @@ pub struct OpenStore {
 }
 
 impl OpenStore {
+    /// Returns whether the mempool has more writes than reads of this store include.
+    pub fn has_more_pending(&self) -> bool {
+        self.pending.is_truncated
+    }
+
     /// Returns the store with its pending batches.
     pub fn details(&self) -> StoreDetails {
         let mut details = StoreDetails::from(self.body.clone());
-        details.has_more_pending = self.pending.is_truncated;
+        details.has_more_pending = self.has_more_pending();
         for write in &self.pending.writes {
             if !write.changes().is_empty() {
                 details.pending.push(PendingBatch::new(

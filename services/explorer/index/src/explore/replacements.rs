@@ -16,29 +16,33 @@ const MAX_CHAINS: usize = 25;
 
 impl Snapshot {
     /// Lists the latest replacements, the newest first: transactions that replaced each other, the oldest first.
-    pub async fn latest_replacements(&mut self) -> Result<Vec<Vec<TxView>>, ExploreError> {
+    /// Also returns whether older ones may be omitted.
+    pub async fn latest_replacements(&mut self) -> Result<(Vec<Vec<TxView>>, bool), ExploreError> {
         let (mut chains, mut known) = (Vec::new(), HashSet::new());
-        for txid in self.reader.last_left(LOOK_BACK).await? {
-            if chains.len() == MAX_CHAINS {
-                break;
-            }
+        let left = self.reader.last_left(LOOK_BACK + 1).await?;
+        let mut is_truncated = left.len() > LOOK_BACK as usize;
+        for txid in left.into_iter().take(LOOK_BACK as usize) {
             if known.contains(&txid) {
                 continue;
             }
-            let views = self.replacements(txid).await?;
+            if chains.len() == MAX_CHAINS {
+                return Ok((chains, true));
+            }
+            let (views, has_older) = self.replacements(txid).await?;
+            is_truncated |= has_older;
             known.extend(views.iter().map(|view| view.transaction.txid()));
             if views.len() > 1 {
                 chains.push(views);
             }
         }
-        Ok(chains)
+        Ok((chains, is_truncated))
     }
 
     /// Lists a transaction with those that it replaced and that replaced it, the oldest first; nothing when it never
-    /// had a rival.
-    pub async fn replacements(&mut self, txid: Txid) -> Result<Vec<TxView>, ExploreError> {
+    /// had a rival. Also returns whether older ones are omitted.
+    pub async fn replacements(&mut self, txid: Txid) -> Result<(Vec<TxView>, bool), ExploreError> {
         let Some(view) = self.any_tx(txid).await? else {
-            return Ok(Vec::new());
+            return Ok((Vec::new(), false));
         };
         let rivals = self.rivals(&view).await?;
         let mut views = Vec::new();
@@ -47,7 +51,7 @@ impl Snapshot {
                 views.extend(self.any_tx(rival.txid).await?);
             }
         }
-        Ok(views)
+        Ok((views, rivals.len() > MAX_REPLACEMENTS))
     }
 
     /// Finds a transaction, also one that left the mempool.

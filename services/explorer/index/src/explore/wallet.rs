@@ -95,6 +95,11 @@ pub struct WalletAddress {
 }
 
 impl WalletAddress {
+    /// Returns whether it is too far along its branch to carry the name of a [`NamedWallet`].
+    pub fn is_past_named(&self) -> bool {
+        self.index >= NAMED_ADDRESSES
+    }
+
     /// Returns whether any transaction touches it.
     pub fn is_used(&self) -> bool {
         self.sums.chain.tx_count + self.sums.mempool.tx_count > 0

@@ -6,14 +6,12 @@ use super::query::query;
 use super::value::bytes_column;
 use super::{HashPrefix, Reader, StoreError};
 
-/// Hits of one search; what they have in common is checked by the caller.
-const MAX_HITS: i64 = 200;
-
 impl Reader {
     /// Lists blocks of the active chain whose hash is written with some bytes first; there are at least three.
     pub async fn blocks_beginning_with(
         &mut self,
         head: &[u8],
+        limit: u32,
     ) -> Result<Vec<BlockHash>, StoreError> {
         // Hashes are written from their end.
         let end: Vec<u8> = head.iter().rev().copied().collect();
@@ -23,7 +21,7 @@ impl Reader {
         )
         .bind(&end[end.len().saturating_sub(3)..])
         .bind(end.as_slice())
-        .bind(MAX_HITS)
+        .bind(i64::from(limit))
         .fetch_all(&mut self.tx)
         .await?;
         let hash = |row| Ok(BlockHash::from_bytes(bytes_column(row, "blocks", "hash")?));
@@ -34,6 +32,7 @@ impl Reader {
     pub async fn transactions_beginning_with(
         &mut self,
         head: &[u8],
+        limit: u32,
     ) -> Result<Vec<Txid>, StoreError> {
         let [least, greatest] = HashPrefix::around(head);
         let rows = query(
@@ -43,7 +42,7 @@ impl Reader {
         )
         .bind(least)
         .bind(greatest)
-        .bind(MAX_HITS)
+        .bind(i64::from(limit))
         .fetch_all(&mut self.tx)
         .await?;
         let txid = |row| Ok(Txid::from_bytes(bytes_column(row, "transactions", "txid")?));

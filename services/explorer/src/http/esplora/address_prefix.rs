@@ -2,7 +2,7 @@
 
 use axum::extract::{Path, State};
 
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 use crate::http::state::Explorer;
 
 /// Addresses in one response.
@@ -10,7 +10,7 @@ const PAGE: usize = 10;
 
 /// Search addresses by prefix
 ///
-/// Up to ten addresses that have received coins on the active chain.
+/// Up to ten addresses that have received coins on the active chain, with `X-Truncated: true` if there may be more.
 #[utoipa::path(
     get,
     path = "/address-prefix/{prefix}",
@@ -24,6 +24,6 @@ pub(crate) async fn address_prefix(
     Path(prefix): Path<String>,
 ) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
-    let addresses = snapshot.addresses_with(&prefix, PAGE).await?;
-    Reply::json(&addresses, CachePolicy::Revalidate)
+    let (addresses, is_truncated) = snapshot.addresses_with(&prefix, PAGE).await?;
+    Reply::capped(&addresses, is_truncated)
 }

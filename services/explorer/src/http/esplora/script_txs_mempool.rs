@@ -5,12 +5,12 @@ use axum::extract::{Path, State};
 use super::MEMPOOL_PAGE;
 use super::body::TxBody;
 use super::parse::Subject;
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 use crate::http::state::Explorer;
 
 /// List unconfirmed transactions of an address
 ///
-/// Up to 50, in the order of arrival.
+/// Up to 50, in the order of arrival, with `X-Truncated: true` if there are more.
 #[utoipa::path(
     get,
     path = "/address/{address}/txs/mempool",
@@ -32,7 +32,7 @@ pub(crate) async fn address_txs_mempool(
 
 /// List unconfirmed transactions of a script
 ///
-/// Up to 50, in the order of arrival.
+/// Up to 50, in the order of arrival, with `X-Truncated: true` if there are more.
 #[utoipa::path(
     get,
     path = "/scripthash/{hash}/txs/mempool",
@@ -55,5 +55,6 @@ pub(crate) async fn scripthash_txs_mempool(
 async fn list(explorer: &Explorer, key: [u8; 32]) -> HandlerResult {
     let snapshot = explorer.snapshot().await?;
     let views = snapshot.script_pool_txs(&key, MEMPOOL_PAGE);
-    Reply::json(&TxBody::list(&views), CachePolicy::Revalidate)
+    let is_truncated = snapshot.pool.of_script(&key).nth(MEMPOOL_PAGE).is_some();
+    Reply::capped(&TxBody::list(&views), is_truncated)
 }

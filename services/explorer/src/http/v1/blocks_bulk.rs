@@ -7,7 +7,7 @@ use synod_primitives::hex;
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
-use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
+use crate::http::reply::{HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
 /// Blocks in one response.
@@ -81,7 +81,7 @@ impl BulkBody {
 
 /// List many blocks from a height up
 ///
-/// Up to 100.
+/// Up to 100, with `X-Truncated: true` if there are more.
 #[utoipa::path(
     get,
     path = "/blocks-bulk/{from}",
@@ -121,6 +121,7 @@ pub(crate) async fn between(
 async fn list(explorer: &Explorer, from: u32, to: Option<u32>) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
     let most = from.saturating_add(MAX_BLOCKS - 1);
+    let is_truncated = to.is_none() && most < snapshot.tip.height;
     let to = match to {
         Some(to) if to < from => {
             return Err(Refusal::bad("The first height is above the last one"));
@@ -131,5 +132,5 @@ async fn list(explorer: &Explorer, from: u32, to: Option<u32>) -> HandlerResult 
     let heights: Vec<u32> = (from..=to).collect();
     let records = snapshot.reader.blocks_at(&heights).await?;
     let bodies: Vec<BulkBody> = records.iter().map(BulkBody::of).collect();
-    Reply::json(&bodies, CachePolicy::Revalidate)
+    Reply::capped(&bodies, is_truncated)
 }

@@ -9,7 +9,7 @@ use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
 use crate::http::esplora::parse;
-use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
+use crate::http::reply::{HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
 /// The replacement history of a transaction.
@@ -63,7 +63,8 @@ pub(crate) struct ReplacingTxBody {
 
 /// Get the replacement history of a transaction
 ///
-/// Up to 25 transactions. The explorer keeps the last 5,000 that left the mempool unconfirmed.
+/// Up to 25 transactions, with `X-Truncated: true` if there are more. The explorer keeps the last 5,000 that left
+/// the mempool unconfirmed.
 #[utoipa::path(
     get,
     path = "/tx/{txid}/rbf",
@@ -78,7 +79,7 @@ pub(crate) async fn rbf(
 ) -> HandlerResult {
     let txid = parse::txid(&txid)?;
     let mut snapshot = explorer.snapshot().await?;
-    let views = snapshot.replacements(txid).await?;
+    let (views, is_truncated) = snapshot.replacements(txid).await?;
     let own = views
         .iter()
         .position(|view| view.transaction.txid() == txid);
@@ -87,12 +88,13 @@ pub(crate) async fn rbf(
         replacements: tree(&views),
         replaces: replaced.map(|it| vec![views[it].transaction.txid().to_string()]),
     };
-    Reply::json(&body, CachePolicy::Revalidate)
+    Reply::capped(&body, is_truncated)
 }
 
 /// List the latest replacements
 ///
-/// Up to 25, newest first, each with the tree of transactions that it replaced.
+/// Up to 25, newest first, each with the tree of transactions that it replaced. `X-Truncated: true` means that there
+/// may be older ones.
 #[utoipa::path(
     get,
     path = "/replacements",
@@ -102,10 +104,8 @@ pub(crate) async fn rbf(
 )]
 pub(crate) async fn replacements(State(explorer): State<Explorer>) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
-    Reply::json(
-        &latest(&mut snapshot, false).await?,
-        CachePolicy::Revalidate,
-    )
+    let (trees, is_truncated) = latest(&mut snapshot, false).await?;
+    Reply::capped(&trees, is_truncated)
 }
 
 /// List the latest full-RBF replacements
@@ -120,21 +120,22 @@ pub(crate) async fn replacements(State(explorer): State<Explorer>) -> HandlerRes
 )]
 pub(crate) async fn full_replacements(State(explorer): State<Explorer>) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
-    Reply::json(&latest(&mut snapshot, true).await?, CachePolicy::Revalidate)
+    let (trees, is_truncated) = latest(&mut snapshot, true).await?;
+    Reply::capped(&trees, is_truncated)
 }
 
-/// Lists the latest replacements, the newest first.
+/// Lists the latest replacements, the newest first, and returns whether older ones may be omitted.
 pub(super) async fn latest(
     snapshot: &mut Snapshot,
     is_full: bool,
-) -> Result<Vec<ReplacementBody>, Refusal> {
-    let chains = snapshot.latest_replacements().await?;
+) -> Result<(Vec<ReplacementBody>, bool), Refusal> {
+    let (chains, is_truncated) = snapshot.latest_replacements().await?;
     let mut trees = chains
         .iter()
         .filter_map(|views| tree(views))
         .collect::<Vec<_>>();
     trees.retain(|tree| !is_full || tree.full_rbf);
-    Ok(trees)
+    Ok((trees, is_truncated))
 }
 
 /// Joins transactions that replaced each other, the oldest first, into one that has all others in it.

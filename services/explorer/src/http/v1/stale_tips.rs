@@ -5,7 +5,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::blocks::{self, ExtendedBody};
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 use crate::http::state::Explorer;
 
 /// Branches in one response.
@@ -31,7 +31,7 @@ pub(crate) struct StaleTipBody {
 
 /// List stale chain tips
 ///
-/// Up to 50 that this explorer saw, latest first.
+/// Up to 50 that this explorer saw, latest first. `X-Truncated: true` means that `/v1/reorgs` has older ones.
 #[utoipa::path(
     get,
     path = "/stale-tips",
@@ -42,7 +42,8 @@ pub(crate) struct StaleTipBody {
 pub(crate) async fn stale_tips(State(explorer): State<Explorer>) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
     let mut bodies = Vec::new();
-    for reorg in snapshot.reader.reorgs(None, MAX_TIPS).await? {
+    let reorgs = snapshot.reader.reorgs(None, MAX_TIPS + 1).await?;
+    for reorg in reorgs.iter().take(MAX_TIPS as usize) {
         let found = snapshot.block(reorg.old_tip).await?;
         // A branch that won again is no stale one.
         let Some(stale) = found.filter(|block| block.stale.is_some()) else {
@@ -62,5 +63,5 @@ pub(crate) async fn stale_tips(State(explorer): State<Explorer>) -> HandlerResul
             canonical,
         });
     }
-    Reply::json(&bodies, CachePolicy::Revalidate)
+    Reply::capped(&bodies, reorgs.len() > MAX_TIPS as usize)
 }

@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 use super::read_error;
 use super::transactions::{Counterparty, TransactionSummary};
 use crate::http::state::Explorer;
+use crate::pages::texts::ENGLISH;
 use crate::pages::transaction::find;
 
 synod_service::problems! {
@@ -85,9 +86,11 @@ pub(crate) async fn show(
         .await
         .map_err(read_error)?;
     let view = found.ok_or_else(|| {
-        TransactionProblem::NotFound.error(format!(
-            "Transaction {txid} is neither in the chain nor in the mempool."
-        ))
+        TransactionProblem::NotFound
+            .error(format!(
+                "Transaction {txid} is neither in the chain nor in the mempool."
+            ))
+            .with_hint(ENGLISH.lists.retention)
     })?;
     let conflicts = match view.status {
         TxStatus::Stale | TxStatus::Left { .. } => {

@@ -12,6 +12,9 @@ catalogue! {
     no_match: "No transactions match these filters.", "没有符合筛选条件的交易。";
     omitted: "Not shown here:", "此处未显示的数量：";
     more_matches: "There are more matches than these. Enter more characters.", "还有更多匹配结果，请输入更多字符。";
+    partial_search: "The search is incomplete: too many entries begin with these characters. Enter more of the beginning.", "搜索不完整：以这些字符开头的条目过多，请输入更长的开头部分。";
+    retention: "The explorer keeps only the most recent replaced and dropped transactions.", "区块浏览器只保留最近被替换或丢弃的交易。";
+    unnamed_addresses: "This wallet's newest addresses are counted here, but other pages show them without its name and do not recognize them as change.", "此钱包最新的地址已计入本页，但其他页面不会为其显示钱包名称，也不会将其识别为找零。";
     by_output: "Payments", "支付明细";
     by_output_text: "One row for each output. Change to a new address looks like a payment.", "每个输出一行。找零到新地址时无法与支付区分。";
     payee: "To", "收款方";

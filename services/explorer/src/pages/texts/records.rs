@@ -16,6 +16,7 @@ catalogue! {
     keys: "Keys", "键";
     value: "Value", "值";
     prefix: "Key prefix", "键前缀";
+    more_pending: "This store has too many pending writes to show. The newest appear as earlier ones confirm.", "该存储的待确认写入过多，无法全部显示。较早的写入确认后，最新的写入才会出现。";
     no_keys: "No keys.", "没有键。";
     no_versions: "This key has never been written.", "该键从未被写入。";
     deleted: "Deleted", "已删除";

@@ -137,6 +137,14 @@ async fn only_writers_use_up_the_limit_of_pending_operations() {
     let store = read(&explorer, "?pending=true").await;
     assert_eq!(store["pending"].as_array().map(Vec::len), Some(20));
     assert_eq!(store["has_more_pending"], true);
+    for path in ["record?key=a", "records", "history?key=a"] {
+        let response = explorer.get(&format!("/v1/stores/registry/{path}")).await;
+        assert_eq!(response.headers()["x-truncated"], "true", "{path}");
+    }
+    for path in ["/store/registry", "/store/registry/record?key=a"] {
+        let html = explorer.text(path).await;
+        assert!(html.contains("too many pending writes"), "{path}");
+    }
     broadcast(&explorer, &ledger.write(OWNER, &set_writers(&[]))).await;
     assert_eq!(read(&explorer, "").await["writers"], serde_json::json!([]));
     explorer.stop().await.expect("a clean stop");

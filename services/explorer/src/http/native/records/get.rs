@@ -10,6 +10,7 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, check_key, failed};
+use crate::http::reply::{TruncatedHeader, truncated_header};
 use crate::http::state::Explorer;
 
 /// How often, and at which interval, a certificate is requested while the members' signatures are in transit.
@@ -45,13 +46,18 @@ pub(crate) async fn get(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<RecordQuery>,
-) -> Result<Json<FullRecord>, ApiError> {
+) -> Result<(TruncatedHeader, Json<FullRecord>), ApiError> {
     check_key(&query.key)?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
     let record = snapshot.kv_record(&store, &query.key).await;
     let mut record = record.map_err(failed)?.ok_or_else(|| {
         let detail = format!("The store \"{name}\" has no key {:?}.", query.key);
-        RecordProblem::NotFound.error(detail)
+        let error = RecordProblem::NotFound.error(detail);
+        if store.has_more_pending() {
+            return error
+                .with_hint("Some pending writes are not included yet. Retry after a block.");
+        }
+        error
     })?;
     let mut changes = Vec::new();
     if query.proof == Some(true) {
@@ -71,7 +77,8 @@ pub(crate) async fn get(
         changes = member_changes(&explorer, &proof).await?;
         record.proof = Some(Box::new(proof));
     }
-    Ok(Json(FullRecord::new(record, changes)))
+    let header = truncated_header(store.has_more_pending());
+    Ok((header, Json(FullRecord::new(record, changes))))
 }
 
 /// Adds the finality certificate of a block, if the node has one.

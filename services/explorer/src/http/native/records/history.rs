@@ -6,6 +6,7 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{CursorProblem, StoreProblem, check_key, failed, invalid_cursor, page_limit};
+use crate::http::reply::{TruncatedHeader, truncated_header};
 use crate::http::state::Explorer;
 
 /// List the versions of a key
@@ -29,7 +30,7 @@ pub(crate) async fn history(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<RecordHistoryQuery>,
-) -> Result<Json<RecordPage>, ApiError> {
+) -> Result<(TruncatedHeader, Json<RecordPage>), ApiError> {
     check_key(&query.key)?;
     let limit = page_limit(query.limit)?;
     let before = query
@@ -38,9 +39,10 @@ pub(crate) async fn history(
     let before = before.transpose()?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
     let page = snapshot.kv_history(&store, &query.key, before, limit).await;
-    page.map_err(failed)?.map(Json).ok_or_else(|| {
+    let page = page.map_err(failed)?.ok_or_else(|| {
         let error = CursorProblem::Gone
             .error("The write of the cursor is no longer a version of this key.");
         error.with_hint("Read the history from the start, without `cursor`.")
-    })
+    })?;
+    Ok((truncated_header(store.has_more_pending()), Json(page)))
 }

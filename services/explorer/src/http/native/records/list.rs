@@ -7,6 +7,7 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, failed, invalid_cursor, page_limit};
+use crate::http::reply::{TruncatedHeader, truncated_header};
 use crate::http::state::Explorer;
 
 /// List keys with their values
@@ -29,7 +30,7 @@ pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<RecordListQuery>,
-) -> Result<Json<RecordListing>, ApiError> {
+) -> Result<(TruncatedHeader, Json<RecordListing>), ApiError> {
     let (prefix, limit) = (query.prefix.unwrap_or_default(), page_limit(query.limit)?);
     let after = query
         .cursor
@@ -41,5 +42,6 @@ pub(crate) async fn list(
         .await
         .map_err(failed)?;
     let position = snapshot.kv_position(&store).await.map_err(failed)?;
-    Ok(Json(RecordListing::new(page, position.to_string())))
+    let listing = RecordListing::new(page, position.to_string());
+    Ok((truncated_header(store.has_more_pending()), Json(listing)))
 }

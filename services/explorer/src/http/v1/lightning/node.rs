@@ -103,7 +103,8 @@ pub(super) async fn history(
         return Reply::empty_list();
     };
     let channels: Vec<_> = network.channels_of(place).collect();
-    let days = network.days_since(network.members[place].first_seen);
+    let first = network.members[place].first_seen;
+    let days = network.days_since(first);
     let bodies = days.map(|(added, end)| {
         let open = Holdings::of(channels.iter().copied().filter(|it| it.was_open(end)));
         NodeDayBody {
@@ -112,5 +113,6 @@ pub(super) async fn history(
             channels: open.channels,
         }
     });
-    Reply::json(&bodies.collect::<Vec<_>>(), CachePolicy::Revalidate)
+    let bodies: Vec<_> = bodies.collect();
+    Reply::capped(&bodies, bodies.last().is_some_and(|day| day.added > first))
 }

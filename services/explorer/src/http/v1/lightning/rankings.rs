@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::Announced;
 use super::geolocation::PlaceBody;
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 
 /// Nodes in a ranking.
 const MAX_RANKED: usize = 100;
@@ -61,6 +61,11 @@ fn ranking<K: Ord>(network: &Network, rank: impl Fn(&Member) -> K) -> Vec<Ranked
     members.into_iter().take(MAX_RANKED).map(body).collect()
 }
 
+fn is_truncated(network: &Network) -> bool {
+    let members = network.members.iter();
+    members.filter(|it| it.open.channels > 0).count() > MAX_RANKED
+}
+
 fn by_capacity(network: &Network) -> Vec<RankedBody> {
     ranking(network, |it| Reverse(it.open.capacity_sat))
 }
@@ -82,7 +87,7 @@ pub(super) async fn both(Announced(network): Announced) -> HandlerResult {
         top_by_capacity: by_capacity(&network),
         top_by_channels: by_channels(&network),
     };
-    Reply::json(&body, CachePolicy::Revalidate)
+    Reply::capped(&body, is_truncated(&network))
 }
 
 /// Rank Lightning nodes by capacity
@@ -94,7 +99,7 @@ pub(super) async fn both(Announced(network): Announced) -> HandlerResult {
     responses((status = 200, description = "The first hundred.", body = Vec<RankedBody>)),
 )]
 pub(super) async fn liquidity(Announced(network): Announced) -> HandlerResult {
-    Reply::json(&by_capacity(&network), CachePolicy::Revalidate)
+    Reply::capped(&by_capacity(&network), is_truncated(&network))
 }
 
 /// Rank Lightning nodes by the number of their channels
@@ -106,7 +111,7 @@ pub(super) async fn liquidity(Announced(network): Announced) -> HandlerResult {
     responses((status = 200, description = "The first hundred.", body = Vec<RankedBody>)),
 )]
 pub(super) async fn connectivity(Announced(network): Announced) -> HandlerResult {
-    Reply::json(&by_channels(&network), CachePolicy::Revalidate)
+    Reply::capped(&by_channels(&network), is_truncated(&network))
 }
 
 /// Rank Lightning nodes by age
@@ -119,5 +124,5 @@ pub(super) async fn connectivity(Announced(network): Announced) -> HandlerResult
 )]
 pub(super) async fn age(Announced(network): Announced) -> HandlerResult {
     let oldest = ranking(&network, |it| it.first_seen);
-    Reply::json(&oldest, CachePolicy::Revalidate)
+    Reply::capped(&oldest, is_truncated(&network))
 }

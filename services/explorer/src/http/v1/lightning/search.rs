@@ -9,7 +9,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::Announced;
 use super::channel::status_number;
-use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
+use crate::http::reply::{HandlerResult, Refusal, Reply};
 
 /// Nodes, and channels, in one response.
 const MAX_HITS: usize = 10;
@@ -107,9 +107,11 @@ pub(super) async fn search(
         .filter(|it| it.public_key.starts_with(&text) || it.alias.to_lowercase().contains(&text))
         .collect();
     nodes.sort_by_key(|it| Reverse(it.capacity));
-    nodes.truncate(MAX_HITS);
     let channels = network.channels.iter().map(ChannelHitBody::of);
     let channels = channels.filter(|it| it.id.starts_with(&text) || it.short_id.starts_with(&text));
-    let channels = channels.take(MAX_HITS).collect();
-    Reply::json(&HitsBody { nodes, channels }, CachePolicy::Revalidate)
+    let mut channels: Vec<_> = channels.collect();
+    let is_truncated = nodes.len().max(channels.len()) > MAX_HITS;
+    nodes.truncate(MAX_HITS);
+    channels.truncate(MAX_HITS);
+    Reply::capped(&HitsBody { nodes, channels }, is_truncated)
 }

@@ -152,5 +152,7 @@ pub(super) async fn history(
         added,
         counts: CountsBody::of(&network.sums_at(end)),
     });
-    Reply::json(&bodies.collect::<Vec<_>>(), CachePolicy::Revalidate)
+    let bodies: Vec<_> = bodies.collect();
+    let has_older = bodies.last().is_some_and(|day| Some(day.added) > first);
+    Reply::capped(&bodies, interval == "all" && has_older)
 }

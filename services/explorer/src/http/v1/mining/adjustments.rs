@@ -3,13 +3,13 @@
 use axum::extract::{Path, State};
 
 use super::interval::IntervalPath;
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 use crate::http::state::Explorer;
 
 /// List all difficulty adjustments
 ///
 /// Each is an array of Unix time, height, new difficulty, and the ratio of new to old difficulty; newest first, up to
-/// 1,000.
+/// 1,000, with `X-Truncated: true` if there are more.
 #[utoipa::path(
     get,
     path = "/mining/difficulty-adjustments",
@@ -24,7 +24,7 @@ pub(crate) async fn whole(State(explorer): State<Explorer>) -> HandlerResult {
 /// List the difficulty adjustments of a time period
 ///
 /// The period ends at the latest block. Each is an array of Unix time, height, new difficulty, and the ratio of new to
-/// old difficulty; newest first, up to 1,000.
+/// old difficulty; newest first, up to 1,000, with `X-Truncated: true` if there are more.
 #[utoipa::path(
     get,
     path = "/mining/difficulty-adjustments/{interval}",
@@ -44,10 +44,10 @@ async fn reply(explorer: &Explorer, interval: &str) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of(interval).await?;
     let period = explorer.retarget().map(|retarget| retarget.interval);
-    let adjustments = snapshot.adjustments(from, period).await?;
+    let (adjustments, is_truncated) = snapshot.adjustments(from, period).await?;
     let rows = adjustments.iter().rev();
     let rows: Vec<(u32, u32, f64, f64)> = rows
         .map(|it| (it.time, it.height, it.difficulty, it.factor))
         .collect();
-    Reply::json(&rows, CachePolicy::Revalidate)
+    Reply::capped(&rows, is_truncated)
 }

@@ -6,7 +6,7 @@ use synod_explorer_index::explore::{Adjustment, HashRate};
 use utoipa::ToSchema;
 
 use super::interval::IntervalPath;
-use crate::http::reply::{CachePolicy, HandlerResult, Reply};
+use crate::http::reply::{HandlerResult, Reply};
 use crate::http::state::Explorer;
 
 /// Hash rates and difficulties over time.
@@ -83,7 +83,7 @@ async fn reply(explorer: &Explorer, interval: &str) -> HandlerResult {
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of(interval).await?;
     let period = explorer.retarget().map(|retarget| retarget.interval);
-    let adjustments = snapshot.adjustments(from, period).await?;
+    let (adjustments, is_truncated) = snapshot.adjustments(from, period).await?;
     let tip = snapshot.reader.block_at(snapshot.tip.height).await?;
     let body = HistoryBody {
         hashrates: snapshot
@@ -96,7 +96,7 @@ async fn reply(explorer: &Explorer, interval: &str) -> HandlerResult {
         current_hashrate: snapshot.present_hash_rate().await?,
         current_difficulty: tip.map_or(0.0, |tip| tip.header.bits.difficulty()),
     };
-    Reply::json(&body, CachePolicy::Revalidate)
+    Reply::capped(&body, is_truncated)
 }
 
 impl HashrateBody {

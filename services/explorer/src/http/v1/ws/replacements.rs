@@ -50,7 +50,7 @@ impl Client {
         let Some(topic) = &mut self.replacements else {
             return Ok(());
         };
-        let trees = rbf::latest(snapshot, topic.is_full).await?;
+        let (trees, _) = rbf::latest(snapshot, topic.is_full).await?;
         let (name, value) = if topic.is_short {
             let lines = trees
                 .iter()

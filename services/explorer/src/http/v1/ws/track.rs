@@ -1,5 +1,7 @@
 //! Updates for a tracked transaction or address.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use serde_json::json;
 use synod_explorer_index::explore::{TxStatus, TxView};
@@ -11,7 +13,7 @@ use crate::http::esplora::body::TxBody;
 use crate::http::reply::Refusal;
 use crate::http::v1::cpfp::CpfpBody;
 
-/// Transactions of an address in one message; more of them are read from the other routes.
+/// Transactions of an address in each list of a message; with more, the address is listed in `truncated-addresses`.
 const PAGE: u32 = 50;
 
 /// What happened to an address.
@@ -23,6 +25,9 @@ struct AddressUpdates {
     confirmed: Vec<TxBody>,
     /// Gone without a block.
     removed: Vec<TxBody>,
+    /// Whether a list is cut off at [`PAGE`].
+    #[serde(skip)]
+    is_truncated: bool,
 }
 
 impl AddressUpdates {
@@ -60,8 +65,10 @@ impl Client {
     ) -> Result<(), Refusal> {
         self.report_transaction(snapshot, seen, fork, fields)
             .await?;
-        if let Some((_, key)) = &self.address {
+        let mut truncated = BTreeSet::new();
+        if let Some((address, key)) = &self.address {
             let news = address_news(snapshot, seen, fork, key).await?;
+            truncated.extend(news.is_truncated.then_some(address));
             for (name, list) in [
                 ("address-transactions", &news.mempool),
                 ("block-transactions", &news.confirmed),
@@ -75,12 +82,16 @@ impl Client {
         let mut together = Fields::new();
         for (address, key) in &self.addresses {
             let news = address_news(snapshot, seen, fork, key).await?;
+            truncated.extend(news.is_truncated.then_some(address));
             if !news.is_empty() {
                 put(&mut together, address, &news)?;
             }
         }
         if !together.is_empty() {
             put(fields, "multi-address-transactions", &together)?;
+        }
+        if !truncated.is_empty() {
+            put(fields, "truncated-addresses", &truncated)?;
         }
         Ok(())
     }
@@ -131,34 +142,33 @@ async fn address_news(
     fork: u32,
     key: &[u8; 32],
 ) -> Result<AddressUpdates, Refusal> {
-    let pool = snapshot.pool.clone();
+    let (pool, limit) = (snapshot.pool.clone(), PAGE as usize);
     let new = pool
         .of_script(key)
         .filter(|entry| seen.pool.get(&entry.transaction.txid()).is_none());
     let mempool: Vec<TxView> = new
-        .take(PAGE as usize)
+        .take(limit + 1)
         .map(|it| Snapshot::pool_view(it))
         .collect();
     let mut removed = Vec::new();
-    for entry in seen.pool.of_script(key).take(PAGE as usize) {
-        if snapshot
-            .tx_status(entry.transaction.txid())
-            .await?
-            .is_none()
-        {
+    for entry in seen.pool.of_script(key) {
+        let txid = entry.transaction.txid();
+        if removed.len() <= limit && snapshot.tx_status(txid).await?.is_none() {
             removed.push(Snapshot::pool_view(entry));
         }
     }
     let mut confirmed = Vec::new();
     if snapshot.tip != seen.tip {
-        let history = snapshot.script_history(key, None, PAGE).await?;
+        let history = snapshot.script_history(key, None, PAGE + 1).await?;
         let numbers = history.iter().map(|row| row.number);
         let numbers: Vec<_> = numbers.filter(|number| number.height() > fork).collect();
         confirmed = snapshot.txs_at(&numbers).await?;
     }
+    let list = |views: &[TxView]| TxBody::list(&views[..views.len().min(limit)]);
     Ok(AddressUpdates {
-        mempool: TxBody::list(&mempool),
-        confirmed: TxBody::list(&confirmed),
-        removed: TxBody::list(&removed),
+        mempool: list(&mempool),
+        confirmed: list(&confirmed),
+        removed: list(&removed),
+        is_truncated: mempool.len().max(confirmed.len()).max(removed.len()) > limit,
     })
 }
