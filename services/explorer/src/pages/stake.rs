@@ -70,7 +70,11 @@ fn node_unreachable_page(explorer: &Explorer, visit: &Visit) -> Response {
     error_page(explorer, visit, refusal)
 }
 
-fn history_error_page(explorer: &Explorer, visit: &Visit, error: HistoryError) -> Response {
+pub(super) fn history_error_page(
+    explorer: &Explorer,
+    visit: &Visit,
+    error: HistoryError,
+) -> Response {
     let t = visit.language.texts();
     let text = match error {
         HistoryError::NoStake => t.no_validators,

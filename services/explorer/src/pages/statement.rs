@@ -22,11 +22,12 @@ use super::filter::{Dates, ScriptId, unless_empty};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
-use super::stake::operation_label;
+use super::stake::{history_error_page, operation_label};
 use super::table::{BATCH, Columns, optional, plain, stream};
 use super::texts::Texts;
 use super::wallet;
 use crate::http::state::Explorer;
+use crate::stake::History;
 
 /// Whose statement it is.
 pub(super) enum Subject {
@@ -237,6 +238,11 @@ pub(crate) async fn statement(
             );
         }
     };
+    if matches!(subject, Subject::Staker(_))
+        && let Err(error) = History::open(&explorer).await
+    {
+        return history_error_page(&explorer, &visit, error);
+    }
     let outcome = async {
         match OpenStatement::new(&explorer, &subject, &dates, t).await? {
             Err(reason) => Ok(wallet::invalid_page(&explorer, &visit, &reason)),

@@ -13,6 +13,11 @@ use synod_service::{ApiError, Query};
 use crate::http::state::Explorer;
 use crate::stake::{RankingQuery, ranked_validators};
 
+pub(super) const NO_STAKE: &str = "This network's consensus engine has no stake.";
+const NO_MEMBERS: &str = "This network is not permissioned, so it has no members.";
+const NO_FINALITY: &str =
+    "Blocks of this network are never final: under proof of work they only gain confirmations.";
+
 synod_service::problems! {
     /// Why there is nothing to show.
     StakeProblem {
@@ -47,7 +52,9 @@ pub(crate) async fn validators(
     State(explorer): State<Explorer>,
     Query(query): Query<RankingQuery>,
 ) -> Result<Json<ValidatorPage<ValidatorDetails>>, ApiError> {
-    let mut page = ranked_validators(&explorer, query).await.map_err(refusal)?;
+    let mut page = ranked_validators(&explorer, query)
+        .await
+        .map_err(|error| refusal(&error, NO_STAKE))?;
     for ValidatorDetails { body, .. } in &mut page.validators {
         if body.name.is_none() {
             body.name = explorer.names.of(&body.delegate.to_string());
@@ -73,7 +80,7 @@ pub(crate) async fn members(
     State(explorer): State<Explorer>,
 ) -> Result<Json<MemberStatus>, ApiError> {
     let found = explorer.node.members().await;
-    found.map(Json).map_err(refusal)
+    found.map(Json).map_err(|error| refusal(&error, NO_MEMBERS))
 }
 
 /// Get the finality status
@@ -93,7 +100,9 @@ pub(crate) async fn finality(
     State(explorer): State<Explorer>,
 ) -> Result<Json<FinalityStatus>, ApiError> {
     let found = explorer.node.finality().await;
-    found.map(Json).map_err(refusal)
+    found
+        .map(Json)
+        .map_err(|error| refusal(&error, NO_FINALITY))
 }
 
 /// List evidence of conflicting signatures
@@ -115,17 +124,21 @@ pub(crate) async fn evidence(
     State(explorer): State<Explorer>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<EvidencePage>>, ApiError> {
-    let all = explorer.node.evidence().await.map_err(refusal)?.evidence;
+    let all = explorer
+        .node
+        .evidence()
+        .await
+        .map_err(|error| refusal(&error, NO_STAKE))?
+        .evidence;
     let page = query.select(all, ALL, |it| [it.first.0.clone(), it.second.0.clone()])?;
     Ok(Json(page.into_body(|evidence| EvidencePage { evidence })))
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "map_err passes it by value")]
-fn refusal(error: ClientError) -> ApiError {
+/// `reason` says why an engine lacks the route.
+fn refusal(error: &ClientError, reason: &'static str) -> ApiError {
     match error.status() {
         Some(400) => ApiError::bad_request("The node rejected the query as invalid."),
-        Some(404 | 409) => StakeProblem::NotThere
-            .error("This network's consensus engine does not support this route."),
+        Some(404 | 409) => StakeProblem::NotThere.error(reason),
         Some(410) => ValidatorCursorProblem::Gone
             .error("The validator of the cursor is no longer listed; start without a cursor."),
         _ => ApiError::unavailable("The node is unreachable."),

@@ -14,6 +14,7 @@ use synod_service::{ApiError, routes};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
+use super::stake::NO_STAKE;
 use crate::http::state::Explorer;
 use crate::pages::Dates;
 use crate::stake::{History, HistoryError};
@@ -65,9 +66,7 @@ async fn open(
 impl From<HistoryError> for ApiError {
     fn from(error: HistoryError) -> Self {
         match error {
-            HistoryError::NoStake => {
-                ValidatorProblem::NoStake.error("This network's consensus engine has no stake.")
-            }
+            HistoryError::NoStake => ValidatorProblem::NoStake.error(NO_STAKE),
             HistoryError::UnknownValidator => ValidatorProblem::Unknown
                 .error("No validator has this key hash.")
                 .with_hint("Use a `delegate` of GET /v1/validators."),
