@@ -5,6 +5,7 @@ mod address_tables;
 mod assets;
 mod audit;
 mod block;
+mod block_filter;
 mod block_map;
 mod block_parts;
 mod channel;
@@ -65,7 +66,7 @@ use axum::Router;
 use axum::routing::{any, get, post};
 use synod_service::erase;
 
-pub(crate) use self::filter::Dates;
+pub(crate) use self::filter::{Dates, Renamed};
 pub(crate) use self::json::routes as json_routes;
 pub(crate) use self::network::wallet_names::restore_wallet_names;
 use crate::http::state::Explorer;
@@ -167,9 +168,9 @@ fn consensus_routes() -> Router<Explorer> {
         .route("/owner/{owner}", get(erase(stake::owner)))
         .route(
             "/validator/{delegate}/{table}",
-            get(erase(stake::validator_table)),
+            get(erase(stake::staker_table)),
         )
-        .route("/owner/{owner}/{table}", get(erase(stake::owner_table)))
+        .route("/owner/{owner}/{table}", get(erase(stake::staker_table)))
         .route("/finality", get(erase(stake::finality)))
         .route("/slots.csv", get(erase(stake::slots_table)))
         .route("/finality.csv", get(erase(stake::finality_table)))

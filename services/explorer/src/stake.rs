@@ -11,7 +11,7 @@ use synod_api::node::{
     StakeTerms, Turn, ValidatorBody, ValidatorDetails, ValidatorHistory, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, KeyHashHex};
-use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::explore::{ExploreError, StatementTotals};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
 use utoipa::ToSchema;
@@ -21,6 +21,7 @@ pub(crate) use self::online::cycle_slots;
 pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
+use crate::pages::Dates;
 
 pub(crate) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
 
@@ -78,6 +79,9 @@ pub(crate) struct OwnerReport {
     pub(crate) name: Option<String>,
     /// Its stake and rewards.
     pub(crate) totals: OwnerTotals,
+    /// The sums of the requested period; absent without `since` or `until`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) period: Option<StatementTotals>,
     /// Its further rewards, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) accrued_sat: Option<u64>,
@@ -111,11 +115,22 @@ impl History {
     pub(crate) async fn of_owner(
         explorer: &Explorer,
         owner: KeyHashHex,
+        dates: &Dates,
     ) -> Result<(Self, OwnerReport), HistoryError> {
         let pool = explorer.node.accrued_rewards(Staker::Owner(owner)).await;
         let mut opened = Self::open(explorer).await?;
+        let mut period = None;
+        if dates.is_given() {
+            let snapshot = &mut opened.snapshot;
+            let account = snapshot
+                .account(Vec::new(), Some(Staker::Owner(owner)))
+                .await?;
+            let blocks = snapshot.blocks_of(&dates.seconds()).await?;
+            period = Some(snapshot.statement_totals(&account, &blocks).await?);
+        }
         let report = OwnerReport {
             owner,
+            period,
             name: explorer.names.of(&owner.to_string()),
             totals: opened
                 .snapshot

@@ -14,6 +14,7 @@ use synod_explorer_index::text;
 use synod_primitives::{BlockHash, hex};
 
 use super::audit::AuditPart;
+use super::block_filter::{BlockFilter, read_blocks};
 use super::block_map::{self, MappedTransaction};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
@@ -30,14 +31,8 @@ const PAGE: u32 = ROWS as u32;
 /// Which part of a list is asked for.
 #[derive(Deserialize)]
 pub(crate) struct ListStart {
-    /// The first row: a position in a block, or a height to go down from.
-    pub(super) from: Option<u32>,
-}
-
-/// A link with its words.
-pub(super) struct Link {
-    pub(super) href: String,
-    pub(super) words: String,
+    /// The position of the first transaction.
+    from: Option<u32>,
 }
 
 /// The neighbors of a block.
@@ -85,8 +80,9 @@ struct BlocksPage {
     page: Page,
     tiles: Vec<Tile>,
     legend: Html,
-    older: Option<Link>,
-    is_newest: bool,
+    form: Html,
+    older: Option<String>,
+    newest: Option<String>,
     /// The table of these blocks and those below.
     csv: String,
 }
@@ -106,9 +102,9 @@ pub(crate) async fn block(
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     visit: Visit,
-    PageQuery(start): PageQuery<ListStart>,
+    PageQuery(filter): PageQuery<BlockFilter>,
 ) -> Response {
-    let outcome = show_list(&explorer, &visit, start.from).await;
+    let outcome = show_list(&explorer, &visit, &filter).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -289,16 +285,12 @@ fn header_facts(explorer: &Explorer, record: &BlockRecord, t: &Texts) -> Vec<Fac
     facts
 }
 
-async fn show_list(explorer: &Explorer, visit: &Visit, from: Option<u32>) -> PageResult {
+async fn show_list(explorer: &Explorer, visit: &Visit, filter: &BlockFilter) -> PageResult {
     let t = visit.language.texts();
     let mut snapshot = explorer.snapshot().await?;
-    let from = from.unwrap_or(snapshot.tip.height).min(snapshot.tip.height);
-    let records = snapshot.reader.blocks_down_from(from, PAGE).await?;
-    let lowest = records.last().map_or(0, |record| record.height);
-    let older = (lowest > 0).then(|| Link {
-        href: format!("/blocks?from={}", lowest - 1),
-        words: t.older.to_owned(),
-    });
+    let heights = filter.heights(&mut snapshot).await?;
+    let (dates, from) = (&filter.dates, heights.end.saturating_sub(1));
+    let (records, rest) = read_blocks(&mut snapshot, heights, PAGE).await?;
     let coinbases = snapshot
         .coinbases_up_to(from, proposers::MAX_SQUARES)
         .await?;
@@ -309,15 +301,20 @@ async fn show_list(explorer: &Explorer, visit: &Visit, from: Option<u32>) -> Pag
         ..Tile::of(explorer, record, t)
     };
     let tiles: Vec<Tile> = records.iter().map(tile).collect();
+    let link = |path: &str, name: &str, height: u32| {
+        dates.link(path, &[(name, Some(height.to_string().as_str()))], None)
+    };
+    let is_older = filter.highest.is_some() && from < snapshot.tip.height;
     let page = BlocksPage {
         page: Page::new(explorer, visit, t.blocks)
             .in_section("blocks")
-            .api(format!("/v1/blocks?cursor={from}")),
+            .api(link("/v1/blocks", "cursor", from)),
         legend: legend(tiles.iter().map(|tile| tile.level), t),
         tiles,
-        older,
-        is_newest: from == snapshot.tip.height,
-        csv: format!("/blocks.csv?from={from}"),
+        form: dates.form("/blocks", t),
+        older: rest.map(|rest| link("/blocks", "from", rest.end - 1)),
+        newest: is_older.then(|| dates.link("/blocks", &[], None)),
+        csv: link("/blocks.csv", "from", from),
     };
     Ok(respond(StatusCode::OK, &page))
 }

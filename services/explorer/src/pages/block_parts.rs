@@ -7,7 +7,8 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 
-use super::block::{ListStart, find};
+use super::block::find;
+use super::block_filter::{BlockFilter, read_blocks};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::page::Visit;
 use super::table::{BATCH, Columns, coins, download, plain, stream};
@@ -98,22 +99,21 @@ async fn transactions(snapshot: &mut Snapshot, record: &BlockRecord) -> PageResu
     ))
 }
 
-/// `GET /blocks.csv`: the blocks from a height down.
+/// `GET /blocks.csv`: the blocks of a period, from a height down.
 pub(crate) async fn blocks(
     State(explorer): State<Explorer>,
     visit: Visit,
-    PageQuery(start): PageQuery<ListStart>,
+    PageQuery(filter): PageQuery<BlockFilter>,
 ) -> Response {
-    let outcome = list(&explorer, start.from).await;
+    let outcome = list(&explorer, &filter).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn list(explorer: &Explorer, from: Option<u32>) -> PageResult {
-    let read = |mut snapshot: Snapshot, from| async move {
-        let rows = snapshot.reader.blocks_down_from(from, BATCH).await?;
-        let next = rows.last().and_then(|row| row.height.checked_sub(1));
-        Ok((rows, next))
+async fn list(explorer: &Explorer, filter: &BlockFilter) -> PageResult {
+    let read = |mut snapshot: Snapshot, heights| async move {
+        read_blocks(&mut snapshot, heights, BATCH).await
     };
-    let start = (explorer.snapshot().await?, from.unwrap_or(u32::MAX));
-    stream(explorer, "blocks", BLOCK_COLUMNS, start, read).await
+    let mut snapshot = explorer.snapshot().await?;
+    let heights = filter.heights(&mut snapshot).await?;
+    stream(explorer, "blocks", BLOCK_COLUMNS, (snapshot, heights), read).await
 }

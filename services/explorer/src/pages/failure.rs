@@ -8,6 +8,7 @@ use axum::response::{IntoResponse, Response};
 use serde::de::DeserializeOwned;
 use synod_explorer_index::explore::ExploreError;
 
+use super::filter::REVERSED;
 use super::page::{Page, Visit, respond};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
@@ -58,6 +59,9 @@ pub(super) fn error_page(
     let t = visit.language.texts();
     let (title, text) = match refusal.status {
         StatusCode::SERVICE_UNAVAILABLE => (t.unavailable, t.unavailable_text.to_owned()),
+        StatusCode::BAD_REQUEST if refusal.text.ends_with(REVERSED) => {
+            (t.bad_request, t.lists.reversed_period.to_owned())
+        }
         StatusCode::BAD_REQUEST => (t.bad_request, t.bad_request_text.to_owned()),
         _ => (t.failed, t.failed_text.to_owned()),
     };

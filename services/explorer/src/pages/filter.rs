@@ -1,8 +1,9 @@
-//! The filter that lists share in all their formats: `address`, `from` and `to`.
+//! The filter that lists share in all their formats: `address`, `since` and `until`.
 
 use std::marker::PhantomData;
 use std::ops::Range;
 
+use askama::Template;
 use serde::de::{self, IntoDeserializer};
 use serde::{Deserialize, Deserializer};
 use synod_explorer_index::explore::{ExploreError, parse_period};
@@ -15,24 +16,66 @@ use synod_script::Address;
 use utoipa::IntoParams;
 use utoipa::openapi::path::{Parameter, ParameterIn};
 
+use super::html::Html;
 use super::preferences::encode;
+use super::texts::Texts;
+
+pub(super) const REVERSED: &str = "the period ends before it begins";
 
 /// A period; the whole chain by default.
 #[derive(Deserialize, IntoParams)]
+#[serde(try_from = "UncheckedDates")]
 #[into_params(parameter_in = Query)]
 pub(crate) struct Dates {
-    /// The first day in UTC (`2026-01-31`) or second (`2026-01-31T09:00:00Z`).
-    #[serde(default, alias = "since", deserialize_with = "unless_empty")]
+    /// The start in UTC: a year, month, day, minute or second, such as `2026-01` or `2026-01-31T09:00:00Z`.
     #[param(value_type = Option<String>)]
     from: Option<DateBound>,
-    /// The last day or second, inclusive.
-    #[serde(default, alias = "until", deserialize_with = "unless_empty")]
+    /// The end, inclusive, in the same forms.
     #[param(value_type = Option<String>)]
     to: Option<DateBound>,
 }
 
+/// A period that may end before it begins.
+#[derive(Deserialize)]
+pub(crate) struct UncheckedDates {
+    #[serde(default, alias = "since", deserialize_with = "unless_empty")]
+    pub(super) from: Option<DateBound>,
+    #[serde(default, alias = "until", deserialize_with = "unless_empty")]
+    pub(super) to: Option<DateBound>,
+}
+
+impl UncheckedDates {
+    /// For the list of transactions, which is empty for a reversed period, as in 0.5.0.
+    pub(super) fn allow_reversed(self) -> Dates {
+        Dates {
+            from: self.from,
+            to: self.to,
+        }
+    }
+}
+
+impl TryFrom<UncheckedDates> for Dates {
+    type Error = &'static str;
+
+    fn try_from(dates: UncheckedDates) -> Result<Self, Self::Error> {
+        let dates = dates.allow_reversed();
+        if dates.from.is_some() && dates.seconds().is_empty() {
+            return Err(REVERSED);
+        }
+        Ok(dates)
+    }
+}
+
+#[derive(Template)]
+#[template(path = "_period.html")]
+struct PeriodForm<'a> {
+    t: &'a Texts,
+    path: &'a str,
+    days: [String; 2],
+}
+
 /// Documents the filters `T` under the names that new routes use (docs/api.md, "Names").
-pub(super) struct Renamed<T>(PhantomData<T>);
+pub(crate) struct Renamed<T>(PhantomData<T>);
 
 impl<T: IntoParams> IntoParams for Renamed<T> {
     fn into_params(location: impl Fn() -> Option<ParameterIn>) -> Vec<Parameter> {
@@ -50,10 +93,10 @@ impl<T: IntoParams> IntoParams for Renamed<T> {
     }
 }
 
-/// A day or a second.
+/// A year, month, day, minute or second.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct DateBound {
+pub(super) struct DateBound {
     text: String,
     seconds: Range<i64>,
 }
@@ -63,26 +106,36 @@ impl TryFrom<String> for DateBound {
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         let seconds = parse_period(&text)
-            .ok_or("expected a date such as 2026-01-31 or 2026-01-31T09:00:00Z")?;
+            .ok_or("expected a date such as 2026, 2026-01, 2026-01-31 or 2026-01-31T09:00:00Z")?;
         Ok(Self { text, seconds })
     }
 }
 
 impl Dates {
-    pub(super) fn seconds(&self) -> Range<i64> {
+    pub(crate) fn is_given(&self) -> bool {
+        self.from.is_some() || self.to.is_some()
+    }
+
+    pub(crate) fn seconds(&self) -> Range<i64> {
         let start = self.from.as_ref().map_or(0, |bound| bound.seconds.start);
         start..self.to.as_ref().map_or(i64::MAX, |bound| bound.seconds.end)
     }
 
     /// The first and the last day, for a form.
     pub(super) fn days(&self) -> [String; 2] {
-        let day = |bound: &DateBound| {
-            text::iso_time(bound.seconds.start)
-                .chars()
-                .take(10)
-                .collect()
-        };
-        [&self.from, &self.to].map(|bound| bound.as_ref().map(day).unwrap_or_default())
+        let first = self.from.as_ref().map(|bound| bound.seconds.start);
+        let last = self.to.as_ref().map(|bound| bound.seconds.end - 1);
+        let day = |time: i64| text::iso_time(time).chars().take(10).collect::<String>();
+        [first, last].map(|time| time.map(day).unwrap_or_default())
+    }
+
+    /// Renders the form of a list that has no other filter.
+    pub(super) fn form(&self, path: &str, t: &Texts) -> Html {
+        Html::of(&PeriodForm {
+            t,
+            path,
+            days: self.days(),
+        })
     }
 
     /// Finds the first height of the period, and the one after its last.
@@ -118,7 +171,7 @@ impl Dates {
         let pairs: Vec<String> = others
             .iter()
             .copied()
-            .chain([("from", from), ("to", to), ("cursor", cursor)])
+            .chain([("since", from), ("until", to), ("cursor", cursor)])
             .filter_map(|(name, value)| Some(format!("{name}={}", encode(value?))))
             .collect();
         let separator = if pairs.is_empty() { "" } else { "?" };

@@ -8,6 +8,7 @@ use synod_explorer_index::store::MinerShare;
 use synod_explorer_index::text;
 
 use super::failure::{PageQuery, PageResult, page_or_error};
+use super::filter::Dates;
 use super::html::{self, Html};
 use super::inputs_outputs::script_owner;
 use super::page::{Page, Visit, respond};
@@ -32,7 +33,9 @@ struct Row {
 struct MinersPage {
     page: Page,
     periods: Html,
-    span: &'static str,
+    form: Html,
+    csv: String,
+    has_dates: bool,
     counted: String,
     rows: Vec<Row>,
     omitted: Html,
@@ -43,8 +46,9 @@ pub(crate) async fn miners(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    let outcome = show(&explorer, &visit, span.period_or_all()).await;
+    let outcome = show(&explorer, &visit, span.period_or_all(), &dates).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -52,17 +56,23 @@ pub(crate) async fn miners(
 pub(super) async fn shares(
     explorer: &Explorer,
     period: Period,
+    dates: &Dates,
 ) -> Result<(u32, Vec<MinerShare>), synod_explorer_index::explore::ExploreError> {
     let mut snapshot = explorer.snapshot().await?;
+    let (first, end) = dates.heights(&mut snapshot).await?;
     // The genesis output is unspendable.
-    let from = snapshot.begin_of_last(period.seconds).await?.max(1);
-    let miners = snapshot.reader.miners_since(from).await?;
-    Ok(((snapshot.tip.height + 1).saturating_sub(from), miners))
+    let from = snapshot
+        .begin_of_last(period.seconds)
+        .await?
+        .max(first)
+        .max(1);
+    let miners = snapshot.reader.miners(from, end.saturating_sub(1)).await?;
+    Ok((end.saturating_sub(from), miners))
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult {
+async fn show(explorer: &Explorer, visit: &Visit, period: Period, dates: &Dates) -> PageResult {
     let t = visit.language.texts();
-    let (counted, miners) = shares(explorer, period).await?;
+    let (counted, miners) = shares(explorer, period, dates).await?;
     let row = |it: &MinerShare| Row {
         who: script_owner(&it.script, &explorer.names, t),
         blocks: it.blocks,
@@ -75,12 +85,15 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult 
         fees: html::amount(it.fees_sat),
         last: html::height_link(it.last_height),
     };
+    let link = |path: &str| dates.link(path, &[("span", Some(period.name))], None);
     let page = MinersPage {
         page: Page::new(explorer, visit, t.miners)
             .in_section("miners")
-            .api(format!("/v1/miners?span={}", period.name)),
+            .api(link("/v1/miners")),
         periods: period::links("/miners", period, t),
-        span: period.name,
+        form: dates.form("/miners", t),
+        csv: link("/miners.csv"),
+        has_dates: dates.is_given(),
         counted: text::grouped(u64::from(counted)),
         omitted: omitted(miners.len().saturating_sub(ROWS), t),
         rows: miners.iter().take(ROWS).map(row).collect(),
@@ -93,8 +106,9 @@ pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    let outcome = shares(&explorer, span.period_or_all())
+    let outcome = shares(&explorer, span.period_or_all(), &dates)
         .await
         .map(|(_, miners)| {
             let address = |row: &MinerShare| optional(address_of(row.script.as_bytes()));

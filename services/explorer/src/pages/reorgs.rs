@@ -1,5 +1,7 @@
 //! `GET /reorgs`, `/reorg/{id}` and `/reorgs.csv`: the log of reorganizations.
 
+use std::ops::Range;
+
 use askama::Template;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -11,6 +13,7 @@ use synod_explorer_index::store::ReorgRecord;
 use synod_explorer_index::text;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::filter::Dates;
 use super::fork_tree;
 use super::html::{self, Html};
 use super::node_tips::TipRow;
@@ -65,6 +68,9 @@ struct ReorgsPage {
     page: Page,
     tree: Html,
     tips: Vec<TipRow>,
+    form: Html,
+    csv: String,
+    has_dates: bool,
     rows: Vec<ReorgRow>,
     older: Option<String>,
 }
@@ -102,17 +108,28 @@ pub(crate) async fn reorgs(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(cursor): PageQuery<Cursor>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    let outcome = show(&explorer, &visit, cursor.before).await;
+    let outcome = show(&explorer, &visit, &dates, cursor.before).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, before: Option<i64>) -> PageResult {
+async fn show(
+    explorer: &Explorer,
+    visit: &Visit,
+    dates: &Dates,
+    before: Option<i64>,
+) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let mut snapshot = explorer.snapshot().await?;
-    let records = snapshot.reader.reorgs(before, PAGE).await?;
+    let records = snapshot
+        .reader
+        .reorgs_in(dates.seconds(), before, PAGE)
+        .await?;
     let last = records.last().filter(|_| records.len() == PAGE as usize);
-    let older = last.map(|record| format!("/reorgs?before={}", record.id));
+    let older = last
+        .map(|record| plain(record.id))
+        .map(|id| dates.link("/reorgs", &[("before", Some(id.as_str()))], None));
     let mut rows = Vec::with_capacity(records.len());
     let mut listed = 0;
     for record in &records {
@@ -128,11 +145,14 @@ async fn show(explorer: &Explorer, visit: &Visit, before: Option<i64>) -> PageRe
     let stale = snapshot.reader.stale_since(oldest, TREE_BLOCKS).await?;
     let page = Page::new(explorer, visit, t.reorgs)
         .in_section("reorgs")
-        .api("/v1/reorgs".to_owned());
+        .api(dates.link("/v1/reorgs", &[], None));
     let page = ReorgsPage {
         page,
         tree: fork_tree::draw(newest, &stale, snapshot.tip.height, t),
         tips: TipRow::list(explorer, &mut snapshot, t).await,
+        form: dates.form("/reorgs", t),
+        csv: dates.link("/reorgs.csv", &[], None),
+        has_dates: dates.is_given(),
         rows,
         older,
     };
@@ -180,9 +200,13 @@ async fn show_one(explorer: &Explorer, visit: &Visit, id: Option<i64>, from: u32
     Ok(respond(StatusCode::OK, &page))
 }
 
-/// Offers all reorganizations as a table.
-pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let outcome = write_table(&explorer).await;
+/// Offers the reorganizations of a period as a table.
+pub(crate) async fn table(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    PageQuery(dates): PageQuery<Dates>,
+) -> Response {
+    let outcome = write_table(&explorer, &dates).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -198,9 +222,13 @@ const COLUMNS: Columns<'_, ReorgRecord> = &[
     ("payments", &|row| plain(row.dropped)),
 ];
 
-async fn write_table(explorer: &Explorer) -> PageResult {
-    let read = |mut snapshot: Snapshot, before| async move {
-        let rows = snapshot.reader.reorgs(Some(before), BATCH).await?;
+async fn write_table(explorer: &Explorer, dates: &Dates) -> PageResult {
+    let Range { start, end } = dates.seconds();
+    let read = move |mut snapshot: Snapshot, before| async move {
+        let rows = snapshot
+            .reader
+            .reorgs_in(start..end, Some(before), BATCH)
+            .await?;
         let next = last_of_full(&rows).map(|row| row.id);
         Ok((rows, next))
     };

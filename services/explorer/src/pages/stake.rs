@@ -19,7 +19,7 @@ use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 use synod_seal::DelegateHash;
 
-pub(super) use self::downloads::{owner_table, validator_table};
+pub(super) use self::downloads::staker_table;
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::owner::owner;

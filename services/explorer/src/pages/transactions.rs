@@ -11,7 +11,7 @@ use synod_explorer_index::text;
 use utoipa::{IntoParams, ToSchema};
 
 use super::failure::{PageQuery, PageResult, page_or_error};
-use super::filter::{Dates, ScriptId, unless_empty};
+use super::filter::{Dates, ScriptId, UncheckedDates, unless_empty};
 use super::html::{self, Html};
 use super::json::transactions::{Counterparty, TransactionSummary};
 use super::page::{Page, Visit, respond};
@@ -140,9 +140,10 @@ pub(crate) async fn list(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
-    PageQuery(dates): PageQuery<Dates>,
+    PageQuery(dates): PageQuery<UncheckedDates>,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
+    let dates = dates.allow_reversed();
     let outcome = show(&explorer, &visit, &filters, &dates, start.cursor).await;
     page_or_error(&explorer, &visit, outcome)
 }
@@ -152,8 +153,9 @@ pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
-    PageQuery(dates): PageQuery<Dates>,
+    PageQuery(dates): PageQuery<UncheckedDates>,
 ) -> Response {
+    let dates = dates.allow_reversed();
     let outcome = write_table(&explorer, filters.resolve(&dates, &explorer)).await;
     page_or_error(&explorer, &visit, outcome)
 }

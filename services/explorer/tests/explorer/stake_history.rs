@@ -267,6 +267,8 @@ async fn statements_and_lists_of_stake_cover_a_period() {
             json!(expected)
         );
     }
+    let report = explorer.json(&format!("{owner}?{earlier}")).await;
+    assert_eq!(report["period"]["rewards_sat"], 21);
     for (path, list, field, period, expected) in [
         (&owner, "rewards", "amount_sat", earlier, &["20", "1"][..]),
         (&owner, "rewards", "amount_sat", "from=2020-01-01", &[]),
@@ -276,6 +278,8 @@ async fn statements_and_lists_of_stake_cover_a_period() {
         (&key, "missed-slots", "slot", earlier, &[]),
         (&key, "slashings", "amount_sat", earlier, &[]),
         (&key, "commissions", "percent", "", &["9", "5"]),
+        (&key, "commissions", "percent", earlier, &["5"]),
+        (&key, "commissions", "percent", later, &["9"]),
         (&key, "delegators", "bond_sat", "", &["9000"]),
     ] {
         let file = format!(

@@ -31,11 +31,16 @@ pub struct MinerShare {
 }
 
 impl Reader {
-    /// Adds up the blocks from a height on by whom they paid, those with the most blocks first.
+    /// Returns the [`miners`](Self::miners) from a height to the tip.
     pub async fn miners_since(&mut self, height: u32) -> Result<Vec<MinerShare>, StoreError> {
         let last = self.tip().await?.map_or(0, |tip| tip.height);
+        self.miners(height, last).await
+    }
+
+    /// Adds up the blocks from `first` to `last` by whom they paid, those with the most blocks first.
+    pub async fn miners(&mut self, first: u32, last: u32) -> Result<Vec<MinerShare>, StoreError> {
         let mut by_script: HashMap<Vec<u8>, MinerShare> = HashMap::new();
-        for segment in self.segments(height, last, SEGMENT_BLOCKS).await? {
+        for segment in self.segments(first, last, SEGMENT_BLOCKS).await? {
             for share in self.segment_miners(&segment).await? {
                 if let Some(total) = by_script.get_mut(share.script.as_bytes()) {
                     total.blocks += share.blocks;

@@ -1,5 +1,7 @@
 //! Reading the log of reorganizations.
 
+use std::ops::Range;
+
 use synod_primitives::{BlockHash, Txid, Work};
 
 use super::query::query;
@@ -84,11 +86,24 @@ impl Reader {
         before: Option<i64>,
         limit: u32,
     ) -> Result<Vec<ReorgRecord>, StoreError> {
+        self.reorgs_in(0..i64::MAX, before, limit).await
+    }
+
+    /// Lists the [`reorgs`](Self::reorgs) that were seen in a period of Unix seconds.
+    pub async fn reorgs_in(
+        &mut self,
+        period: Range<i64>,
+        before: Option<i64>,
+        limit: u32,
+    ) -> Result<Vec<ReorgRecord>, StoreError> {
         let rows = query(
             "SELECT id, time, fork_height, depth, old_tip, old_height, old_work, new_tip,
-             new_height, new_work, dropped FROM reorgs WHERE id < $1 ORDER BY id DESC LIMIT $2",
+             new_height, new_work, dropped FROM reorgs
+             WHERE id < $1 AND time >= $2 AND time < $3 ORDER BY id DESC LIMIT $4",
         )
         .bind(before.unwrap_or(i64::MAX))
+        .bind(period.start)
+        .bind(period.end)
         .bind(i64::from(limit))
         .fetch_all(&mut self.tx)
         .await?;

@@ -105,11 +105,12 @@ impl Reader {
         rows.iter().map(delegator).collect()
     }
 
-    /// Lists a validator's commissions, newest first.
+    /// Lists the commissions that a validator declared from height `start` to before `end`, newest first.
     pub async fn commissions(
         &mut self,
         delegate: KeyHashHex,
         rules: CommissionRules,
+        (start, end): (u32, u32),
     ) -> Result<Vec<CommissionChange>, StoreError> {
         let first_height = self.sealed_range().await?.first_height;
         let bootstrap_height = Height(first_height.checked_sub(1).unwrap_or(u32::MAX));
@@ -126,12 +127,14 @@ impl Reader {
             .fetch_all(&mut self.tx)
             .await?;
         let outputs = rows.iter().map(bonded).collect::<Result<Vec<_>, _>>()?;
-        replay(
+        let mut changes = replay(
             DelegateHash(delegate.to_bytes()),
             &outputs,
             bootstrap_height,
             &rules,
         )
-        .ok_or_else(|| StoreError::bad_row("stake_outputs", "spent_by", delegate))
+        .ok_or_else(|| StoreError::bad_row("stake_outputs", "spent_by", delegate))?;
+        changes.retain(|change| (start..end).contains(&change.height));
+        Ok(changes)
     }
 }

@@ -12,6 +12,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
+use crate::pages::{Dates, Renamed};
 
 /// Reorganizations in one response: unless asked otherwise, and at most.
 const DEFAULT_PAGE: u32 = 50;
@@ -115,7 +116,7 @@ pub(crate) enum DroppedTxStatusBody {
     path = "/v1/reorgs",
     operation_id = "listReorgs",
     tag = "synod",
-    params(ReorgQuery, ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page, in place of `before`.")),
+    params(ReorgQuery, ("cursor" = Option<String>, Query, description = "The `next_cursor` of the previous page, in place of `before`."), Renamed<Dates>),
     responses(
         (status = 200, description = "A page of the log.", body = ReorgPage),
     ),
@@ -123,6 +124,7 @@ pub(crate) enum DroppedTxStatusBody {
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(query): Query<ReorgQuery>,
+    Query(dates): Query<Dates>,
 ) -> Result<axum::Json<Paged<ReorgPage>>, ApiError> {
     let limit = query.limit.unwrap_or(DEFAULT_PAGE);
     if !(1..=MAX_PAGE).contains(&limit) {
@@ -131,7 +133,7 @@ pub(crate) async fn list(
     let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
     let mut records = snapshot
         .reader
-        .reorgs(query.before, limit + 1)
+        .reorgs_in(dates.seconds(), query.before, limit + 1)
         .await
         .map_err(Refusal::from)?;
     let has_more = records.len() > limit as usize;

@@ -18,6 +18,8 @@ use utoipa::ToSchema;
 use super::read_error;
 use crate::http::state::Explorer;
 use crate::pages::block;
+use crate::pages::block_filter::{BlockFilter, read_blocks};
+use crate::pages::filter::{Dates, Renamed};
 use crate::pages::parts::ROWS;
 use crate::pages::proposers::{Roster, fetch_roster, proposer_id, proposer_name};
 
@@ -211,18 +213,23 @@ impl<'e> Coinbases<'e> {
     path = "/v1/blocks",
     operation_id = "listChainBlocks",
     tag = "synod",
-    params(PageQuery),
+    params(
+        PageQuery,
+        Renamed<Dates>,
+        ("from" = Option<String>, Query, description = "A number is the highest height to list. Any other value stands for `since`."),
+        ("to" = Option<String>, Query, description = "Another name of `until`."),
+    ),
     responses((status = 200, description = "A page of blocks.", body = ChainBlockPage)),
 )]
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
+    Query(mut filter): Query<BlockFilter>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<ChainBlockPage>>, ApiError> {
-    let from = query.parse_cursor()?.unwrap_or(u32::MAX);
+    filter.highest = query.parse_cursor()?.or(filter.highest);
     let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let records = snapshot
-        .reader
-        .blocks_down_from(from, row_limit(&query))
+    let range = filter.heights(&mut snapshot).await.map_err(read_error)?;
+    let (records, rest) = read_blocks(&mut snapshot, range, row_limit(&query))
         .await
         .map_err(read_error)?;
     let heights = records.iter().map(|record| record.height).collect();
@@ -233,12 +240,9 @@ pub(crate) async fn list(
         .iter()
         .map(|record| coinbases.block(record, snapshot.tip.height))
         .collect();
-    let next = records
-        .last()
-        .and_then(|record| record.height.checked_sub(1));
     Ok(Json(Paged {
         body: ChainBlockPage { items },
-        next_cursor: next.map(|height| height.to_string()),
+        next_cursor: rest.map(|rest| (rest.end - 1).to_string()),
     }))
 }
 

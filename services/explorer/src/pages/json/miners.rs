@@ -10,6 +10,7 @@ use utoipa::ToSchema;
 use super::read_error;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
+use crate::pages::filter::{Dates, Renamed};
 use crate::pages::miners::shares;
 use crate::pages::period::Span;
 
@@ -49,15 +50,16 @@ pub(crate) struct MinerTotals {
     path = "/v1/miners",
     operation_id = "listMiners",
     tag = "synod",
-    params(Span, PageQuery),
+    params(Span, PageQuery, Renamed<Dates>),
     responses((status = 200, description = "The miners.", body = MinerPage), CursorGone),
 )]
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(span): Query<Span>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<MinerPage>>, ApiError> {
-    let (block_count, mut miners) = shares(&explorer, span.period()?)
+    let (block_count, mut miners) = shares(&explorer, span.period()?, &dates)
         .await
         .map_err(read_error)?;
     miners.sort_by(|a, b| a.script.as_bytes().cmp(b.script.as_bytes()));

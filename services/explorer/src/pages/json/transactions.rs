@@ -15,7 +15,7 @@ use super::read_error;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
 use crate::pages::counterparties::{self, Party};
-use crate::pages::filter::Dates;
+use crate::pages::filter::{Dates, UncheckedDates};
 use crate::pages::parts::ROWS;
 use crate::pages::summary::has_stake;
 use crate::pages::transactions::Filters;
@@ -217,12 +217,12 @@ impl TransactionSummary {
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(filters): Query<Filters>,
-    Query(dates): Query<Dates>,
+    Query(dates): Query<UncheckedDates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<TransactionPage>>, ApiError> {
     let cursor = query.parse_cursor()?;
     let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let filter = filters.resolve(&dates, &explorer);
+    let filter = filters.resolve(&dates.allow_reversed(), &explorer);
     let found = snapshot
         .list_txs(&filter, cursor, query.limit.unwrap_or(ROWS))
         .await

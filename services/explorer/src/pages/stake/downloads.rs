@@ -78,56 +78,27 @@ const OUTPUTS: Columns<'_, OwnedStake> = &[
     }),
 ];
 
-/// `GET /validator/{validator}/{list}.csv`.
-pub(crate) async fn validator_table(
+/// `GET /validator/{validator}/{list}.csv` and `/owner/{owner}/{list}.csv`.
+pub(crate) async fn staker_table(
     State(explorer): State<Explorer>,
     visit: Visit,
     Path((key, file)): Path<(String, String)>,
     PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    respond(
-        &explorer,
-        &visit,
-        key.parse().ok().map(Staker::Validator),
-        &file,
-        &dates,
-    )
-    .await
-}
-
-/// `GET /owner/{owner}/{list}.csv`.
-pub(crate) async fn owner_table(
-    State(explorer): State<Explorer>,
-    visit: Visit,
-    Path((key, file)): Path<(String, String)>,
-    PageQuery(dates): PageQuery<Dates>,
-) -> Response {
-    respond(
-        &explorer,
-        &visit,
-        key.parse().ok().map(Staker::Owner),
-        &file,
-        &dates,
-    )
-    .await
-}
-
-async fn respond(
-    explorer: &Explorer,
-    visit: &Visit,
-    staker: Option<Staker>,
-    file: &str,
-    dates: &Dates,
-) -> Response {
+    let staker = if visit.path.starts_with("/owner/") {
+        key.parse().ok().map(Staker::Owner)
+    } else {
+        key.parse().ok().map(Staker::Validator)
+    };
     let t = visit.language.texts();
     let outcome = match staker.zip(file.strip_suffix(".csv")) {
-        Some((staker, list)) => Box::pin(write(explorer, staker, list, dates)).await,
+        Some((staker, list)) => Box::pin(write(&explorer, staker, list, &dates)).await,
         None => Ok(None),
     };
     match outcome {
         Ok(Some(response)) => response,
-        Ok(None) => not_found_page(explorer, visit, t.not_found, t.not_found_text),
-        Err(error) => history_error_page(explorer, visit, error),
+        Ok(None) => not_found_page(&explorer, &visit, t.not_found, t.not_found_text),
+        Err(error) => history_error_page(&explorer, &visit, error),
     }
 }
 
@@ -140,12 +111,9 @@ async fn write(
 ) -> Result<Option<Response>, HistoryError> {
     if let (Staker::Validator(key), "commissions") = (staker, list) {
         let rules = commission_rules(explorer).await?;
-        let rows = explorer
-            .snapshot()
-            .await?
-            .reader
-            .commissions(key, rules)
-            .await?;
+        let mut snapshot = explorer.snapshot().await?;
+        let heights = dates.heights(&mut snapshot).await?;
+        let rows = snapshot.reader.commissions(key, rules, heights).await?;
         return Ok(Some(download(list, &rows, COMMISSIONS)));
     }
     let History {

@@ -124,7 +124,7 @@ impl Sections {
             }),
             json: match name {
                 // These show the present state, and take no period.
-                "outputs" | "delegators" | "commissions" => json,
+                "outputs" | "delegators" => json,
                 _ => self.dates.link(&json, &[], None),
             },
             table,

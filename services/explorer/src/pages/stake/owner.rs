@@ -17,7 +17,7 @@ use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
 use crate::pages::filter::Dates;
-use crate::pages::html::Html;
+use crate::pages::html::{self, Html};
 use crate::pages::page::{Page, Visit, respond};
 use crate::pages::parts::{Fact, rich};
 use crate::stake::{History, HistoryError, OwnerReport, add_histories, find_validators};
@@ -69,7 +69,7 @@ async fn load(
 ) -> Result<OwnerView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Owner(owner));
     let validators = current_validators(explorer).await;
-    let (mut history, report) = History::of_owner(explorer, owner).await?;
+    let (mut history, report) = History::of_owner(explorer, owner, &dates).await?;
     let (mut sections, tables) = (
         Sections::new(staker, query, dates, t),
         Tables::new(explorer, t),
@@ -104,6 +104,12 @@ impl OwnerView {
         let t = visit.language.texts();
         let (words, totals) = (&t.staking, report.totals);
         let title = report.name.unwrap_or_else(|| words.owner.to_owned());
+        let of_period = report.period.into_iter().flat_map(|sums| {
+            [
+                rich(t.lists.earned_in_period, html::amount(sums.rewards_sat)),
+                rich(t.lists.lost_in_period, html::amount(sums.slashed_sat)),
+            ]
+        });
         Self {
             is_overview: sections.is_overview(),
             page: Page::new(explorer, visit, title.clone())
@@ -129,6 +135,7 @@ impl OwnerView {
                     .accrued_sat
                     .map(|sat| rich(words.accrued, amount(sat))),
             )
+            .chain(of_period)
             .collect(),
             sections: sections.rendered,
         }

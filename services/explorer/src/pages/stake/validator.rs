@@ -131,7 +131,7 @@ async fn load(
         sections.add("delegators", tables.delegators(page));
     }
     if sections.shows("commissions") {
-        let page = sections.cut(reader.commissions(delegate, rules).await?);
+        let page = sections.cut(reader.commissions(delegate, rules, window.heights).await?);
         sections.add(
             "commissions",
             tables.commissions(page, history.snapshot.tip.height),

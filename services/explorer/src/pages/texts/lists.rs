@@ -7,6 +7,10 @@ catalogue! {
     record: "Record", "记录";
     from_date: "From (UTC)", "起始日期 (UTC)";
     to_date: "To (UTC)", "截止日期 (UTC)";
+    reversed_period: "The period ends before it begins.", "截止日期早于起始日期。";
+    empty_period: "Nothing in this period.", "此期间没有记录。";
+    earned_in_period: "Earned in this period", "期间收益";
+    lost_in_period: "Slashed in this period", "期间罚没";
     sender: "From", "付款方";
     recipient: "Amount and recipient", "金额与收款方";
     no_match: "No transactions match these filters.", "没有符合筛选条件的交易。";

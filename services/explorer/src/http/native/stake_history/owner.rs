@@ -11,7 +11,7 @@ use super::{DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, Stak
 use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::pages::Dates;
+use crate::pages::{Dates, Renamed};
 use crate::stake::{History, HistoryError, OwnerReport};
 
 /// Get an owner of stake
@@ -19,14 +19,15 @@ use crate::stake::{History, HistoryError, OwnerReport};
 /// The sums of its confirmed stake, rewards and losses; zero for an unknown owner.
 #[utoipa::path(
     get, path = "/v1/owners/{owner}", operation_id = "getOwner", tag = "synod",
-    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6")),
+    params(("owner" = KeyHashHex, Path, description = "The HASH160 of the owner's key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), Renamed<Dates>),
     responses((status = 200, description = "The owner.", body = OwnerReport), StakeProblem),
 )]
 pub(crate) async fn show(
     State(explorer): State<Explorer>,
     Path(owner): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
 ) -> Result<Json<OwnerReport>, ApiError> {
-    Ok(Json(History::of_owner(&explorer, owner).await?.1))
+    Ok(Json(History::of_owner(&explorer, owner, &dates).await?.1))
 }
 
 /// List an owner's stake

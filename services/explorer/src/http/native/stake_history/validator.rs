@@ -14,7 +14,7 @@ use super::{
 use crate::http::native::stake::StakeProblem;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
-use crate::pages::Dates;
+use crate::pages::{Dates, Renamed};
 use crate::stake::{History, HistoryError, ValidatorReport, commission_rules};
 
 /// Get a validator
@@ -106,18 +106,23 @@ pub(crate) async fn income(
 /// Every rate that it has declared, with the block from which it applies. Newest first.
 #[utoipa::path(
     get, path = "/v1/validators/{validator}/commissions", operation_id = "listValidatorCommissions", tag = "synod",
-    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery),
+    params(("validator" = KeyHashHex, Path, description = "The HASH160 of the sealing key.", example = "751e76e8199196d454941c45d1b3a323f1433bd6"), PageQuery, Renamed<Dates>),
     responses((status = 200, description = "A page of the list.", body = CommissionPage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn commissions(
     State(explorer): State<Explorer>,
     Path(validator): Path<KeyHashHex>,
+    Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<CommissionPage>>, ApiError> {
     let rules = commission_rules(&explorer).await?;
     let mut history = History::open(&explorer).await?;
+    let heights = dates
+        .heights(&mut history.snapshot)
+        .await
+        .map_err(HistoryError::from)?;
     let reader = &mut history.snapshot.reader;
-    let found = reader.commissions(validator, rules).await;
+    let found = reader.commissions(validator, rules, heights).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, DEFAULT_LIMIT, |change| change.height)?;
     Ok(Json(page.into_body(|items| CommissionPage { items })))
