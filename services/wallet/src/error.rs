@@ -80,7 +80,7 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
         error,
         HotError::RequestFailed(_)
             | HotError::RequestInUse(_)
-            | HotError::Store(StoreError::PayoutsChanged)
+            | HotError::Store(StoreError::PayoutsChanged | StoreError::InUse)
             | HotError::Payout(
                 PayoutError::Batched(_)
                     | PayoutError::NotFailed(_)

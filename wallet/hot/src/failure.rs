@@ -26,7 +26,7 @@ pub fn failure(error: HotError) -> Failure {
             Failure::new(Exit::Internal, code, e)
         }
         HotError::Store(
-            e @ (StoreError::Reserved | StoreError::PayoutsChanged | StoreError::RequestIdTaken),
+            e @ (StoreError::InUse | StoreError::Reserved | StoreError::PayoutsChanged | StoreError::RequestIdTaken),
         ) => Failure::new(Exit::Refused, code, e),
         HotError::Store(e) => Failure::new(Exit::InvalidData, code, e),
         e @ HotError::Lock(_) => Failure::new(Exit::Internal, code, e),

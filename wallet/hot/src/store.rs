@@ -8,6 +8,7 @@ mod batch;
 mod change_set;
 mod checkpoint;
 mod conflicts;
+mod connect;
 mod consolidation;
 mod contracts;
 mod delivery;
@@ -47,10 +48,7 @@ use std::{
     time::Duration,
 };
 
-use sqlx::{
-    Connection, Row, SqliteConnection,
-    sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode},
-};
+use sqlx::{Connection, Row, SqliteConnection};
 use synod_service::atomic_file::private;
 use synod_wallet_core::{
     bitcoin::Txid,
@@ -84,9 +82,6 @@ const SYNC_TIME_INTERVAL: u32 = 60;
 /// How long an operation waits for the connection, and for another process's write.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
-const CHANNEL_CAPACITY: usize = 4096;
-
 /// Why a database operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
@@ -99,7 +94,7 @@ pub enum StoreError {
     /// A stored value cannot be what it must be.
     #[error("the wallet database is corrupt: table {table}, {what}")]
     Broken {
-        /// The CSV file.
+        /// The table.
         table: &'static str,
         /// The column or the fault.
         what: &'static str,
@@ -107,6 +102,11 @@ pub enum StoreError {
     /// The database belongs to other descriptors.
     #[error("the wallet database belongs to another wallet")]
     OtherWallet,
+    /// A migration is due, and another process has the database open.
+    #[error(
+        "the wallet database needs a migration, but another program has it open; stop or upgrade that program, such as the wallet service or `synod up`"
+    )]
+    InUse,
     /// A coin is held by another payment.
     #[error("a coin is held by another payment")]
     Reserved,
@@ -146,6 +146,7 @@ impl StoreError {
             Self::Schema(_) => "wallet-database-schema",
             Self::Broken { .. } => "wallet-database-broken",
             Self::OtherWallet => "wallet-database-mismatch",
+            Self::InUse => "wallet-in-use",
             Self::Reserved => "coin-reserved",
             Self::RequestIdTaken => "request-id-taken",
             Self::PayoutsChanged => "payouts-changed",
@@ -190,19 +191,7 @@ impl Store {
         descriptors: &Descriptors,
         birthday: u32,
     ) -> Result<Self, StoreError> {
-        let options = synod_schema::durable(SqliteConnectOptions::new())
-            .filename(path)
-            // The file is made below, once: a wallet that is renamed leaves no empty one behind.
-            .create_if_missing(false)
-            .journal_mode(SqliteJournalMode::Wal)
-            .auto_vacuum(SqliteAutoVacuum::None)
-            .foreign_keys(true)
-            .row_buffer_size(CHANNEL_CAPACITY)
-            .command_buffer_size(CHANNEL_CAPACITY)
-            .busy_timeout(BUSY_TIMEOUT);
-        make_private(path)?;
-        let mut connection = SqliteConnection::connect_with(&options).await?;
-        schema::SCHEMA.update(&mut connection).await?;
+        let connection = Box::pin(connect::connect(path)).await?;
         let store = Self {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),

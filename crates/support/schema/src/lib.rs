@@ -112,6 +112,17 @@ impl Schema {
         })
     }
 
+    /// Returns whether an earlier program wrote the database.
+    ///
+    /// # Errors
+    /// SQLite fails.
+    pub async fn is_outdated(
+        &self,
+        connection: &mut SqliteConnection,
+    ) -> Result<bool, SchemaError> {
+        Ok((1..self.newest()).contains(&applied(connection).await?))
+    }
+
     /// Applies the steps that a database lacks.
     ///
     /// # Errors

@@ -1,0 +1,113 @@
+//! Creates, opens and migrates a wallet's database file. The caller holds the wallet's lock file.
+
+use std::{
+    io::Write as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use sqlx::{
+    ConnectOptions as _, Connection as _, SqliteConnection,
+    sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous},
+};
+use synod_service::atomic_file::{AtomicFile, Mode};
+use tokio::{
+    sync::OnceCell,
+    time::{Instant, sleep},
+};
+
+use super::{BUSY_TIMEOUT, Store, StoreError, make_private, schema::SCHEMA};
+
+/// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
+const CHANNEL_CAPACITY: usize = 4096;
+
+/// How long a migration waits for other connections to close, such as that of a list of wallets.
+const MIGRATION_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Speed: a process runs the migrations for its first new database only, and copies the result.
+static EMPTY_DATABASE: OnceCell<Vec<u8>> = OnceCell::const_new();
+const TEMPORARY: &str = ".new";
+
+/// Connects to a database of the current schema.
+pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError> {
+    if !path.exists() {
+        create(path).await?;
+    }
+    let mut connection = options(path).connect().await?;
+    if SCHEMA.is_outdated(&mut connection).await? {
+        connection.close().await?;
+        wait_until_unused(path).await?;
+        connection = options(path).connect().await?;
+    }
+    SCHEMA.update(&mut connection).await?;
+    Ok(connection)
+}
+
+fn options(path: &Path) -> SqliteConnectOptions {
+    synod_schema::durable(SqliteConnectOptions::new())
+        .filename(path)
+        // A wallet that is renamed must leave no empty file behind.
+        .create_if_missing(false)
+        .journal_mode(SqliteJournalMode::Wal)
+        .auto_vacuum(SqliteAutoVacuum::None)
+        .foreign_keys(true)
+        .row_buffer_size(CHANNEL_CAPACITY)
+        .command_buffer_size(CHANNEL_CAPACITY)
+        .busy_timeout(BUSY_TIMEOUT)
+}
+
+async fn create(path: &Path) -> Result<(), StoreError> {
+    // Correctness: SQLite discards the journal of a deleted database only beside an empty file.
+    if with_suffix(path, "-wal").exists() || with_suffix(path, "-journal").exists() {
+        return make_private(path);
+    }
+    let (temporary, path) = (with_suffix(path, TEMPORARY), path.to_owned());
+    let bytes = EMPTY_DATABASE
+        .get_or_try_init(|| empty_database(&temporary))
+        .await?;
+    let written = tokio::task::spawn_blocking(move || {
+        let mut file = AtomicFile::create(&path, TEMPORARY, Mode::Private)?;
+        file.write_all(bytes)?;
+        file.commit_new()
+    });
+    let written = written.await.unwrap_or_else(|error| Err(error.into()));
+    Ok(written.map_err(sqlx::Error::Io)?)
+}
+
+async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
+    // A crash may have left one behind.
+    if temporary.exists() {
+        std::fs::remove_file(temporary).map_err(sqlx::Error::Io)?;
+    }
+    make_private(temporary)?;
+    let mut connection = options(temporary)
+        .synchronous(SqliteSynchronous::Off)
+        .connect()
+        .await?;
+    SCHEMA.update(&mut connection).await?;
+    // Closing would do the same, but ignore a full disk.
+    sqlx::query("PRAGMA wal_checkpoint")
+        .execute(&mut connection)
+        .await?;
+    connection.close().await?;
+    Ok(std::fs::read(temporary).map_err(sqlx::Error::Io)?)
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+/// A program of an earlier release that has the database open could not pay after a migration.
+async fn wait_until_unused(path: &Path) -> Result<(), StoreError> {
+    let deadline = Instant::now() + MIGRATION_TIMEOUT;
+    while !Store::merge_wal(path).await? {
+        if Instant::now() >= deadline {
+            return Err(StoreError::InUse);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
