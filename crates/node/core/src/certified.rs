@@ -20,7 +20,9 @@ pub enum NotCertified {
     )]
     NotMember(SealKey),
     /// Too few have signed.
-    #[error("the certificate has {found} signatures, but {needed} are required")]
+    #[error(
+        "the certificate has {found} signatures, but {needed} are required; if the members have changed, name those of this block with --member"
+    )]
     TooFew {
         /// The number of signatures.
         found: usize,

@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::{Read, stdin};
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use synod_api::HexBytes;
 use synod_api::node::{DecidedChange, FinalityProof, FullFinalityProof};
+use synod_api::problem::Problem;
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
 use synod_node_core::{TrustedMembers, check_certified};
@@ -47,7 +48,16 @@ pub(super) fn read_response(file: &Path, max_bytes: u64) -> Result<String> {
     };
     let mut text = String::new();
     input.take(max_bytes).read_to_string(&mut text)?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    let text = text.trim_start_matches('\u{feff}');
+    if let Ok(problem) = serde_json::from_str::<Problem>(text)
+        && problem.status >= 400
+    {
+        bail!(
+            "the response is an error, not a proof: {}",
+            problem.detail.escape_debug()
+        );
+    }
+    Ok(text.to_owned())
 }
 
 /// Returns the members that `--member` names instead of those of the spec.
