@@ -9,8 +9,8 @@ use axum::{
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
-use synod_api::{problem::code, wallet::SpendPreview};
-use synod_service::{ApiError, Json, extract::read_body};
+use synod_api::wallet::SpendPreview;
+use synod_service::{ApiError, Json, extract::read_body, refuse_dry_run};
 use synod_wallet_hot::hot::Order;
 use utoipa::{
     PartialSchema as _, ToSchema,
@@ -93,41 +93,9 @@ impl<S: Send + Sync> FromRequest<S> for SpendOptions {
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
         let (options, rest) = Self::take(request).await?;
         // Released callers may send any body, so other unknown fields stay ignored.
-        let rest = serde_json::from_slice(&read_body(rest).await?).unwrap_or_default();
-        if has_similar_field(&rest) {
-            return Err(refusal(
-                "The field must be spelled `dry_run` and be at the top level of the body.",
-            ));
-        }
+        let detail = "The field must be spelled `dry_run` and be at the top level of the body.";
+        refuse_dry_run(&read_body(rest).await?, detail)?;
         Ok(options)
-    }
-}
-
-fn has_similar_field(value: &Value) -> bool {
-    value
-        .as_object()
-        .into_iter()
-        .flatten()
-        .any(|(name, inner)| {
-            name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun") || has_similar_field(inner)
-        })
-}
-
-fn refusal(detail: &str) -> ApiError {
-    ApiError::unprocessable(code::BAD_BODY, detail).with("field", FIELD)
-}
-
-/// Refuses `dry_run` on a route that reads no body and would otherwise take effect.
-pub(crate) struct NoDryRun;
-
-impl<S: Send + Sync> FromRequest<S> for NoDryRun {
-    type Rejection = ApiError;
-
-    async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
-        if SpendOptions::from_request(request, state).await?.dry_run {
-            return Err(refusal("This route has no dry run."));
-        }
-        Ok(Self)
     }
 }
 

@@ -5,7 +5,7 @@ import uuid
 
 import pytest
 from api_client import mismatches
-from network import ROOT, SOMEBODY
+from network import ROOT, SOMEBODY, bearer, request
 from synod_client import WALLET_PASSPHRASE, ControlError, Network
 
 COIN = 100_000_000
@@ -141,3 +141,16 @@ def test_a_repeated_request_may_add_the_default(network):
     wallet = network.create_wallet("repeats", COIN)
     first = wallet.call("POST", "/psbts", PAYMENT, "once")
     assert wallet.call("POST", "/psbts", PAYMENT | {"dry_run": False}, "once") == first
+
+
+@pytest.mark.parametrize("body", [{"dry_run": True}, {"dryRun": "yes"}, "dry_run=true"])
+def test_no_service_ignores_a_dry_run_of_a_write_without_a_body(network, body):
+    for service, path in [
+        (network.endpoints["nodes"][0], f"/dev/v1/mempool/{'1' * 64}"),
+        (network.endpoints["control"], "/control/v1/snapshots/missing"),
+        (network.endpoints["wallet"], "/v1/wallets/alice/webhooks/1"),
+    ]:
+        url, headers = service["url"] + path, bearer(service["token"])
+        refused = request("DELETE", url, body, headers)
+        assert (refused.status, refused.json.get("field")) == (422, "dry_run")
+        assert request("DELETE", url, {"dry_run": False}, headers).status == request("DELETE", url, None, headers).status != 422

@@ -21,7 +21,7 @@ pub struct ErasedHandler<S: 'static> {
 }
 
 impl<S> ErasedHandler<S> {
-    /// For `routes!`: checks queries. The rules are built for the first request that has one.
+    /// For `routes!`: checks queries. The rules are built for the first request that has one or writes.
     #[doc(hidden)]
     #[must_use]
     pub fn checking(mut self, rules: &'static LazyLock<QueryRules>) -> Self {
@@ -42,7 +42,8 @@ impl<S: Send> Handler<(), S> for ErasedHandler<S> {
     type Future = ResponseFuture;
 
     fn call(self, request: Request, state: S) -> ResponseFuture {
-        let Some(rules) = self.rules.filter(|_| request.uri().query().is_some()) else {
+        let needs_check = request.uri().query().is_some() || !request.method().is_safe();
+        let Some(rules) = self.rules.filter(|_| needs_check) else {
             return (self.call)(request, state);
         };
         Box::pin(async move {

@@ -1,11 +1,15 @@
 //! Checks the names in a request's query against its OpenAPI operation (docs/api.md, "Query parameters").
 
+mod dry_run;
 mod rules;
 
+use axum::body::Bytes;
 use axum::extract::{Query, Request};
 use axum::http::{HeaderMap, HeaderValue, Uri};
 use serde_json::Value;
 
+pub use self::dry_run::refuse_dry_run;
+use self::dry_run::{DRY_RUN, is_dry_run};
 use self::rules::Handling;
 pub use self::rules::QueryRules;
 use crate::ApiError;
@@ -17,12 +21,6 @@ pub(crate) const IGNORED: &str = "ignored-parameters";
 const MAX_IGNORED: usize = 16;
 /// The most bytes of a name in that header; a longer one is cut.
 const MAX_NAME_BYTES: usize = 64;
-const DRY_RUN: &str = "dry_run";
-
-/// Returns whether a name is a spelling of `dry_run`, which no write ignores, even if its body has no such field.
-fn is_dry_run(name: &str) -> bool {
-    name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun")
-}
 
 /// One parameter of a query.
 struct Parameter<'a> {
@@ -40,6 +38,11 @@ impl QueryRules {
     ) -> Result<(Request, Option<HeaderValue>), ApiError> {
         if self.handling == Handling::Unchecked {
             return Ok((request, None));
+        }
+        if !self.has_body && !request.method().is_safe() {
+            let bytes;
+            (request, bytes) = buffer(request).await?;
+            refuse_dry_run(&bytes, "This route has no dry run.")?;
         }
         let uri = request.uri().clone();
         let mut given = parse(&uri)?;
@@ -92,8 +95,7 @@ impl QueryRules {
         if fields.is_empty() {
             return Ok(request);
         }
-        let (parts, body) = request.into_parts();
-        let bytes = read_body(Request::from_parts(parts.clone(), body)).await?;
+        let (request, bytes) = buffer(request).await?;
         let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         for Parameter { name, value, .. } in fields {
             let pointers = self.fields.get(name);
@@ -106,7 +108,7 @@ impl QueryRules {
                 return Err(pointers.map_or_else(|| self.unknown(name), |_| misplaced(name)));
             }
         }
-        Ok(Request::from_parts(parts, bytes.into()))
+        Ok(request)
     }
 
     fn unknown(&self, name: &str) -> ApiError {
@@ -119,6 +121,13 @@ impl QueryRules {
             .with("field", name)
             .with_hint(hint)
     }
+}
+
+/// Reads the body, and leaves it in the request.
+async fn buffer(request: Request) -> Result<(Request, Bytes), ApiError> {
+    let (parts, body) = request.into_parts();
+    let bytes = read_body(Request::from_parts(parts.clone(), body)).await?;
+    Ok((Request::from_parts(parts, bytes.clone().into()), bytes))
 }
 
 fn misplaced(name: &str) -> ApiError {

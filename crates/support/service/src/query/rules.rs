@@ -57,6 +57,7 @@ pub struct QueryRules {
     pub(super) parameters: BTreeMap<String, Vec<Value>>,
     /// Other names of its parameters, each with the operation's own.
     pub(super) synonyms: Vec<(&'static str, &'static str)>,
+    pub(super) has_body: bool,
     /// The JSON pointers to the fields of its body, by name, the outermost first.
     pub(super) fields: BTreeMap<String, Vec<String>>,
 }
@@ -77,6 +78,7 @@ impl QueryRules {
             ),
             parameters: BTreeMap::new(),
             synonyms: Vec::new(),
+            has_body: operation.request_body.is_some(),
             fields: BTreeMap::new(),
         };
         for parameter in items(&json!(operation.parameters)).filter(|it| it["in"] == "query") {

@@ -4,7 +4,7 @@ use axum::{extract::State, http::StatusCode};
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::hot::ConsolidationRun;
 
-use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Abandon the PSBTs of consolidations
 ///
@@ -24,7 +24,6 @@ use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem}
 pub(crate) async fn release(
     State(state): State<AppState>,
     Path(name): Path<String>,
-    _: NoDryRun,
 ) -> Result<StatusCode, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     ConsolidationRun::release_all(wallet.hot())

@@ -5,7 +5,7 @@ use synod_api::HashHex;
 use synod_service::{ApiError, Path};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
 
-use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Abandon an unsent payment
 ///
@@ -30,7 +30,6 @@ use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem}
 pub(crate) async fn give_up(
     State(state): State<AppState>,
     Path((name, txid)): Path<(String, HashHex)>,
-    _: NoDryRun,
 ) -> Result<StatusCode, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let txid = Txid::from_byte_array(txid.to_internal());

@@ -6,9 +6,7 @@ use synod_service::{ApiError, Json};
 use tokio::time::timeout_at;
 
 use super::path::PayoutPath;
-use crate::{
-    AppState, bodies::broadcast_deadline, dry_run::NoDryRun, error::of_hot, problems::WalletProblem,
-};
+use crate::{AppState, bodies::broadcast_deadline, error::of_hot, problems::WalletProblem};
 
 /// Cancel a payout
 ///
@@ -32,7 +30,6 @@ use crate::{
 pub(crate) async fn cancel(
     State(state): State<AppState>,
     PayoutPath { name, id }: PayoutPath,
-    _: NoDryRun,
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let explorer = state.wallets.explorer();

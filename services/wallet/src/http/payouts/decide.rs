@@ -5,7 +5,7 @@ use synod_api::wallet::Payout;
 use synod_service::{ApiError, Json};
 
 use super::path::PayoutPath;
-use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Approve a payout
 ///
@@ -29,7 +29,6 @@ use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem}
 pub(crate) async fn approve(
     State(state): State<AppState>,
     path: PayoutPath,
-    _: NoDryRun,
 ) -> Result<Json<Payout>, ApiError> {
     decide(&state, path, true).await
 }
@@ -55,7 +54,6 @@ pub(crate) async fn approve(
 pub(crate) async fn reject(
     State(state): State<AppState>,
     path: PayoutPath,
-    _: NoDryRun,
 ) -> Result<Json<Payout>, ApiError> {
     decide(&state, path, false).await
 }

@@ -3,7 +3,7 @@
 use axum::{extract::State, http::StatusCode};
 use synod_service::{ApiError, Path};
 
-use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem};
+use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Abandon an unsigned PSBT
 ///
@@ -26,7 +26,6 @@ use crate::{AppState, dry_run::NoDryRun, error::of_hot, problems::WalletProblem}
 pub(crate) async fn release(
     State(state): State<AppState>,
     Path((name, payment)): Path<(String, i64)>,
-    _: NoDryRun,
 ) -> Result<StatusCode, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.hot().release(payment).await.map_err(of_hot)?;

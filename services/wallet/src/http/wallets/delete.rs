@@ -5,7 +5,7 @@ use serde::Deserialize;
 use synod_service::{ApiError, Path, Query};
 use utoipa::IntoParams;
 
-use crate::{AppState, dry_run::NoDryRun, problems::WalletProblem};
+use crate::{AppState, problems::WalletProblem};
 
 /// Whether a loss is accepted.
 #[derive(Debug, Clone, Copy, Default, Deserialize, IntoParams)]
@@ -36,7 +36,6 @@ pub(crate) async fn delete(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<Confirmation>,
-    _: NoDryRun,
 ) -> Result<StatusCode, ApiError> {
     state.wallets.delete(&name, query.confirmed).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -1,0 +1,34 @@
+//! No write ignores a request for a dry run, however it is spelled.
+
+use serde_json::Value;
+use synod_api::problem::code;
+
+use crate::ApiError;
+
+pub(super) const DRY_RUN: &str = "dry_run";
+
+pub(super) fn is_dry_run(name: &str) -> bool {
+    name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun")
+}
+
+fn asks_for_dry_run(body: &Value) -> bool {
+    let mut fields = body.as_object().into_iter().flatten();
+    fields.any(|(name, value)| {
+        (is_dry_run(name) && value.as_bool() != Some(false)) || asks_for_dry_run(value)
+    })
+}
+
+/// Checks a body that is otherwise ignored.
+///
+/// # Errors
+/// 422 with `detail` if it asks for a dry run, as JSON or as other text.
+pub fn refuse_dry_run(body: &[u8], detail: &str) -> Result<(), ApiError> {
+    let is_requested = match serde_json::from_slice(body) {
+        Ok(body) => asks_for_dry_run(&body),
+        Err(_) => String::from_utf8_lossy(body).contains(DRY_RUN),
+    };
+    if is_requested {
+        return Err(ApiError::unprocessable(code::BAD_BODY, detail).with("field", DRY_RUN));
+    }
+    Ok(())
+}
