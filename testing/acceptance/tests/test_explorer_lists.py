@@ -54,6 +54,7 @@ def test_blocks_and_miners_of_a_period(network, period):
 
 def test_a_number_in_from_is_a_height(network):
     assert column(network, "/blocks.csv?from=2", "height") == [2, 1, 0]
+    assert column(network, "/blocks.csv?from=2&to=2000", "height") == [2, 1, 0]
     assert fetch(network, "/blocks.csv?from=2040").text == fetch(network, "/blocks.csv").text
 
 

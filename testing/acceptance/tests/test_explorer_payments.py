@@ -65,13 +65,13 @@ def test_each_satoshi_of_a_replacement_counts_once(network, payments, replacemen
     assert settlements(network, txids) == expected
 
 
-@pytest.mark.parametrize("second_version", [[], [7001]])
-def test_another_version_of_a_payment_does_not_hide_it(network, second_version):
+@pytest.mark.parametrize(("amounts", "first", "second"), [([], max, min), ([7001], max, min), ([7000, 600], min, max)])
+def test_another_version_of_a_payment_does_not_hide_it(network, amounts, first, second):
     coins, txids = new_coins(network, 2), []
     for coin in coins:
-        # Ties are resolved by txid, so the second version gets the lower one.
-        txids.append(pay(network, [coin], [7000], max(range(1000, 1050), key=lambda fee: payment([coin], [7000], fee).txid()[::-1])))
-        pay(network, [coin], second_version, min(range(2000, 2050), key=lambda fee: payment([coin], second_version, fee).txid()[::-1]))
+        # Ties are resolved by txid, which a payer can choose.
+        txids.append(pay(network, [coin], [7000], first(range(1000, 1050), key=lambda fee: payment([coin], [7000], fee).txid()[::-1])))
+        pay(network, [coin], amounts, second(range(2000, 2050), key=lambda fee: payment([coin], amounts, fee).txid()[::-1]))
     pay(network, coins, [7000], 9000)
     network.control.mine(1)
     assert settlements(network, txids) == [("paid", 7000), ("unpaid", 0)]

@@ -15,7 +15,9 @@ struct BlockQuery {
     from: Option<String>,
     #[serde(default, deserialize_with = "unless_empty")]
     since: Option<DateBound>,
-    #[serde(default, alias = "to", deserialize_with = "unless_empty")]
+    #[serde(default, deserialize_with = "unless_empty")]
+    to: Option<String>,
+    #[serde(default, deserialize_with = "unless_empty")]
     until: Option<DateBound>,
 }
 
@@ -36,9 +38,11 @@ impl TryFrom<BlockQuery> for BlockFilter {
             .as_deref()
             .and_then(|text| text.parse::<u32>().ok());
         let date = query.from.filter(|_| highest.is_none());
+        // Releases ignored `to`, and beside a height a number is not meant as a year.
+        let to = query.to.filter(|text| text.parse::<u32>().is_err());
         let dates = Dates::try_from(UncheckedDates {
             from: query.since.or(date.map(DateBound::try_from).transpose()?),
-            to: query.until,
+            to: query.until.or(to.map(DateBound::try_from).transpose()?),
         })?;
         Ok(Self { highest, dates })
     }

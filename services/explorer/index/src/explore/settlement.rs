@@ -155,11 +155,19 @@ impl Account<'_> {
                 it.transaction.txid(),
             )
         });
+        // A rival is ahead if any version of it could win a tie.
+        let is_lower = |it: &Claim<'_>| it.transaction.txid() < own.transaction.txid();
+        let ahead: HashSet<OutPoint> = rivals
+            .iter()
+            .filter(|it| is_lower(it) && it.amounts().any(|sat| is_repeated(&sat)))
+            .flat_map(|it| coins(it.transaction))
+            .collect();
         let (mut spent, mut earlier, mut later) = (HashSet::new(), Vec::new(), Vec::new());
         for rival in &rivals {
             if coins(rival.transaction).all(|coin| !spent.contains(&coin)) {
                 spent.extend(coins(rival.transaction));
-                match rival.transaction.txid() < own.transaction.txid() {
+                match is_lower(rival) || coins(rival.transaction).any(|coin| ahead.contains(&coin))
+                {
                     true => earlier.extend(rival.amounts()),
                     false => later.extend(rival.amounts()),
                 }

@@ -55,7 +55,7 @@ pub(super) struct Sections {
     t: &'static Texts,
     path: String,
     list: Option<String>,
-    dates: Dates,
+    pub(super) dates: Dates,
     pub(super) json: String,
     pub(super) window: Window,
     pub(super) rendered: Vec<Html>,

@@ -114,7 +114,7 @@ impl OwnerView {
             is_overview: sections.is_overview(),
             page: Page::new(explorer, visit, title.clone())
                 .in_section("validators")
-                .api(sections.json),
+                .api(sections.dates.link(&sections.json, &[], None)),
             title,
             owner: report.owner,
             stake: vec![
