@@ -132,11 +132,11 @@ impl StoreError {
     pub(crate) fn may_have_committed(&self) -> bool {
         const SQLITE_IOERR: u32 = 10;
         const SQLITE_IOERR_WRITE: u32 = 778;
-        let Self::Sql(sqlx::Error::Database(error)) = self else {
+        let Self::Sql(error) = self else {
             return false;
         };
-        let code = error.code().and_then(|code| code.parse::<u32>().ok());
-        code.is_some_and(|code| code & 0xff == SQLITE_IOERR && code != SQLITE_IOERR_WRITE)
+        result_code(error)
+            .is_some_and(|code| code & 0xff == SQLITE_IOERR && code != SQLITE_IOERR_WRITE)
     }
 
     /// Returns the stable code of the error.
@@ -154,6 +154,11 @@ impl StoreError {
             Self::Wallet(e) => e.code(),
         }
     }
+}
+
+/// Returns SQLite's extended result code.
+fn result_code(error: &sqlx::Error) -> Option<u32> {
+    error.as_database_error()?.code()?.parse().ok()
 }
 
 /// What a sync has found out about the wallet's own spends.

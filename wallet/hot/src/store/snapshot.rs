@@ -4,7 +4,9 @@ use std::{path::Path, time::Duration};
 
 use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
 
-use super::{Store, StoreError, make_private};
+use super::{Store, StoreError, make_private, result_code};
+
+const SQLITE_BUSY: u32 = 5;
 
 impl Store {
     /// Returns a snapshot of the database as the bytes of one file, which is written at `temporary` and removed again.
@@ -40,8 +42,9 @@ impl Store {
         let mode = mode.fetch_one(&mut connection).await;
         let is_settled = match mode {
             Ok(row) => row.try_get::<String, _>(0)? == "delete",
-            // The only thing that this statement can find is a lock.
-            Err(sqlx::Error::Database(_)) => false,
+            Err(error) if result_code(&error).is_some_and(|code| code & 0xff == SQLITE_BUSY) => {
+                false
+            }
             Err(error) => return Err(error.into()),
         };
         connection.close().await?;
