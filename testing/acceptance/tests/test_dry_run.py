@@ -143,7 +143,7 @@ def test_a_repeated_request_may_add_the_default(network):
     assert wallet.call("POST", "/psbts", PAYMENT | {"dry_run": False}, "once") == first
 
 
-@pytest.mark.parametrize("body", [{"dry_run": True}, {"dryRun": "yes"}, "dry_run=true"])
+@pytest.mark.parametrize("body", [{"dry_run": True}, {"dryRun": "yes"}, "dry-run=true"])
 def test_no_service_ignores_a_dry_run_of_a_write_without_a_body(network, body):
     for service, path in [
         (network.endpoints["nodes"][0], f"/dev/v1/mempool/{'1' * 64}"),

@@ -3,7 +3,7 @@
 mod dry_run;
 mod rules;
 
-use axum::body::Bytes;
+use axum::body::{Bytes, HttpBody as _};
 use axum::extract::{Query, Request};
 use axum::http::{HeaderMap, HeaderValue, Uri};
 use serde_json::Value;
@@ -39,7 +39,7 @@ impl QueryRules {
         if self.handling == Handling::Unchecked {
             return Ok((request, None));
         }
-        if !self.has_body && !request.method().is_safe() {
+        if !self.has_body && !request.method().is_safe() && !request.body().is_end_stream() {
             let bytes;
             (request, bytes) = buffer(request).await?;
             refuse_dry_run(&bytes, "This route has no dry run.")?;

@@ -24,8 +24,10 @@ fn asks_for_dry_run(body: &Value) -> bool {
 /// 422 with `detail` if it asks for a dry run, as JSON or as other text.
 pub fn refuse_dry_run(body: &[u8], detail: &str) -> Result<(), ApiError> {
     let is_requested = match serde_json::from_slice(body) {
-        Ok(body) => asks_for_dry_run(&body),
-        Err(_) => String::from_utf8_lossy(body).contains(DRY_RUN),
+        Ok(body @ Value::Object(_)) => asks_for_dry_run(&body),
+        _ => String::from_utf8_lossy(body)
+            .split(|it: char| !it.is_alphanumeric() && !"_-".contains(it))
+            .any(is_dry_run),
     };
     if is_requested {
         return Err(ApiError::unprocessable(code::BAD_BODY, detail).with("field", DRY_RUN));
