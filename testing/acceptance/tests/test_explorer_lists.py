@@ -96,3 +96,9 @@ def test_consensus_routes_say_why_they_have_nothing(network):
     ]:
         response = fetch(network, path)
         assert (response.status, reason in response.text) == (404, True), path
+
+
+def test_a_request_for_2020_returns_nothing_later(network):
+    assert column(network, "/blocks.csv?from=2020-01&to=2020", "height") == []
+    assert "Closing balance" in fetch(network, f"/address/{SOMEBODY}?until=2020").text
+    assert "2026-01-31" in fetch(network, "/blocks?since=31.12.2020").text

@@ -52,7 +52,7 @@ def pay(network, coins, amounts, fee_sat):
     ("payments", "replacement", "expected"),
     [
         ([[7000], [7000]], [7000], [("paid", 7000), ("unpaid", 0)]),
-        ([[3000], [4000]], [6000], [("paid", 4000), ("reduced", 2000)]),
+        ([[3000], [4000]], [6000], [("paid", 3000), ("reduced", 3000)]),
         ([[3000, 4000]], [7500], [("paid", 3000), ("paid", 4500)]),
         ([[7000]], [3000, 4000], [("paid", 7000)]),
     ],
@@ -77,11 +77,32 @@ def test_another_version_of_a_payment_does_not_hide_it(network, amounts, first, 
     assert settlements(network, txids) == [("paid", 7000), ("unpaid", 0)]
 
 
+@pytest.mark.parametrize(
+    ("payments", "later", "expected"),
+    [
+        ([7000, 7000], [([0], [4000, 4000]), ([1], [4000, 4000]), ([0, 1], [7500])], [("paid", 7000), ("reduced", 500)]),
+        ([7000, 7000, 7000], [([1, 2], [7000]), ([0, 1, 2], [7000, 7000])], [("paid", 7000), ("paid", 7000), ("unpaid", 0)]),
+        ([7000, 50_000], [([1], [5000]), ([0, 1], [12_000])], [("paid", 7000), ("reduced", 5000)]),
+        ([3000, 4000], [([0, 1], [7000]), ([0, 1], [7000])], [("paid", 3000), ("paid", 4000)]),
+        ([3000, 7000], [([0, 1], [7000])], [("paid", 7000), ("unpaid", 0)]),
+    ],
+)
+def test_separate_payments_add_up_to_their_last_replacement(network, payments, later, expected):
+    coins = new_coins(network, len(payments))
+    txids = [pay(network, [coin], [sat], 1000) for coin, sat in zip(coins, payments, strict=True)]
+    for step, (spent, amounts) in enumerate(later):
+        pay(network, [coins[index] for index in spent], amounts, 5000 * 2**step)
+    network.control.mine(1)
+    assert settlements(network, txids) == expected
+
+
 def test_the_heading_of_a_reduced_payment_says_so(network):
     coins = new_coins(network, 1)
     txid = pay(network, coins, [7000], 1000)
     pay(network, coins, [600], 9000)
-    assert "Replaced with a smaller amount" in get(f"{network.pages}/tx/{txid}").text
+    page = get(f"{network.pages}/tx/{txid}").text
+    assert "Replaced with a smaller amount" in page
+    assert page.partition('id="receipt"')[2].partition("</section>")[0].count("<s>") == 1
 
 
 def test_payments_of_stale_blocks_share_their_replacement_also_after_a_migration(tmp_path):

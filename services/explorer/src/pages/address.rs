@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::extract::Path;
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 use synod_explorer_index::ADDRESSES;
 use synod_explorer_index::explore::{ExploreError, ScriptUse, TxStatus};
@@ -17,6 +17,7 @@ use synod_script::{Address, Asm};
 use super::chart;
 use super::coins::{self, Coins};
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::filter::Dates;
 use super::html::{self, Html};
 use super::inputs_outputs::type_facts;
 use super::naming::Naming;
@@ -125,6 +126,7 @@ pub(crate) async fn address(
     visit: Visit,
     Path(text): Path<String>,
     PageQuery(cursor): PageQuery<Cursor>,
+    PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let t = visit.language.texts();
     let Ok(address) = Address::parse(&text, ADDRESSES) else {
@@ -133,6 +135,10 @@ pub(crate) async fn address(
     };
     let script = address.script_pubkey();
     let name = address.format(ADDRESSES);
+    if dates.is_given() {
+        let statement = dates.link("/statement", &[("address", Some(&name))], None);
+        return Redirect::to(&statement).into_response();
+    }
     let subject = Subject {
         key: script_key(&script),
         path: format!("/address/{name}"),

@@ -39,7 +39,10 @@ impl TryFrom<BlockQuery> for BlockFilter {
             .and_then(|text| text.parse::<u32>().ok());
         let date = query.from.filter(|_| highest.is_none());
         // Releases ignored `to`, and beside a height a number is not meant as a year.
-        let to = query.to.filter(|text| text.parse::<u32>().is_err());
+        let has_start = date.is_some() || query.since.is_some();
+        let to = query
+            .to
+            .filter(|text| has_start || text.parse::<u32>().is_err());
         let dates = Dates::try_from(UncheckedDates {
             from: query.since.or(date.map(DateBound::try_from).transpose()?),
             to: query.until.or(to.map(DateBound::try_from).transpose()?),

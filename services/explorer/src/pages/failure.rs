@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use serde::de::DeserializeOwned;
 use synod_explorer_index::explore::ExploreError;
 
-use super::filter::REVERSED;
+use super::filter::{NO_DATE, REVERSED};
 use super::page::{Page, Visit, respond};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
@@ -61,6 +61,9 @@ pub(super) fn error_page(
         StatusCode::SERVICE_UNAVAILABLE => (t.unavailable, t.unavailable_text.to_owned()),
         StatusCode::BAD_REQUEST if refusal.text.ends_with(REVERSED) => {
             (t.bad_request, t.lists.reversed_period.to_owned())
+        }
+        StatusCode::BAD_REQUEST if refusal.text.ends_with(NO_DATE) => {
+            (t.bad_request, t.lists.bad_date.to_owned())
         }
         StatusCode::BAD_REQUEST => (t.bad_request, t.bad_request_text.to_owned()),
         _ => (t.failed, t.failed_text.to_owned()),

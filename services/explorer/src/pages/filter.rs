@@ -20,6 +20,8 @@ use super::html::Html;
 use super::preferences::encode;
 use super::texts::Texts;
 
+pub(super) const NO_DATE: &str =
+    "expected a date such as 2026, 2026-01, 2026-01-31 or 2026-01-31T09:00:00Z";
 pub(super) const REVERSED: &str = "the period ends before it begins";
 
 /// A period; the whole chain by default.
@@ -105,8 +107,7 @@ impl TryFrom<String> for DateBound {
     type Error = &'static str;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
-        let seconds = parse_period(&text)
-            .ok_or("expected a date such as 2026, 2026-01, 2026-01-31 or 2026-01-31T09:00:00Z")?;
+        let seconds = parse_period(&text).ok_or(NO_DATE)?;
         Ok(Self { text, seconds })
     }
 }

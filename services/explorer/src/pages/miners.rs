@@ -88,7 +88,7 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period, dates: &Dates)
     let link = |path: &str| dates.link(path, &[("span", Some(period.name))], None);
     let page = MinersPage {
         page: Page::new(explorer, visit, t.miners)
-            .in_section("miners")
+            .in_section("blocks")
             .api(link("/v1/miners")),
         periods: period::links("/miners", period, t),
         form: dates.form("/miners", t),

@@ -19,6 +19,8 @@ struct Line {
     who: Html,
     amount: Html,
     is_change: bool,
+    /// Whether the payee does not get the amount.
+    is_short: bool,
     outcome: Option<Html>,
 }
 
@@ -65,7 +67,8 @@ pub(super) fn draw(
             who: holder(output, Some(is_coinbase), explorer, t),
             amount: html::amount(output.value.sat()),
             is_change,
-            outcome: is_gone(view).then(|| outcome(&settlement.outputs[vout], t)),
+            is_short: !is_change && settlement.outputs[vout].amount_sat < output.value.sat(),
+            outcome: (is_gone(view) && !is_change).then(|| outcome(&settlement.outputs[vout], t)),
         }
     };
     Html::of(&Receipt {

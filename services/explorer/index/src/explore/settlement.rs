@@ -1,13 +1,16 @@
 //! Whether the outputs of a replaced, dropped or disconnected transaction are paid by the transactions that won.
 
-use std::cmp::{Reverse, max_by_key};
-use std::collections::{BTreeMap, HashMap, HashSet};
+mod credit;
+
+use std::cmp::max_by_key;
+use std::collections::{HashMap, HashSet};
 
 use futures_util::future::BoxFuture;
 use serde::Serialize;
-use synod_primitives::{OutPoint, Transaction};
+use synod_primitives::{OutPoint, Transaction, TxOut};
 use utoipa::ToSchema;
 
+use self::credit::{Claim, credit_coins};
 use super::{ExploreError, TxStatus, TxView};
 use crate::snapshot::Snapshot;
 
@@ -104,128 +107,89 @@ fn divide<'v>(owed: &[i64], mut payments: Vec<Payment<'v>>) -> Vec<Option<Paymen
     shares
 }
 
-/// The outputs of a transaction to one script.
-struct Claim<'t> {
-    transaction: &'t Transaction,
-    vouts: Vec<usize>,
-}
-
-impl Claim<'_> {
-    fn amounts(&self) -> impl Iterator<Item = i64> {
-        let outputs = self.transaction.outputs();
-        self.vouts.iter().map(|&vout| outputs[vout].value.sat())
-    }
-}
-
-fn claims(transaction: &Transaction) -> HashMap<&[u8], Claim<'_>> {
-    let mut found = HashMap::new();
-    for (vout, output) in transaction.outputs().iter().enumerate() {
-        let claim = found
+/// The amounts that a transaction pays to each script, in the order of its outputs.
+fn amounts(transaction: &Transaction) -> HashMap<&[u8], Vec<i64>> {
+    let mut found: HashMap<_, Vec<_>> = HashMap::new();
+    for output in transaction.outputs() {
+        found
             .entry(output.script_pubkey.as_bytes())
-            .or_insert(Claim {
-                transaction,
-                vouts: Vec::new(),
-            });
-        claim.vouts.push(vout);
+            .or_default()
+            .push(output.value.sat());
     }
     found
 }
 
-/// What the winners pay to one script, and the other lost payments that it must cover.
-#[derive(Default)]
-struct Account<'t> {
-    payments: Vec<Payment<'t>>,
-    rivals: Vec<Claim<'t>>,
-}
-
-impl Account<'_> {
-    /// Settles each output of a claim. Of equal claims, the one with the lowest txid is paid first.
-    fn settle(self, own: &Claim<'_>) -> Vec<OutputSettlement> {
-        let Self {
-            mut payments,
-            mut rivals,
-        } = self;
-        payments.sort_by_key(|(sat, _)| *sat);
-        // Security: one version of each rival counts, the one that takes most. A cancellation must not hide the payment.
-        let is_repeated = |sat: &i64| payments.binary_search_by_key(sat, |it| it.0).is_ok();
-        rivals.sort_by_cached_key(|it| {
-            let repeated_sat: i64 = it.amounts().filter(is_repeated).sum();
-            (
-                Reverse((repeated_sat, it.amounts().sum::<i64>())),
-                it.transaction.txid(),
-            )
-        });
-        // A rival is ahead if any version of it could win a tie.
-        let is_lower = |it: &Claim<'_>| it.transaction.txid() < own.transaction.txid();
-        let ahead: HashSet<OutPoint> = rivals
-            .iter()
-            .filter(|it| is_lower(it) && it.amounts().any(|sat| is_repeated(&sat)))
-            .flat_map(|it| coins(it.transaction))
-            .collect();
-        let (mut spent, mut earlier, mut later) = (HashSet::new(), Vec::new(), Vec::new());
-        for rival in &rivals {
-            if coins(rival.transaction).all(|coin| !spent.contains(&coin)) {
-                spent.extend(coins(rival.transaction));
-                match is_lower(rival) || coins(rival.transaction).any(|coin| ahead.contains(&coin))
-                {
-                    true => earlier.extend(rival.amounts()),
-                    false => later.extend(rival.amounts()),
-                }
-            }
+/// Returns the part of each script's payments from `winner` that belongs to the coins of `own`, which is one of `replaced`.
+fn share_of<'w>(
+    own: &Transaction,
+    winner: &'w Transaction,
+    replaced: &[Transaction],
+) -> HashMap<&'w [u8], Vec<i64>> {
+    let spent: HashSet<OutPoint> = coins(winner).collect();
+    let shared = |it: &Transaction| Vec::from_iter(coins(it).filter(|coin| spent.contains(coin)));
+    let (own_coins, all_coins) = (shared(own), Vec::from_iter(replaced.iter().map(shared)));
+    let mut claims: HashMap<&[u8], Vec<Claim<'_>>> = HashMap::new();
+    for (transaction, coins) in replaced.iter().zip(&all_coins) {
+        let has_other_coins = coins.len() < transaction.inputs().len();
+        for (script, amounts) in amounts(transaction) {
+            claims.entry(script).or_default().push(Claim {
+                coins,
+                has_other_coins,
+                amounts,
+            });
         }
-        let first = earlier.len();
-        let owed = [earlier, own.amounts().collect(), later].concat();
-        own.amounts()
-            .zip(divide(&owed, payments).split_off(first))
-            .map(|(sat, share)| OutputSettlement::new(sat, share))
-            .collect()
     }
+    let mut paid = amounts(winner);
+    paid.retain(|script, outputs| {
+        let Some(claims) = claims.remove(script) else {
+            return false;
+        };
+        let credits = credit_coins(claims, outputs);
+        let share_sat: i64 = own_coins.iter().filter_map(|coin| credits.get(coin)).sum();
+        if share_sat == outputs.iter().sum::<i64>() {
+            return true;
+        }
+        *outputs = vec![share_sat];
+        share_sat > 0
+    });
+    paid
 }
 
-/// Security: one output of a winner must not settle two separate payments, so `lost` shares with its rivals.
 fn match_outputs(
     lost: &Transaction,
-    rivals: &[Transaction],
-    winners: &[TxView],
+    mut offered: HashMap<&[u8], Vec<Payment<'_>>>,
 ) -> Vec<OutputSettlement> {
-    let mut accounts: HashMap<&[u8], Account<'_>> = HashMap::new();
-    for winner in winners {
-        for output in winner.transaction.outputs() {
-            let account = accounts.entry(output.script_pubkey.as_bytes()).or_default();
-            account.payments.push((output.value.sat(), winner));
-        }
+    let mut shares = HashMap::new();
+    for (script, owed) in amounts(lost) {
+        let mut payments = offered.remove(script).unwrap_or_default();
+        payments.sort_by_key(|(sat, _)| *sat);
+        shares.insert(script, divide(&owed, payments).into_iter());
     }
-    for (script, claim) in rivals.iter().flat_map(claims) {
-        accounts.entry(script).or_default().rivals.push(claim);
-    }
-    let mut settled = BTreeMap::new();
-    for (script, own) in claims(lost) {
-        let outputs = accounts.remove(script).unwrap_or_default().settle(&own);
-        settled.extend(own.vouts.into_iter().zip(outputs));
-    }
-    settled.into_values().collect()
+    let settle = |output: &TxOut| {
+        let share = shares
+            .get_mut(output.script_pubkey.as_bytes())
+            .and_then(|it| it.next()?);
+        OutputSettlement::new(output.value.sat(), share)
+    };
+    lost.outputs().iter().map(settle).collect()
 }
 
 impl Snapshot {
-    /// Lists the separate payments that a transaction's winners also replaced, in the mempool or in stale blocks.
-    async fn replaced_together(
+    /// Lists what a transaction has replaced in the mempool or in stale blocks, by txid.
+    async fn replaced_through(
         &mut self,
-        lost: &Transaction,
-        winners: &[TxView],
+        winner: &Transaction,
     ) -> Result<Vec<Transaction>, ExploreError> {
-        let spent: HashSet<OutPoint> = coins(lost).collect();
-        let others: Vec<OutPoint> = winners
-            .iter()
-            .flat_map(|winner| coins(&winner.transaction))
-            .filter(|coin| !spent.contains(coin))
-            .collect();
-        let mut rivals = self.reader.stale_spenders(&others).await?;
-        for rival in self.reader.left_spenders(&others).await? {
-            let found = self.reader.left_transaction(rival.txid).await?;
-            rivals.extend(found.map(|(_, transaction, _)| transaction));
+        let spent: Vec<OutPoint> = coins(winner).collect();
+        let mut replaced = self.reader.stale_spenders(&spent).await?;
+        for left in self.reader.left_spenders(&spent).await? {
+            let found = self.reader.left_transaction(left.txid).await?;
+            replaced.extend(found.map(|(_, transaction, _)| transaction));
         }
-        rivals.retain(|rival| coins(rival).all(|coin| !spent.contains(&coin)));
-        Ok(rivals)
+        replaced.retain(|it| it.txid() != winner.txid());
+        replaced.sort_by_key(Transaction::txid);
+        replaced.dedup_by_key(|it| it.txid());
+        Ok(replaced)
     }
 
     /// Finds out which outputs of a transaction are paid.
@@ -260,10 +224,19 @@ impl Snapshot {
                     winners.push(winner);
                 }
             }
-            let rivals = self.replaced_together(&view.transaction, &winners).await?;
+            let mut offered: HashMap<_, Vec<_>> = HashMap::new();
+            for winner in &winners {
+                let replaced = self.replaced_through(&winner.transaction).await?;
+                for (script, share) in share_of(&view.transaction, &winner.transaction, &replaced) {
+                    offered
+                        .entry(script)
+                        .or_default()
+                        .extend(share.into_iter().map(|sat| (sat, winner)));
+                }
+            }
             Ok(Settlement {
                 is_replaced: !winners.is_empty(),
-                outputs: match_outputs(&view.transaction, &rivals, &winners),
+                outputs: match_outputs(&view.transaction, offered),
             })
         })
     }

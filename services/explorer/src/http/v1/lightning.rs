@@ -10,15 +10,19 @@ mod search;
 mod statistics;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use axum::extract::FromRequestParts;
+use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use synod_api::lightning::MAX_GRAPH_CHANNELS;
 use synod_explorer_index::lightning::Network;
 use synod_primitives::hex;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::http::reply::Refusal;
+use crate::http::reply::{Refusal, truncated_header};
 use crate::http::state::Explorer;
 
 /// The routes.
@@ -43,6 +47,18 @@ pub(super) fn routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(geolocation::at_provider))
         .routes(routes!(geolocation::on_map))
         .routes(routes!(geolocation::of_node_on_map))
+        .route_layer(middleware::from_fn(mark_truncated))
+}
+
+/// Set by [`Announced`] if the graph has reached its limit, so that any list or total may be incomplete.
+#[derive(Clone, Default)]
+struct IsTruncated(Arc<AtomicBool>);
+
+async fn mark_truncated(mut request: Request, next: Next) -> Response {
+    let flag = IsTruncated::default();
+    request.extensions_mut().insert(flag.clone());
+    let response = next.run(request).await;
+    (truncated_header(flag.0.load(Ordering::Relaxed)), response).into_response()
 }
 
 /// The network that a request is served from.
@@ -51,10 +67,16 @@ struct Announced(Arc<Network>);
 impl FromRequestParts<Explorer> for Announced {
     type Rejection = Refusal;
 
-    async fn from_request_parts(_: &mut Parts, explorer: &Explorer) -> Result<Self, Refusal> {
+    async fn from_request_parts(parts: &mut Parts, explorer: &Explorer) -> Result<Self, Refusal> {
         // The graph comes first, so that no reader of the index waits for the Lightning node.
         let graph = explorer.lightning.graph().await;
         let graph = graph.map_err(|error| Refusal::unavailable(error.to_string()))?;
+        if let Some(IsTruncated(flag)) = parts.extensions.get() {
+            flag.store(
+                graph.channels.len() >= MAX_GRAPH_CHANNELS,
+                Ordering::Relaxed,
+            );
+        }
         let mut snapshot = explorer.snapshot().await?;
         Ok(Self(
             explorer.lightning.network(graph, &mut snapshot).await?,

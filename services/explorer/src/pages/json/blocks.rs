@@ -217,7 +217,7 @@ impl<'e> Coinbases<'e> {
         PageQuery,
         Renamed<Dates>,
         ("from" = Option<String>, Query, description = "A number is the highest height to list. Any other value stands for `since`."),
-        ("to" = Option<String>, Query, description = "Another name of `until`."),
+        ("to" = Option<String>, Query, description = "Another name of `until`. A number is a year only if the period has a start."),
     ),
     responses((status = 200, description = "A page of blocks.", body = ChainBlockPage)),
 )]

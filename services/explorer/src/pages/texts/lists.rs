@@ -7,6 +7,7 @@ catalogue! {
     record: "Record", "记录";
     from_date: "From (UTC)", "起始日期 (UTC)";
     to_date: "To (UTC)", "截止日期 (UTC)";
+    bad_date: "Write a date as 2026, 2026-01 or 2026-01-31.", "日期请写作 2026、2026-01 或 2026-01-31。";
     reversed_period: "The period ends before it begins.", "截止日期早于起始日期。";
     empty_period: "Nothing in this period.", "此期间没有记录。";
     earned_in_period: "Earned in this period", "期间收益";

@@ -213,3 +213,21 @@ async fn there_are_no_accelerations_and_none_is_sold() {
     }
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn totals_of_a_graph_at_its_limit_are_marked() {
+    for (count, is_truncated) in [(9_999, false), (10_000, true)] {
+        let running = Channels::start().await;
+        if let Some(graph) = running.graph.lock().expect("no panic before").as_mut() {
+            let unfunded = graph.channels.pop().expect("a channel");
+            graph.channels.resize(count, unfunded);
+        }
+        let response = running
+            .explorer
+            .get("/api/v1/lightning/statistics/latest")
+            .await;
+        assert_eq!(response.status(), 200);
+        assert_eq!(response.headers().contains_key("x-truncated"), is_truncated);
+        running.explorer.stop().await.expect("a clean stop");
+    }
+}
