@@ -27,10 +27,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Speed: a process runs the migrations for its first new database only, and copies the result.
 static EMPTY_DATABASE: OnceCell<Vec<u8>> = OnceCell::const_new();
-const TEMPORARY: &str = ".new";
+const TEMPORARY: &str = ".empty";
 
 /// Connects to a database of the current schema.
 pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError> {
+    // A crash can leave this behind, even as a link to the database.
+    let leftover = with_suffix(path, TEMPORARY);
+    if leftover.exists() {
+        std::fs::remove_file(leftover).map_err(sqlx::Error::Io)?;
+    }
     if !path.exists() {
         create(path).await?;
     }
@@ -76,10 +81,6 @@ async fn create(path: &Path) -> Result<(), StoreError> {
 }
 
 async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
-    // A crash may have left one behind.
-    if temporary.exists() {
-        std::fs::remove_file(temporary).map_err(sqlx::Error::Io)?;
-    }
     make_private(temporary)?;
     let mut connection = options(temporary)
         .synchronous(SqliteSynchronous::Off)

@@ -412,10 +412,10 @@ async fn a_new_database_takes_nothing_from_files_that_a_crash_left() {
     let (directory, _first) = store().await;
     let file = |name: &str| directory.path().join(name);
     std::fs::copy(file("a.sqlite-wal"), file("b.sqlite-wal")).expect("copied");
-    std::fs::write(file("c.sqlite.new"), "cut off").expect("written");
+    std::fs::write(file("c.sqlite.empty"), "cut off").expect("written");
     for name in ["b.sqlite", "c.sqlite"] {
         let opened = Store::open(&file(name), &descriptors(2), 0).await;
         opened.expect("it is not the first wallet's");
     }
-    assert!(!file("c.sqlite.new").exists());
+    assert!(!file("c.sqlite.empty").exists());
 }
