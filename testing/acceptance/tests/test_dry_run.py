@@ -133,7 +133,7 @@ def test_a_route_without_other_fields_never_ignores_a_dry_run(network):
     ]:
         with pytest.raises(ControlError) as refused:
             wallet.call(method, path, body)
-        assert refused.value.code == "bad-body"
+        assert refused.value.code == "bad-request"
     assert wallet.call("POST", "/payout-queue/flush", {"reason": "ignored"})["payouts"] == [payout]
 
 
@@ -143,7 +143,7 @@ def test_a_repeated_request_may_add_the_default(network):
     assert wallet.call("POST", "/psbts", PAYMENT | {"dry_run": False}, "once") == first
 
 
-@pytest.mark.parametrize("body", [{"dry_run": True}, {"dryRun": "yes"}, "dry-run=true"])
+@pytest.mark.parametrize("body", [{"dry_run": True}, {"options": [{"dryRun": "yes"}]}, "dry-run=true"])
 def test_no_service_ignores_a_dry_run_of_a_write_without_a_body(network, body):
     for service, path in [
         (network.endpoints["nodes"][0], f"/dev/v1/mempool/{'1' * 64}"),
@@ -152,5 +152,12 @@ def test_no_service_ignores_a_dry_run_of_a_write_without_a_body(network, body):
     ]:
         url, headers = service["url"] + path, bearer(service["token"])
         refused = request("DELETE", url, body, headers)
-        assert (refused.status, refused.json.get("field")) == (422, "dry_run")
-        assert request("DELETE", url, {"dry_run": False}, headers).status == request("DELETE", url, None, headers).status != 422
+        assert (refused.status, refused.json.get("field")) == (400, "dry_run")
+        assert request("DELETE", url, {"dry_run": False}, headers).status == request("DELETE", url, None, headers).status != 400
+
+
+def test_a_body_that_allows_unknown_fields_does_not_ignore_a_dry_run(network):
+    control = network.endpoints["control"]
+    body = {"leaves": "1" * 64, "dry_run": True}
+    refused = request("POST", f"{control['url']}/control/v1/members/changes", body, bearer(control["token"]))
+    assert (refused.status, refused.json.get("field")) == (400, "dry_run")

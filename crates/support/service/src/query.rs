@@ -39,7 +39,7 @@ impl QueryRules {
         if self.handling == Handling::Unchecked {
             return Ok((request, None));
         }
-        if !self.has_body && !request.method().is_safe() && !request.body().is_end_stream() {
+        if self.ignores_dry_run && !request.method().is_safe() && !request.body().is_end_stream() {
             let bytes;
             (request, bytes) = buffer(request).await?;
             refuse_dry_run(&bytes, "This route has no dry run.")?;

@@ -54,7 +54,7 @@ pub(super) fn read_response(file: &Path, max_bytes: u64) -> Result<String> {
     {
         bail!(
             "the response is an error, not a proof: {}",
-            problem.detail.escape_debug()
+            problem.detail.replace(char::is_control, " ")
         );
     }
     Ok(text.to_owned())

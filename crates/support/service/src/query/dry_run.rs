@@ -1,7 +1,6 @@
 //! No write ignores a request for a dry run, however it is spelled.
 
 use serde_json::Value;
-use synod_api::problem::code;
 
 use crate::ApiError;
 
@@ -12,25 +11,28 @@ pub(super) fn is_dry_run(name: &str) -> bool {
 }
 
 fn asks_for_dry_run(body: &Value) -> bool {
+    if let Value::Array(items) = body {
+        return items.iter().any(asks_for_dry_run);
+    }
     let mut fields = body.as_object().into_iter().flatten();
     fields.any(|(name, value)| {
         (is_dry_run(name) && value.as_bool() != Some(false)) || asks_for_dry_run(value)
     })
 }
 
-/// Checks a body that is otherwise ignored.
+/// Checks a body whose unknown fields are otherwise ignored.
 ///
 /// # Errors
-/// 422 with `detail` if it asks for a dry run, as JSON or as other text.
+/// 400 with `detail` if it asks for a dry run, as JSON or as other text.
 pub fn refuse_dry_run(body: &[u8], detail: &str) -> Result<(), ApiError> {
     let is_requested = match serde_json::from_slice(body) {
-        Ok(body @ Value::Object(_)) => asks_for_dry_run(&body),
+        Ok(body @ (Value::Object(_) | Value::Array(_))) => asks_for_dry_run(&body),
         _ => String::from_utf8_lossy(body)
             .split(|it: char| !it.is_alphanumeric() && !"_-".contains(it))
             .any(is_dry_run),
     };
     if is_requested {
-        return Err(ApiError::unprocessable(code::BAD_BODY, detail).with("field", DRY_RUN));
+        return Err(ApiError::bad_request(detail).with("field", DRY_RUN));
     }
     Ok(())
 }

@@ -57,7 +57,8 @@ pub struct QueryRules {
     pub(super) parameters: BTreeMap<String, Vec<Value>>,
     /// Other names of its parameters, each with the operation's own.
     pub(super) synonyms: Vec<(&'static str, &'static str)>,
-    pub(super) has_body: bool,
+    /// Whether its handler would neither honor nor refuse `dry_run` in a body.
+    pub(super) ignores_dry_run: bool,
     /// The JSON pointers to the fields of its body, by name, the outermost first.
     pub(super) fields: BTreeMap<String, Vec<String>>,
 }
@@ -78,7 +79,7 @@ impl QueryRules {
             ),
             parameters: BTreeMap::new(),
             synonyms: Vec::new(),
-            has_body: operation.request_body.is_some(),
+            ignores_dry_run: operation.request_body.is_none(),
             fields: BTreeMap::new(),
         };
         for parameter in items(&json!(operation.parameters)).filter(|it| it["in"] == "query") {
@@ -99,6 +100,9 @@ impl QueryRules {
             rules
                 .fields
                 .insert(DRY_RUN.to_owned(), vec![format!("/{DRY_RUN}")]);
+            rules.ignores_dry_run = !parts(&body["schema"], &schemas).iter().any(|it| {
+                it["additionalProperties"] == false || it["properties"].get(DRY_RUN).is_some()
+            });
             rules.add_fields(&body["schema"], &schemas);
         }
         rules
