@@ -62,9 +62,10 @@ pub(super) fn error_page(
         StatusCode::BAD_REQUEST if refusal.text.ends_with(REVERSED) => {
             (t.bad_request, t.lists.reversed_period.to_owned())
         }
-        StatusCode::BAD_REQUEST if refusal.text.ends_with(NO_DATE) => {
-            (t.bad_request, t.lists.bad_date.to_owned())
-        }
+        StatusCode::BAD_REQUEST if refusal.text.ends_with(NO_DATE) => (
+            t.bad_request,
+            format!("{} {}", t.bad_request_text, t.lists.bad_date),
+        ),
         StatusCode::BAD_REQUEST => (t.bad_request, t.bad_request_text.to_owned()),
         _ => (t.failed, t.failed_text.to_owned()),
     };
