@@ -84,6 +84,8 @@ def test_another_version_of_a_payment_does_not_hide_it(network, amounts, first, 
         ([7000, 7000, 7000], [([1, 2], [7000]), ([0, 1, 2], [7000, 7000])], [("paid", 7000), ("paid", 7000), ("unpaid", 0)]),
         ([7000, 50_000], [([1], [5000]), ([0, 1], [12_000])], [("paid", 7000), ("reduced", 5000)]),
         ([3000, 4000], [([0, 1], [7000]), ([0, 1], [7000])], [("paid", 3000), ("paid", 4000)]),
+        ([3000, 4000], [([0, 1], [3000, 4000, 5000])], [("paid", 3000), ("paid", 4000)]),
+        ([3000, 7000], [([0], [3000, 1000]), ([0, 1], [3000, 7000])], [("paid", 3000), ("paid", 7000)]),
         ([3000, 7000], [([0, 1], [7000])], [("paid", 7000), ("unpaid", 0)]),
     ],
 )
@@ -94,6 +96,16 @@ def test_separate_payments_add_up_to_their_last_replacement(network, payments, l
         pay(network, [coins[index] for index in spent], amounts, 5000 * 2**step)
     network.control.mine(1)
     assert settlements(network, txids) == expected
+
+
+def test_a_merged_payment_is_paid_after_a_further_merge_and_a_fee_bump(network):
+    coins = new_coins(network, 3)
+    pay(network, coins[:1], [3000], 1000)
+    txids = [pay(network, coins[:2], [7000], 2000), *(pay(network, coins[2:], [5000], fee) for fee in (1000, 2000, 3000))]
+    for fee in (9000, 12_000):
+        pay(network, coins, [12_000], fee)
+    network.control.mine(1)
+    assert settlements(network, txids) == [("paid", 5000)] * 3 + [("paid", 7000)]
 
 
 def test_the_heading_of_a_reduced_payment_says_so(network):

@@ -139,7 +139,7 @@ fn share_of<'w>(
             });
         }
     }
-    let mut paid = amounts(winner);
+    let (mut paid, owed) = (amounts(winner), amounts(own));
     paid.retain(|script, outputs| {
         let Some(claims) = claims.remove(script) else {
             return false;
@@ -149,7 +149,11 @@ fn share_of<'w>(
         if share_sat == outputs.iter().sum::<i64>() {
             return true;
         }
-        *outputs = vec![share_sat];
+        // Outputs that are repeated exactly take none of the surplus.
+        let repeated = owed.get(script).filter(|owed| {
+            owed.iter().sum::<i64>() <= share_sat && owed.iter().all(|sat| outputs.contains(sat))
+        });
+        *outputs = repeated.cloned().unwrap_or_else(|| vec![share_sat]);
         share_sat > 0
     });
     paid

@@ -33,10 +33,10 @@ pub(super) fn credit_coins(mut claims: Vec<Claim<'_>>, outputs: &[i64]) -> HashM
             .coins
             .iter()
             .any(|coin| uses[coin].1 < claim.coins.len());
-        let is_exact = claim.amounts.iter().any(|sat| outputs.contains(sat));
+        let is_exact = claim.amounts.iter().all(|sat| outputs.contains(sat));
         let sum_sat: i64 = claim.amounts.iter().sum();
         (
-            is_merged,
+            is_merged.then_some(claim.coins.len()),
             !is_exact,
             claim.has_other_coins,
             claim.coins.len(),
