@@ -143,7 +143,19 @@ def test_a_repeated_request_may_add_the_default(network):
     assert wallet.call("POST", "/psbts", PAYMENT | {"dry_run": False}, "once") == first
 
 
-@pytest.mark.parametrize("body", [{"dry_run": True}, {"options": [{"dryRun": "yes"}]}, "dry-run=true"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be"])
+def test_a_flush_does_not_ignore_a_dry_run_that_windows_has_saved(network, encoding):
+    wallet = network.create_wallet(encoding, COIN)
+    wallet.configure_payouts(paused=True)
+    payout = wallet.create_payout(SOMEBODY, 5000)["id"]
+    service = network.endpoints["wallet"]
+    headers = bearer(service["token"]) | {"Content-Type": "application/json"}
+    url = f"{service['url']}/v1/wallets/{encoding}/payout-queue/flush"
+    assert request("POST", url, '{"dry_run": true}\r\n'.encode(encoding), headers).status == 400
+    assert wallet.call("GET", f"/payouts/{payout}")["state"] == "queued"
+
+
+@pytest.mark.parametrize("body", [{"dry_run": True}, {"dry run": True}, {"options": [{"dryRun": "yes"}]}, "dry-run=true"])
 def test_no_service_ignores_a_dry_run_of_a_write_without_a_body(network, body):
     for service, path in [
         (network.endpoints["nodes"][0], f"/dev/v1/mempool/{'1' * 64}"),

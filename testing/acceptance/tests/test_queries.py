@@ -56,6 +56,19 @@ def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
     assert network.explorer.mempool()["count"] == 0
 
 
+@pytest.mark.parametrize("name", ["amountSat", "AMOUNT-SAT", "recipients[]", "recipients[0][amount_sat]"])
+def test_a_field_is_recognized_in_other_spellings(network, name):
+    assert refused_field(send(network, f"POST wallet {ALICE}/payments?{name}=6000", PAYMENT | {"dry_run": True})) == name
+
+
+@pytest.mark.parametrize(("amounts", "status"), [((5000, 5000), 200), ((5000, 7000), 400), ((7000, 5000), 400)])
+def test_a_query_must_agree_with_every_recipient(network, amounts, status):
+    addresses = SOMEBODY, network.wallet("alice").call("POST", "/addresses", {})["address"]
+    recipients = [{"address": address, "amount_sat": amount} for address, amount in zip(addresses, amounts, strict=True)]
+    response = send(network, f"POST wallet {ALICE}/payments?amount_sat=5000", {"recipients": recipients, "dry_run": True})
+    assert response.status == status, response.text
+
+
 def test_a_query_that_agrees_with_the_body_is_only_reported(network):
     line = f"POST wallet {ALICE}/payments?label=a+b&fee_rate_sat_vb=2.0&dry_run=false&trace=1"
     body = PAYMENT | {"label": "a b", "fee_rate_sat_vb": 2}

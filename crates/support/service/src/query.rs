@@ -89,8 +89,7 @@ impl QueryRules {
         request: Request,
         unknown: &[Parameter<'_>],
     ) -> Result<Request, ApiError> {
-        let is_field =
-            |it: &&Parameter<'_>| is_dry_run(&it.name) || self.fields.contains_key(&it.name);
+        let is_field = |it: &&Parameter<'_>| is_dry_run(&it.name) || self.has_field(&it.name);
         let fields = Vec::from_iter(unknown.iter().filter(is_field));
         if fields.is_empty() {
             return Ok(request);
@@ -98,14 +97,15 @@ impl QueryRules {
         let (request, bytes) = buffer(request).await?;
         let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         for Parameter { name, value, .. } in fields {
-            let pointers = self.fields.get(name);
-            let sent = pointers
-                .into_iter()
-                .flatten()
-                .find_map(|it| body.pointer(it));
-            let sent = sent.or(is_dry_run(name).then_some(&Value::Bool(false)));
-            if !sent.is_some_and(|it| is_same(it, value)) {
-                return Err(pointers.map_or_else(|| self.unknown(name), |_| misplaced(name)));
+            let agrees = match self.field_values(name, &body) {
+                Some(sent) => sent.iter().all(|it| is_same(it, value)),
+                None => is_dry_run(name) && is_same(&Value::Bool(false), value),
+            };
+            if !agrees {
+                return Err(match self.has_field(name) {
+                    true => misplaced(name),
+                    false => self.unknown(name),
+                });
             }
         }
         Ok(request)
@@ -121,6 +121,12 @@ impl QueryRules {
             .with("field", name)
             .with_hint(hint)
     }
+}
+
+/// Returns what the spellings of a name have in common: `amountsat` for `amount_sat`, `amountSat` and `amount-sat[0]`.
+fn normalize(name: &str) -> String {
+    let name = name.split_once('[').map_or(name, |it| it.0);
+    name.replace(['_', '-', ' '], "").to_ascii_lowercase()
 }
 
 /// Reads the body, and leaves it in the request.

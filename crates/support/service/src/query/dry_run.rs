@@ -2,12 +2,13 @@
 
 use serde_json::Value;
 
+use super::normalize;
 use crate::ApiError;
 
 pub(super) const DRY_RUN: &str = "dry_run";
 
 pub(super) fn is_dry_run(name: &str) -> bool {
-    name.replace(['_', '-'], "").eq_ignore_ascii_case("dryrun")
+    normalize(name) == "dryrun"
 }
 
 fn asks_for_dry_run(body: &Value) -> bool {
@@ -27,7 +28,9 @@ fn asks_for_dry_run(body: &Value) -> bool {
 pub fn refuse_dry_run(body: &[u8], detail: &str) -> Result<(), ApiError> {
     let is_requested = match serde_json::from_slice(body) {
         Ok(body @ (Value::Object(_) | Value::Array(_))) => asks_for_dry_run(&body),
+        // Without its zero bytes, a name in UTF-16 is ASCII. Windows PowerShell saves files in that encoding.
         _ => String::from_utf8_lossy(body)
+            .replace('\0', "")
             .split(|it: char| !it.is_alphanumeric() && !"_-".contains(it))
             .any(is_dry_run),
     };

@@ -7,7 +7,7 @@ use utoipa::__dev::SchemaReferences;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::{RefOr, Schema};
 
-use super::DRY_RUN;
+use super::{DRY_RUN, normalize};
 
 /// The operations that are not strict.
 const EXEMPTIONS: &str = include_str!("../../../../../openapi/query-exemptions.txt");
@@ -59,8 +59,8 @@ pub struct QueryRules {
     pub(super) synonyms: Vec<(&'static str, &'static str)>,
     /// Whether its handler would neither honor nor refuse `dry_run` in a body.
     pub(super) ignores_dry_run: bool,
-    /// The JSON pointers to the fields of its body, by name, the outermost first.
-    pub(super) fields: BTreeMap<String, Vec<String>>,
+    /// The paths of the fields of its body, by normalized name, the outermost first. `*` selects all items of an array.
+    fields: BTreeMap<String, Vec<String>>,
 }
 
 impl QueryRules {
@@ -99,7 +99,7 @@ impl QueryRules {
         if let Some(body) = json!(operation.request_body)["content"].get("application/json") {
             rules
                 .fields
-                .insert(DRY_RUN.to_owned(), vec![format!("/{DRY_RUN}")]);
+                .insert(normalize(DRY_RUN), vec![format!("/{DRY_RUN}")]);
             rules.ignores_dry_run = !parts(&body["schema"], &schemas).iter().any(|it| {
                 it["additionalProperties"] == false || it["properties"].get(DRY_RUN).is_some()
             });
@@ -111,23 +111,36 @@ impl QueryRules {
     fn add_fields(&mut self, body: &Value, schemas: &Schemas) {
         let mut level = vec![(String::new(), body.clone())];
         for _ in 0..MAX_DEPTH {
-            for (pointer, schema) in std::mem::take(&mut level) {
+            for (path, schema) in std::mem::take(&mut level) {
                 for part in parts(&schema, schemas) {
                     level.extend(
                         part.get("items")
-                            .map(|it| (format!("{pointer}/0"), it.clone())),
+                            .map(|it| (format!("{path}/*"), it.clone())),
                     );
                     for (name, field) in part["properties"].as_object().into_iter().flatten() {
-                        let pointer = format!("{pointer}/{name}");
+                        let path = format!("{path}/{name}");
                         self.fields
-                            .entry(name.clone())
+                            .entry(normalize(name))
                             .or_default()
-                            .push(pointer.clone());
-                        level.push((pointer, field.clone()));
+                            .push(path.clone());
+                        level.push((path, field.clone()));
                     }
                 }
             }
         }
+    }
+
+    pub(super) fn has_field(&self, name: &str) -> bool {
+        self.fields.contains_key(&normalize(name))
+    }
+
+    /// Returns the values of the outermost field with this name that a body has.
+    pub(super) fn field_values<'a>(&self, name: &str, body: &'a Value) -> Option<Vec<&'a Value>> {
+        let paths = self.fields.get(&normalize(name))?;
+        paths
+            .iter()
+            .map(|it| select(body, it))
+            .find(|it| !it.is_empty())
     }
 
     /// Returns the operation's spelling of a filter's value.
@@ -144,6 +157,15 @@ type Schemas = Vec<(String, RefOr<Schema>)>;
 
 fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
+}
+
+fn select<'a>(body: &'a Value, path: &str) -> Vec<&'a Value> {
+    path.split('/')
+        .skip(1)
+        .fold(vec![body], |values, step| match step {
+            "*" => values.into_iter().flat_map(items).collect(),
+            name => values.into_iter().filter_map(|it| it.get(name)).collect(),
+        })
 }
 
 /// Returns a schema and those that it is composed of, with references resolved.
