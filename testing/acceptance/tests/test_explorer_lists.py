@@ -91,6 +91,7 @@ def test_consensus_routes_say_why_they_have_nothing(network):
         ("/v1/evidence", "has no stake"),
         ("/v1/finality", "never final"),
         ("/v1/members", "not permissioned"),
+        ("/validators.csv", "does not use stake"),
         (f"/statement?owner={KEY}", "does not use stake"),
         (f"/statement.csv?validator={KEY}", "does not use stake"),
     ]:

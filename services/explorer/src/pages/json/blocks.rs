@@ -216,7 +216,7 @@ impl<'e> Coinbases<'e> {
     params(
         PageQuery,
         Renamed<Dates>,
-        ("from" = Option<String>, Query, description = "A number is the highest height to list. Any other value stands for `since`."),
+        ("from" = Option<String>, Query, description = "A number is the highest height to list. Any other value is read as `since`."),
         ("to" = Option<String>, Query, description = "Another name of `until`. A number is a year only if the period has a start."),
     ),
     responses((status = 200, description = "A page of blocks.", body = ChainBlockPage)),

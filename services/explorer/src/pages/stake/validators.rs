@@ -242,7 +242,7 @@ pub(crate) async fn table(
 ) -> Response {
     match write_table(&explorer, query.sort).await {
         Ok(response) => response,
-        Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
+        Err(StakeError::NoStake) => respond(StatusCode::NOT_FOUND, &without(&explorer, &visit)),
         Err(StakeError::NodeUnreachable) => node_unreachable_page(&explorer, &visit),
     }
 }
