@@ -93,7 +93,8 @@ impl<S: Send + Sync> FromRequest<S> for SpendOptions {
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
         let (options, rest) = Self::take(request).await?;
         // Released callers may send any body, so other unknown fields stay ignored.
-        let detail = "The field must be spelled `dry_run` and be at the top level of the body.";
+        let detail =
+            "The field must be spelled `dry_run` and be at the top level of a JSON body in UTF-8.";
         refuse_dry_run(&read_body(rest).await?, detail)?;
         Ok(options)
     }

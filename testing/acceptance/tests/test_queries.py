@@ -56,9 +56,17 @@ def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
     assert network.explorer.mempool()["count"] == 0
 
 
-@pytest.mark.parametrize("name", ["amountSat", "AMOUNT-SAT", "recipients[]", "recipients[0][amount_sat]"])
+@pytest.mark.parametrize("name", ["amountSat", "AMOUNT-SAT", "recipients[]", "recipients[0][amount_sat]", "options[dry_run]"])
 def test_a_field_is_recognized_in_other_spellings(network, name):
     assert refused_field(send(network, f"POST wallet {ALICE}/payments?{name}=6000", PAYMENT | {"dry_run": True})) == name
+
+
+def test_other_spellings_may_agree_with_the_body(network):
+    preview = PAYMENT | {"dry_run": True}
+    [coin] = network.create_wallet("bob", 10**8).call("POST", "/payments", preview)["inputs"]
+    line = f"POST wallet /v1/wallets/bob/payments?recipients[0][amountSat]=5000&from[]={coin}"
+    response = send(network, line, preview | {"from": [coin]})
+    assert response.status == 200, response.text
 
 
 @pytest.mark.parametrize(("amounts", "status"), [((5000, 5000), 200), ((5000, 7000), 400), ((7000, 5000), 400)])

@@ -123,9 +123,12 @@ impl QueryRules {
     }
 }
 
-/// Returns what the spellings of a name have in common: `amountsat` for `amount_sat`, `amountSat` and `amount-sat[0]`.
+/// Returns what the spellings of a name have in common: `amountsat` for `amount_sat`, `amountSat` and `recipients[0][amount-sat]`.
 fn normalize(name: &str) -> String {
-    let name = name.split_once('[').map_or(name, |it| it.0);
+    let mut parts = name.rsplit(['[', ']']);
+    let name = parts
+        .find(|it| it.contains(char::is_alphabetic))
+        .unwrap_or(name);
     name.replace(['_', '-', ' '], "").to_ascii_lowercase()
 }
 
@@ -159,6 +162,7 @@ fn is_same(field: &Value, text: &str) -> bool {
     match field {
         Value::String(field) => field == text,
         Value::Number(field) => text.parse().ok() == field.as_f64(),
+        Value::Array(items) if items.len() == 1 && is_same(&items[0], text) => true,
         _ => serde_json::from_str::<Value>(text).is_ok_and(|it| it == *field),
     }
 }
