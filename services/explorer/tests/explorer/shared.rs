@@ -74,3 +74,32 @@ async fn what_one_explorer_writes_the_other_shows() {
     second.wait_tip(&other.tip().hash().to_string()).await;
     second.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn an_output_that_the_other_explorer_has_moved_can_be_spent() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(5, &p2wpkh(1));
+    let Some([(first_node, first), (second_node, second)]) = two(&chain).await else {
+        return;
+    };
+    let payment = pay(&[chain.coin(1)], &[(p2wpkh(2), 1_000)]);
+    chain.mine(p2wpkh(3), vec![payment.clone()]);
+    first_node.set_chain(chain.clone());
+    first.wait_tip(&chain.tip().hash().to_string()).await;
+
+    // Only the second one writes the reorganization, which confirms the payment a block later.
+    let mut other = chain.fork_at(5);
+    other.mine_many(1, &p2wpkh(4));
+    other.mine(p2wpkh(4), vec![payment.clone()]);
+    second_node.set_chain(other.clone());
+    second.wait_tip(&other.tip().hash().to_string()).await;
+    second.stop().await.expect("a clean stop");
+
+    let spend = pay(&[payment.outpoint(0)], &[(p2wpkh(5), 900)]);
+    other.mine(p2wpkh(4), vec![spend.clone()]);
+    first_node.set_chain(other.clone());
+    first.wait_tip(&other.tip().hash().to_string()).await;
+    let path = format!("/api/tx/{}/outspend/0", payment.txid());
+    assert_eq!(first.json(&path).await["txid"], spend.txid().to_string());
+    first.stop().await.expect("a clean stop");
+}

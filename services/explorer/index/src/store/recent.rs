@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use synod_primitives::OutPoint;
 
+use super::writer::Part;
 use super::{HashPrefix, TxNumber};
 
 /// Outputs of one of the two generations; both together take about 20 MB.
@@ -35,6 +36,8 @@ impl UnspentOutput {
 pub(super) struct RecentOutputs {
     young: HashMap<OutPoint, UnspentOutput>,
     old: HashMap<OutPoint, UnspentOutput>,
+    /// The parts of the index after this writer's last commit.
+    parts: Vec<Part>,
 }
 
 impl RecentOutputs {
@@ -58,6 +61,14 @@ impl RecentOutputs {
         }
     }
 
+    /// Correctness: another explorer's reorganization moves outputs, and so can a commit whose response was lost.
+    /// Every connected or disconnected block changes a part.
+    pub(super) fn clear_if_stale(&mut self, parts: &[Part]) {
+        if self.parts != parts {
+            self.clear();
+        }
+    }
+
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
@@ -73,10 +84,11 @@ pub(super) struct RecentChanges {
 }
 
 impl RecentChanges {
-    pub(super) fn apply(self, recent: &mut RecentOutputs) {
+    pub(super) fn apply(self, recent: &mut RecentOutputs, parts: Vec<Part>) {
         if self.is_reorganized {
             recent.clear();
         }
+        recent.parts = parts;
         for outpoint in &self.spent {
             recent.remove(outpoint);
         }

@@ -60,12 +60,12 @@ pub struct BlockEnd {
 }
 
 /// A partition of the index: a block range whose rows are stored together.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Part {
     pub(super) id: i64,
     /// The height of its last block.
     pub(super) last_height: u32,
-    /// Transactions that were written to it.
+    /// Transactions that were written to it, including those disconnected since.
     pub(super) tx_count: u32,
 }
 
@@ -222,9 +222,11 @@ impl Writer {
                 tx_count: number_column(row, "parts", "tx_count")?,
             })
         });
+        let parts: Vec<Part> = parts.collect::<Result<_, StoreError>>()?;
+        self.recent.clear_if_stale(&parts);
         Ok(WriteTx {
             tx,
-            parts: parts.collect::<Result<_, StoreError>>()?,
+            parts,
             part_transactions: self.part_transactions,
             recent: &mut self.recent,
             changes: RecentChanges::default(),
@@ -283,7 +285,7 @@ impl WriteTx<'_> {
     /// The database failed; nothing is changed then.
     pub(crate) fn commit(self) -> Result<(), StoreError> {
         self.tx.commit()?;
-        self.changes.apply(self.recent);
+        self.changes.apply(self.recent, self.parts);
         Ok(())
     }
 }
