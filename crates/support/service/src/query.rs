@@ -96,9 +96,10 @@ impl QueryRules {
         }
         let (request, bytes) = buffer(request).await?;
         let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        let sent = self.field_values(&body);
         for Parameter { name, value, .. } in fields {
-            let agrees = match self.field_values(name, &body) {
-                Some(sent) => sent.iter().all(|it| is_same(it, value)),
+            let agrees = match sent.get(normalize(name).as_str()) {
+                Some(values) => matches!(values[..], [only] if is_same(only, value)),
                 None => is_dry_run(name) && is_same(&Value::Bool(false), value),
             };
             if !agrees {

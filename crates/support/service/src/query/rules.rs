@@ -134,13 +134,15 @@ impl QueryRules {
         self.fields.contains_key(&normalize(name))
     }
 
-    /// Returns the values of the outermost field with this name that a body has.
-    pub(super) fn field_values<'a>(&self, name: &str, body: &'a Value) -> Option<Vec<&'a Value>> {
-        let paths = self.fields.get(&normalize(name))?;
-        paths
-            .iter()
-            .map(|it| select(body, it))
-            .find(|it| !it.is_empty())
+    /// Returns, by normalized name, the values of the outermost such field that a body has. Equal neighbors count once.
+    pub(super) fn field_values<'a>(&self, body: &'a Value) -> BTreeMap<&str, Vec<&'a Value>> {
+        let fields = self.fields.iter().filter_map(|(name, paths)| {
+            let mut selections = paths.iter().map(|it| select(body, it));
+            let mut values = selections.find(|it| !it.is_empty())?;
+            values.dedup();
+            Some((name.as_str(), values))
+        });
+        fields.collect()
     }
 
     /// Returns the operation's spelling of a filter's value.
