@@ -49,7 +49,9 @@ pub(crate) enum Adoption {
     Nothing,
     /// By blocks that follow on ours.
     Advanced,
-    /// To another branch, or by very many blocks.
+    /// To another branch, which lacks `depth` of our blocks.
+    Reorganized { fork_height: u32, depth: u32 },
+    /// By very many blocks, or by rebuilding it.
     Moved,
 }
 
@@ -129,7 +131,7 @@ impl Indexer {
         }
         let (known, mut view) = (self.tip(), PoolView::clone(&self.snapshots.pool()));
         let found = self.write(move |writer| {
-            let tx = writer.begin()?;
+            let mut tx = writer.begin()?;
             let Some(end) = End::of(&tx.blocks_down_from(u32::MAX, MEDIAN_SPAN)?) else {
                 return Ok(None);
             };
@@ -148,9 +150,20 @@ impl Indexer {
                     break;
                 }
             }
+            if let (Adoption::Moved, Some(known)) = (adoption, known)
+                && let Some(fork_height) = tx.fork_height(known)?
+                && fork_height < known.height
+            {
+                let depth = known.height - fork_height;
+                adoption = Adoption::Reorganized { fork_height, depth };
+            }
+            // Correctness: a rebuilt index can have the same parts with other blocks.
+            if adoption == Adoption::Moved {
+                tx.clear_cache();
+            }
             view.move_to(end.tip);
             view.finalize(tx.final_height()?);
-            view.delta.is_incomplete = adoption == Adoption::Moved;
+            view.delta.is_incomplete = adoption != Adoption::Advanced;
             Ok::<_, StoreError>(Some((end, view, adoption)))
         });
         let Some((end, view, adoption)) = found.await? else {

@@ -3,8 +3,8 @@
 use synod_primitives::{Block, BlockHash, OutPoint, Transaction, Txid, Work, sha256};
 
 use super::bulk::Bulk;
-use super::value::Value;
-use super::{HashPrefix, StoreError, TxNumber, WriteTx};
+use super::value::{Value, bytes_column};
+use super::{HashPrefix, StoreError, Tip, TxNumber, WriteTx};
 
 /// Transactions of stale blocks that are handed back at most, newest block first; the node's
 /// mempool reports the others.
@@ -67,6 +67,28 @@ impl WriteTx<'_> {
         let sql = "UPDATE parts SET last_height = $1 WHERE last_height > $1";
         self.tx.run(sql, &[fork.height.into()])?;
         Ok(handed_back)
+    }
+
+    /// Returns the last height that the branch of an earlier tip shares with the active chain, if the index has that branch.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub(crate) fn fork_height(&self, tip: Tip) -> Result<Option<u32>, StoreError> {
+        // In a header, the parent's hash follows the four bytes of the version.
+        let sql = "SELECT substr(raw, 5, 32) AS parent FROM stale_blocks WHERE hash = $1";
+        let mut hash = tip.hash;
+        for height in (0..=tip.height).rev() {
+            let active = self.blocks_down_from(height, 1)?;
+            if active.iter().any(|it| it.tip.hash == hash) {
+                return Ok(Some(height));
+            }
+            let parent = self.tx.first(sql, &[hash.as_bytes()[..].into()], |row| {
+                bytes_column(row, "stale_blocks", "parent")
+            })?;
+            let Some(parent) = parent else { break };
+            hash = BlockHash::from_bytes(parent);
+        }
+        Ok(None)
     }
 
     fn insert_reorg(&self, fork: &Fork) -> Result<i64, StoreError> {

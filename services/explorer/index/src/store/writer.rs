@@ -235,6 +235,11 @@ impl Writer {
 }
 
 impl WriteTx<'_> {
+    /// Drops the cached outputs.
+    pub(crate) fn clear_cache(&mut self) {
+        self.recent.clear();
+    }
+
     /// Returns whether other explorers write to the same index.
     pub(crate) fn is_shared(&self) -> bool {
         self.tx.is_shared()

@@ -26,6 +26,10 @@ impl Follower {
         match self.indexer.adopt().await? {
             Adoption::Nothing => {}
             Adoption::Advanced => self.announce(Step::Advanced),
+            Adoption::Reorganized { fork_height, depth } => {
+                self.is_pool_stale = true;
+                self.announce(Step::Reorganized { fork_height, depth });
+            }
             Adoption::Moved => {
                 self.is_pool_stale = true;
                 self.announce(Step::Advanced);
