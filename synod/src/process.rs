@@ -157,7 +157,8 @@ impl NetworkProcess {
     /// Connects to the process that runs the network of a data directory.
     ///
     /// # Errors
-    /// `NotFound` and `ConnectionRefused` where none runs; `PermissionDenied` where it is another user's.
+    /// `NotFound` and `ConnectionRefused` where none runs, and `ConnectionReset` if it has just exited;
+    /// `PermissionDenied` where it is another user's.
     pub(crate) async fn connect(data: &Path) -> io::Result<Self> {
         let (path, _folder) = socket_path(data)?;
         let stream = UnixStream::connect(path).await?;

@@ -370,7 +370,10 @@ pub(super) async fn connect(data: &Path) -> Result<NetworkProcess, Failure> {
     NetworkProcess::connect(data).await.map_err(|error| {
         let name = data.display();
         match error.kind() {
-            ErrorKind::NotFound | ErrorKind::ConnectionRefused | ErrorKind::NotADirectory => {
+            ErrorKind::NotFound
+            | ErrorKind::ConnectionRefused
+            | ErrorKind::ConnectionReset
+            | ErrorKind::NotADirectory => {
                 let message = format!("no network is running in {name}");
                 Failure::new(Exit::NotRunning, "not-running", message).hint(START_ONE)
             }
@@ -406,4 +409,27 @@ pub(super) fn read_all_endpoints(data: &Path) -> Result<AllEndpoints, Failure> {
 pub(super) fn unreadable(path: &Path, error: &io::Error) -> Failure {
     let message = format!("{} cannot be read: {error}", path.display());
     Failure::new(Exit::Internal, "unreadable", message)
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use std::os::unix::net::UnixListener;
+    use std::pin::pin;
+
+    use futures_util::FutureExt as _;
+
+    use super::*;
+    use crate::process::SOCKET_FILE;
+
+    #[tokio::test]
+    async fn a_network_that_exits_before_it_accepts_the_connection_is_not_running() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let listener = UnixListener::bind(folder.path().join(SOCKET_FILE)).expect("a socket");
+        let mut connecting = pin!(connect(folder.path()));
+        assert!(connecting.as_mut().now_or_never().is_none());
+        drop(listener);
+        let failure = connecting.await.err().expect("no connection");
+        assert_eq!(failure.exit(), Exit::NotRunning);
+    }
 }
