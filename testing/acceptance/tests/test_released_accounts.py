@@ -3,6 +3,7 @@
 import contextlib
 import json
 import sqlite3
+import time
 import types
 
 import pytest
@@ -12,6 +13,7 @@ import released
 from network import SOMEBODY, Network, Person, get
 
 BUMPED_SAT, CANCELLED_SAT, DRAFT_SAT, RENT_SAT = 10_000, 20_000, 40_000, 5_000
+DAY_S = 86_400
 
 
 def read_facts(folder):
@@ -30,14 +32,20 @@ def read_facts(folder):
     )
 
 
+def set_age(data, age_s):
+    """Stored responses and drafts expire, so their age must not be that of the archive."""
+    created_at = int(time.time()) - age_s
+    with contextlib.closing(sqlite3.connect(data / "wallet/wallets/shop.sqlite")) as database, database:
+        database.execute("UPDATE responses SET created_at = ?", [created_at])
+        database.execute("UPDATE payments SET expires_at = expires_at - created_at + ?", [created_at])
+
+
 @pytest.fixture(scope="module", params=released.releases("4a06b028"))
 def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("accounts")
     released.unpack(request.param, "accounts", folder)
     (folder / "wallets").rename(folder / "hot")
-    # Stored responses expire, and the archive gets older.
-    with contextlib.closing(sqlite3.connect(folder / "net/wallet/wallets/shop.sqlite")) as database, database:
-        database.execute("UPDATE responses SET created_at = CAST(strftime('%s') AS INTEGER)")
+    set_age(folder / "net", 0)
     networks = {}
     try:
         for name in ("net", "other"):
@@ -91,3 +99,20 @@ def test_a_request_id_keeps_its_payment_on_each_network(stored, name, total_sat)
     repeated = alice.json("-w", "alice", "send", "--to", f"{SOMEBODY}:{RENT_SAT}sat", "--label", f"rent {name}", "--request-id", "rent")
     assert repeated["txid"] == stored.facts.rents[name]
     assert received_sat(stored.networks[name]) == total_sat
+
+
+@pytest.mark.parametrize("release", released.releases("4a06b028"))
+def test_a_draft_that_expired_before_the_upgrade_is_suspended_and_frees_its_coins(release, tmp_path):
+    released.unpack(release, "accounts", tmp_path)
+    facts = read_facts(tmp_path)
+    [draft] = [it for it in facts.withdrawals if it["state"] == "draft"]
+    data = (tmp_path / "net").rename(tmp_path / "data")
+    set_age(data, DAY_S)
+    network = Network(tmp_path)
+    try:
+        shop = network.control.wallet("shop")
+        assert shop.call("GET", f"/withdrawals/{draft['id']}")["state"] == "suspended"
+        balance = shop.balance()
+        assert (balance["held_sat"], balance["total_sat"]) == (0, facts.balance)
+    finally:
+        assert network.stop() == 0
