@@ -121,7 +121,9 @@ def test_the_bitcoind_directory_has_its_chain_mempool_and_wallet(stored):
     options = ["-regtest", f"-datadir={stored.folder / 'core'}", f"-rpcport={free_port()}"]
     token = stored.folder / "core/regtest" / BITCOIND_TOKENS[stored.release]
     secret = token.read_text()
-    daemon = Process([programs / "bitcoind", *options, "-listen=0", "-wallet=w"], stored.folder / "bitcoind.log")
+    # By default a saved mempool expires after two weeks, and the archive gets older.
+    expiry = "-mempoolexpiry=1000000"
+    daemon = Process([programs / "bitcoind", *options, "-listen=0", "-wallet=w", expiry], stored.folder / "bitcoind.log")
     try:
         methods = ["getbestblockhash", "getrawmempool", "getbalance"]
         printed = "".join(stored.person.run(programs / "bitcoin-cli", *options, "-rpcwait", method) for method in methods)
