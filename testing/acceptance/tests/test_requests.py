@@ -108,6 +108,18 @@ def test_the_payment_that_follows_an_abandoned_psbt_conflicts_with_it(shop, netw
     assert refusal(shop.broadcast, draft) == "tx-rejected"
 
 
+def test_a_draft_expires_without_a_new_block_and_can_still_be_sent(shop):
+    draft = shop.post("/psbts", "order")
+    assert shop.wallet.balance()["held_sat"] == 5_000_000
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database, database:
+        database.execute("UPDATE payments SET expires_at = expires_at - 86400")
+    assert shop.wallet.balance()["held_sat"] == 0
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+    shop.broadcast(draft)
+    assert shop.post("/payments", "order")["txid"] == draft["txid"]
+    assert shop.paid() == [50_000]
+
+
 def test_without_retries_a_read_does_not_change_what_a_key_does(shop):
     for key, read in ("unread", list), ("read", shop.wallet.deposits):
         assert refusal(shop.post, "/payments", key, fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"

@@ -74,7 +74,7 @@ impl OpenWallet {
                 self.hot.syncer().feed_status().await?
             }
         };
-        if !state.is_finished || state.revision != status.revision {
+        if !state.is_finished || state.revision != status.revision || status.has_expired_draft {
             (state.is_finished, state.revision) = (false, status.revision);
             let is_delivered = status.is_finished || self.hot.syncer().finish(explorer).await?;
             state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;

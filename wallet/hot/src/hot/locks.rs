@@ -59,6 +59,8 @@ pub(super) struct LockedWallet<'a> {
     pub(super) state: MutexGuard<'a, State>,
     /// Whether a payment was a draft, unsent or tracked when the lock was taken.
     pub(super) has_open_payments: bool,
+    /// Whether a draft had expired when the lock was taken.
+    pub(super) has_expired_draft: bool,
     /// The height of the stored checkpoint when the lock was taken.
     pub(super) checkpoint_height: Option<u32>,
 }
@@ -128,6 +130,7 @@ impl HotWallet {
                 checkpoint_height,
                 has_reservations,
                 has_open_payments,
+                has_expired_draft,
             } = self.store.status().await?;
             let used_at = match needed {
                 Extent::Complete => Some(Instant::now()),
@@ -165,6 +168,7 @@ impl HotWallet {
                 _file: file,
                 state,
                 has_open_payments,
+                has_expired_draft,
                 checkpoint_height,
             })
         })

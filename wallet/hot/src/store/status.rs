@@ -10,6 +10,8 @@ pub(crate) struct Status {
     pub(crate) has_reservations: bool,
     /// Whether a payment is a draft, unsent, tracked or conflicted.
     pub(crate) has_open_payments: bool,
+    /// Whether the oldest draft, which expires first, has expired.
+    pub(crate) has_expired_draft: bool,
 }
 
 impl Store {
@@ -18,9 +20,10 @@ impl Store {
              EXISTS (SELECT 1 FROM payments WHERE state = 'draft') \
              OR EXISTS (SELECT 1 FROM payments WHERE state = 'signed') \
              OR EXISTS (SELECT 1 FROM payments INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast') \
-             OR EXISTS (SELECT 1 FROM payments WHERE end_reason = 'conflicted') \
+             OR EXISTS (SELECT 1 FROM payments WHERE end_reason = 'conflicted'), \
+             (SELECT expires_at <= unixepoch() FROM payments WHERE state = 'draft' ORDER BY id LIMIT 1) IS TRUE \
              FROM wallet WHERE id = 1";
-        let (revision, checkpoint_height, has_reservations, has_open_payments) =
+        let (revision, checkpoint_height, has_reservations, has_open_payments, has_expired_draft) =
             sqlx::query_as(query)
                 .fetch_one(&mut *self.connection().await?)
                 .await?;
@@ -29,6 +32,7 @@ impl Store {
             checkpoint_height,
             has_reservations,
             has_open_payments,
+            has_expired_draft,
         })
     }
 }

@@ -22,6 +22,8 @@ pub struct FeedStatus {
     pub unverified: BTreeSet<Txid>,
     /// Whether [`Syncer::finish`] has nothing to do.
     pub is_finished: bool,
+    /// Whether [`Syncer::finish`] has a draft to release, even if nothing has changed.
+    pub has_expired_draft: bool,
     /// See [`HotWallet::revision`](crate::hot::HotWallet::revision).
     pub revision: i64,
 }
@@ -111,6 +113,7 @@ impl<'w> Syncer<'w> {
             unverified: wallet.unverified(),
             is_finished: locked.state.examined_height == Some(wallet.height())
                 && !locked.has_payment_work(),
+            has_expired_draft: locked.has_expired_draft,
             revision: locked.state.revision,
         })
     }
