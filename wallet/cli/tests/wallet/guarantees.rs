@@ -263,6 +263,36 @@ async fn the_retry_of_an_abandoned_payment_waits_until_that_cannot_confirm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_rejected_retry_returns_the_earlier_attempt_that_has_just_reached_the_network() {
+    let test = TestWallet::new(&[1_000_000]).await;
+    let order = request(20_000, Some("order"));
+    let stored = test
+        .wallet
+        .pay(&keys(1), None, &order)
+        .await
+        .expect("stored");
+    test.wallet
+        .deliveries()
+        .give_up(stored.txid, None)
+        .await
+        .expect("abandoned");
+    // A later lock time makes each retry another transaction.
+    test.mock.mine();
+    test.sync().await;
+    test.mock.chain().rejects = Some("insufficient fee");
+    assert_eq!(pay(&test, &order).await.err(), Some("tx-rejected"));
+
+    test.mock.chain().rejects = None;
+    test.mock
+        .chain()
+        .accept(stored.transaction)
+        .expect("accepted");
+    test.mock.chain().rejects = Some("insufficient fee");
+    let paid = pay(&test, &order).await.expect("paid");
+    assert_eq!((paid.txid, paid.is_repeat), (stored.txid, true));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_equal_payment_under_another_key_does_not_pay_a_rejected_one() {
     let test = TestWallet::new(&[1_000_000]).await;
     test.mock.chain().rejects = Some("mempool full");

@@ -6,9 +6,9 @@ use synod_wallet_core::{
     wallet::{Location, Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, Paid, payment_id::unsigned_txid};
+use super::{HotError, HotWallet, Paid, SyncScope, payment_id::unsigned_txid};
 use crate::{
-    explorer::ExplorerError,
+    explorer::{Explorer, ExplorerError},
     request::{
         Instruction, Request,
         state::{Facts, State, state},
@@ -159,6 +159,23 @@ impl HotWallet {
                 Some(reason) => Err(HotError::RequestFailed(reason.to_owned())),
                 None => Ok(RequestOutcome::Unpaid(attempts)),
             },
+        }
+    }
+
+    /// Syncs, and returns the attempt that pays a request, if there is one.
+    pub(super) async fn paid_meanwhile(
+        &self,
+        explorer: &Explorer,
+        request: &Request,
+    ) -> Result<Option<Paid>, HotError> {
+        self.syncer()
+            .sync_scripts(explorer, SyncScope::Incremental)
+            .await?;
+        let locked = self.lock().await?;
+        match self.find_earlier(&locked.state.wallet, request).await {
+            Ok(RequestOutcome::Paid(paid)) => Ok(Some(*paid)),
+            Ok(RequestOutcome::Unpaid(_)) | Err(HotError::RequestFailed(_)) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 

@@ -1,5 +1,7 @@
 //! The steps of every transaction that the wallet builds: build it once, review it, sign exactly that, store it.
 
+use std::pin::pin;
+
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
@@ -116,6 +118,8 @@ pub struct Preview {
     response_key: Option<RequestKey>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
+    /// Whether an earlier attempt can still confirm.
+    has_exposed_attempt: bool,
     /// The id of the payment, unless this is its first attempt.
     payment_id: Option<Txid>,
     instead_of: Option<Txid>,
@@ -150,7 +154,7 @@ impl Ready<'_> {
     ///
     /// # Errors
     /// When a safety rule or the network refuses, or the database fails. Nothing is paid then, except after
-    /// [`HotError::MaybeStored`].
+    /// [`HotError::MaybeStored`], or by an earlier attempt.
     pub async fn send(
         self,
         keys: &impl Signer,
@@ -174,6 +178,7 @@ impl Ready<'_> {
             .store
             .link_child(transaction.compute_txid(), &shares)
             .await?;
+        let exposed = preview.has_exposed_attempt.then(|| preview.request.clone());
         let mut stored = wallet
             .store_signed(
                 locked,
@@ -184,10 +189,19 @@ impl Ready<'_> {
             .await?;
         stored.paid.fee_sat = fee_sat;
         stored.paid.payment_id = preview.payment_id.unwrap_or(stored.paid.txid);
-        wallet
+        let mut deadline = pin!(deadline);
+        let sent = wallet
             .deliveries()
-            .deliver_new(turn, explorer, stored, deadline)
-            .await
+            .deliver_new(turn, explorer, stored, &mut deadline)
+            .await;
+        match (sent, explorer.zip(exposed)) {
+            // Correctness: a retry is also rejected if an earlier attempt has paid since the last sync.
+            (Err(rejection), Some((explorer, request))) => tokio::select! {
+                paid = Box::pin(wallet.paid_meanwhile(explorer, &request)) => paid?.ok_or(rejection),
+                () = deadline => Err(explorer.timed_out().into()),
+            },
+            (sent, _) => sent,
+        }
     }
 }
 
@@ -458,6 +472,7 @@ impl HotWallet {
             request: order.request.clone(),
             response_key: order.response_key.clone(),
             retried: newest(earlier).map(|payment| payment.id),
+            has_exposed_attempt: earlier.iter().any(|it| it.is_exposed(wallet)),
             instead_of,
             preconditions,
             extent: order.extent(),
