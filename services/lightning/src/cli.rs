@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use synod_service::atomic_file::private;
+use synod_service::atomic_file::data_directory;
 use synod_service::{DataDir, Shutdown, bind, docs, logging};
 
 use crate::answer::{self, Answer, Failure};
@@ -87,7 +87,7 @@ async fn execute(cli: Cli) -> Result<Option<Answer>, Failure> {
     let service = || Service::of(&data);
     let answer = match cli.command {
         Command::Id => {
-            private::create_directory(&data).map_err(anyhow::Error::from)?;
+            data_directory::create(&data).map_err(anyhow::Error::from)?;
             let id = Seed::load_or_create(&data)?.node_id()?;
             Answer::new(serde_json::json!({"node_id": id}), id)
         }

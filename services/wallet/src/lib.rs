@@ -216,7 +216,7 @@ async fn sync_and_serve(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<(), ServiceError> {
-    synod_service::atomic_file::private::create_directory(&config.data_dir)?;
+    synod_service::atomic_file::data_directory::create(&config.data_dir)?;
     let token = Token::load_or_create(&config.data_dir.join(TOKEN_FILE))?;
     let (health, metrics) = (Health::default(), Metrics::default());
     let checks = [health.check("explorer"), health.check("sync")];

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result};
-use synod_service::atomic_file::private::create_directory;
+use synod_service::atomic_file::{data_directory, private::create_directory};
 
 use super::clock::{CLOCK_FILE, read_clock};
 use super::interfaces::{CONF_FILE, has_users_conf};
@@ -34,7 +34,7 @@ pub(crate) fn move_aside(data: &Path) -> Result<PathBuf> {
     let aside = names
         .find(|it| it.symlink_metadata().is_err())
         .context("too many networks were moved aside")?;
-    create_directory(&aside).with_context(|| format!("creating {}", aside.display()))?;
+    data_directory::create(&aside).with_context(|| format!("creating {}", aside.display()))?;
     // Those that the user has provided stay, but the network needs them to start.
     for name in INPUTS
         .into_iter()
@@ -95,10 +95,10 @@ fn clear(data: &Path, take: impl Fn(&Path) -> Result<()>) -> Result<()> {
     // A folder that still has files stays.
     for folder in FOLDERS.into_iter().chain([SNAPSHOTS]) {
         if !kept.contains(Path::new(folder)) {
-            let _ = fs::remove_dir(data.join(folder));
+            data_directory::remove_if_empty(&data.join(folder));
         }
     }
-    let _ = fs::remove_dir(data);
+    data_directory::remove_if_empty(data);
     Ok(())
 }
 

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use synod_primitives::hex;
+use synod_service::atomic_file::data_directory;
 use synod_service::{DataDir, DataDirError};
 
 use super::delete::{LOCK_FILE, remove_lock};
@@ -125,7 +126,7 @@ impl Drop for NetworkFiles {
         }
         if self.is_created {
             // It stays if the user has put files into it.
-            let _ = fs::remove_dir(named);
+            data_directory::remove_if_empty(named);
         }
     }
 }
@@ -148,7 +149,7 @@ pub(crate) fn delete_killed(folder: &Path) -> Result<bool> {
     free_abandoned(Path::new(MEMORY));
     remove_lock(named)?;
     // It stays if the user has put files into it.
-    let _ = fs::remove_dir(named);
+    data_directory::remove_if_empty(named);
     Ok(true)
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use synod_miner::config::SAVED_SETTINGS_FILE;
+use synod_service::atomic_file::data_directory;
 use synod_wallet_service::TOKEN_FILE;
 
 use super::network::NODES;
@@ -79,7 +80,7 @@ pub(super) fn directories(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
 pub(super) fn remove_empty_directories(root: &Path, folder: &str) -> Result<()> {
     for directory in directories(root, folder)? {
         // One with files of the user stays.
-        let _ = fs::remove_dir(root.join(directory));
+        data_directory::remove_if_empty(&root.join(directory));
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::Args;
-use synod_atomic_file::private;
+use synod_atomic_file::data_directory;
 
 pub use self::{
     contracts::MAX_CONTRACTS,
@@ -122,7 +122,7 @@ impl Home {
     /// # Errors
     /// When the system refuses.
     pub fn make(&self) -> Result<(), Failure> {
-        private::create_directory(&self.dir).map_err(|e| {
+        data_directory::create(&self.dir).map_err(|e| {
             Failure::new(
                 Exit::Internal,
                 "wallet-dir",

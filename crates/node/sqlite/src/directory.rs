@@ -32,7 +32,7 @@ impl DataDirectory {
             let path = path.to_owned();
             move |source| OpenError::Directory { path, source }
         };
-        private::create_directory(path).map_err(failed(path))?;
+        synod_atomic_file::data_directory::create(path).map_err(failed(path))?;
         let lock = DirectoryLock::acquire(path).map_err(|error| match error {
             TryLockError::WouldBlock => OpenError::InUse(path.to_owned()),
             TryLockError::Error(error) => failed(&path.join(LOCK_FILE))(error),

@@ -4,7 +4,7 @@ use std::fs::TryLockError;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use synod_atomic_file::private::{self, DirectoryLock};
+use synod_atomic_file::{data_directory, private::DirectoryLock};
 
 /// Why a data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -30,7 +30,7 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Creates the directory (mode 0700) if it is missing, and locks it.
+    /// Creates the directory (mode 0700, ignored by Git) if it is missing, and locks it.
     ///
     /// # Errors
     /// Another process holds the lock, or the directory cannot be created or locked.
@@ -39,7 +39,7 @@ impl DataDir {
             path: path.to_owned(),
             error,
         };
-        private::create_directory(path).map_err(io)?;
+        data_directory::create(path).map_err(io)?;
         match DirectoryLock::acquire(path) {
             Ok(lock) => Ok(Self {
                 path: path.to_owned(),

@@ -50,7 +50,7 @@ pub fn save_member_key(data: &Path, secret: [u8; 32]) -> Result<()> {
 }
 
 fn create_directory(data: &Path) -> Result<()> {
-    synod_service::atomic_file::private::create_directory(data)
+    synod_service::atomic_file::data_directory::create(data)
         .with_context(|| format!("the data directory {}", data.display()))
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use synod_service::DataDir;
-use synod_service::atomic_file::private;
+use synod_service::atomic_file::{data_directory, private};
 
 /// The locked directories of an instance.
 pub(super) struct Layout {
@@ -42,7 +42,8 @@ impl Layout {
 
     /// Creates the directory of the wallet service.
     pub(super) fn create_wallets(&self) -> Result<&Path> {
-        create_private(&self.wallets)?;
+        data_directory::create(&self.wallets)
+            .with_context(|| format!("cannot create the directory {}", self.wallets.display()))?;
         Ok(&self.wallets)
     }
 
