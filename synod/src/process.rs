@@ -7,7 +7,7 @@
 //! Both sides write lines. The process sends `starting` or `ready` on connection and on each change, and `logged` to
 //! clients that follow its log. It accepts `stop` and `follow-log`.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -37,7 +37,6 @@ const FOLLOW_LOG: &str = "follow-log";
 pub(crate) struct ControlSocket {
     state: Arc<State>,
     path: PathBuf,
-    _folder: File,
 }
 
 struct State {
@@ -56,13 +55,13 @@ impl ControlSocket {
         logged: watch::Sender<()>,
         shutdown: &Shutdown,
     ) -> io::Result<Self> {
-        let (path, folder) = socket_path(data)?;
+        let path = data.join(SOCKET_FILE);
         // The directory is locked, so the process that created an older socket has exited.
         match fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let listener = UnixListener::bind(&path)?;
+        let listener = UnixListener::bind(socket_path(data)?)?;
         fs::set_permissions(&path, Permissions::from_mode(0o600))?;
         let state = Arc::new(State {
             is_ready: watch::Sender::new(false),
@@ -70,11 +69,7 @@ impl ControlSocket {
             shutdown: shutdown.clone(),
         });
         tokio::spawn(accept(listener, Arc::clone(&state)));
-        Ok(Self {
-            state,
-            path,
-            _folder: folder,
-        })
+        Ok(Self { state, path })
     }
 
     /// Notifies all waiting clients whether the network is ready.
@@ -160,8 +155,8 @@ impl NetworkProcess {
     /// `NotFound` and `ConnectionRefused` where none runs, and `ConnectionReset` if it has just exited;
     /// `PermissionDenied` where it is another user's.
     pub(crate) async fn connect(data: &Path) -> io::Result<Self> {
-        let (path, _folder) = socket_path(data)?;
-        let stream = UnixStream::connect(path).await?;
+        let path = socket_path(data)?;
+        let stream = UnixStream::connect(&path).await?;
         let id = stream.peer_cred()?.pid();
         let (reader, requests) = stream.into_split();
         Ok(Self {

@@ -1,12 +1,11 @@
 //! Finds the network that a command uses. The commands of `synod` share the search.
 
+mod socket;
+
 use std::{
-    fs::{self, File},
-    io::{self, ErrorKind},
-    os::{
-        fd::AsRawFd as _,
-        unix::{fs::MetadataExt as _, net::UnixStream},
-    },
+    fs,
+    io::ErrorKind,
+    os::unix::{fs::MetadataExt as _, net::UnixStream},
     path::{Path, PathBuf},
 };
 
@@ -21,6 +20,7 @@ use synod_wallet_offline::{
     io::read_text,
 };
 
+pub use self::socket::socket_path;
 pub use synod_wallet_offline::commands::seeded;
 
 /// Where a network's files are stored by default.
@@ -44,8 +44,6 @@ pub(crate) const SERVICE_WALLETS: &str = "wallet/wallets";
 /// The mode bits of the group and of other users.
 const OTHERS_PERMISSIONS: u32 = 0o077;
 const MAX_ENDPOINTS_BYTES: usize = 1 << 20;
-/// The maximum portable length of a Unix socket path.
-const MAX_SOCKET_PATH: usize = 103;
 
 /// Finds the nearest data directory: inside a directory, the directory itself, or in a parent.
 ///
@@ -83,22 +81,6 @@ pub fn ticker_of(files: &Path) -> Option<Ticker> {
     let spec: toml::Table =
         toml::from_str(&fs::read_to_string(files.join(SPEC_FILE)).ok()?).ok()?;
     spec.get("ticker")?.as_str()?.parse().ok()
-}
-
-/// The socket's path, and the directory that has to stay open while it is used.
-///
-/// Socket addresses are short, and data directory paths may be long. Linux reaches an open directory by a short path.
-///
-/// # Errors
-/// The directory cannot be opened.
-pub fn socket_path(data: &Path) -> io::Result<(PathBuf, File)> {
-    let folder = File::open(data)?;
-    let path = data.join(SOCKET_FILE);
-    if cfg!(target_os = "linux") && path.as_os_str().len() > MAX_SOCKET_PATH {
-        let opened = format!("/proc/self/fd/{}", folder.as_raw_fd());
-        return Ok((Path::new(&opened).join(SOCKET_FILE), folder));
-    }
-    Ok((path, folder))
 }
 
 /// The selected network.
@@ -218,7 +200,7 @@ impl Network {
 }
 
 pub(crate) fn is_running(files: &Path) -> bool {
-    socket_path(files).is_ok_and(|(path, _folder)| UnixStream::connect(path).is_ok())
+    socket_path(files).is_ok_and(|path| UnixStream::connect(path).is_ok())
 }
 
 pub(crate) fn no_network(reason: &str) -> Failure {
