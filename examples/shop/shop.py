@@ -32,7 +32,7 @@ class Shop:
         self.wallet = wallet
 
     def order(self, price_sat: int, valid_s: int = ORDER_VALID_S) -> Order:
-        return Order(self.wallet.new_address(), price_sat, int(time.time()) + valid_s)
+        return Order(self.wallet.new_address("order"), price_sat, int(time.time()) + valid_s)
 
     def status(self, order: Order) -> Literal["unpaid", "pending", "paid"]:
         """An order is paid when enough of the deposits that were first seen in time are settled, and were not refunded."""

@@ -26,9 +26,9 @@ impl CommandOutput {
         }
     }
 
-    /// Adds a warning, which is shown on standard error, or under `warnings` in JSON.
+    /// Adds warnings, which are shown on standard error, or under `warnings` in JSON.
     #[must_use]
-    pub fn warn(mut self, warning: Option<String>) -> Self {
+    pub fn warn(mut self, warning: impl IntoIterator<Item = String>) -> Self {
         self.warnings.extend(warning);
         self
     }

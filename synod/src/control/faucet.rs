@@ -68,19 +68,20 @@ impl FaucetArgs {
         parsed.map_err(|error| usage(&error.to_string()))
     }
 
-    /// Returns the address and the amount.
-    async fn payment(&self) -> Result<(String, TypedAmount), Failure> {
+    /// Returns the address, the amount, and warnings about the address.
+    async fn payment(&self) -> Result<(String, TypedAmount, Vec<String>), Failure> {
         let payment =
             PaymentText::parse(&self.address).map_err(|error| usage(&error.to_string()))?;
         let linked = || payment.amount.map(TypedAmount::from);
         let typed = self.amount()?.or_else(linked).ok_or_else(|| {
             usage("no amount was given").hint("give one after the address, such as 0.5btc")
         })?;
-        let recipient = match self.explorer {
-            None if payment.address == self.address => {
-                resolve::address(&self.network, &self.address).await?
+        let mut recipient = payment.address.clone();
+        let warnings = match self.explorer {
+            None if recipient == self.address => {
+                resolve::address(&self.network, &mut recipient).await?
             }
-            _ => payment.address.clone(),
+            _ => Vec::new(),
         };
         if recipient != payment.address && typed.note.is_some() {
             return Err(usage("the amount has no unit").hint(format!(
@@ -88,7 +89,7 @@ impl FaucetArgs {
                 self.address
             )));
         }
-        Ok((recipient, typed))
+        Ok((recipient, typed, warnings))
     }
 }
 
@@ -144,7 +145,7 @@ pub async fn run(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
 /// # Errors
 /// As [`run`].
 pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
-    let (address, typed) = args.payment().await?;
+    let (address, typed, warnings) = args.payment().await?;
     let (explorer, mut network) = match &args.explorer {
         Some(root) => {
             let explorer = ExplorerClient::new(root).map_err(|error| usage(&error.to_string()))?;
@@ -186,7 +187,7 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
             explorer.root()
         )
     });
-    let output = output.warn(typed.note).warn(warning);
+    let output = output.warn(typed.note).warn(warning).warn(warnings);
     if !args.wait {
         return Ok(output);
     }

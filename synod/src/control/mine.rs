@@ -65,12 +65,14 @@ pub struct MineArgs {
 /// # Errors
 /// No network runs, too few members are reachable, or the address is wrong.
 pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
+    let mut to = args.to.clone();
+    let warnings = match &mut to {
+        Some(to) => resolve::address(&args.network, to).await?,
+        None => Vec::new(),
+    };
     let request = MineNetworkBlocks {
         blocks: args.blocks,
-        to: match &args.to {
-            Some(to) => Some(resolve::address(&args.network, to).await?),
-            None => None,
-        },
+        to,
         node: args.node.clone(),
     };
     let path = "mine?cancel_on_disconnect=true";
@@ -81,7 +83,7 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
         [only] => format!("mined block {only}"),
         all @ [.., last] => format!("mined {} blocks, the last is {last}", all.len()),
     };
-    Ok(CommandOutput::new(json!(mined), text))
+    Ok(CommandOutput::new(json!(mined), text).warn(warnings))
 }
 
 /// Executes the step that [`run`] requests. If it is cancelled, the blocks so far stay.

@@ -21,23 +21,29 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 /// How many wallets of the service are searched.
 const MAX_WALLETS: usize = 100;
 
-/// Replaces a wallet's name by its address. Requests over REST have no access to the user's wallets.
-pub(super) async fn address(args: &NetworkArgs, recipient: &str) -> Result<String, Failure> {
+/// Replaces a wallet's name by its address, and returns warnings for the payer.
+///
+/// Requests over REST have no access to the user's wallets.
+pub(super) async fn address(
+    args: &NetworkArgs,
+    recipient: &mut String,
+) -> Result<Vec<String>, Failure> {
     if !args.is_typed || !is_name(recipient) {
-        return Ok(recipient.to_owned());
+        return Ok(Vec::new());
     }
     let data = RunningNetwork::find(args).await?.services.data;
-    let (address, clash) = Wallets::of_network(&data)?.address(recipient).await?;
-    if let Some(warning) = clash {
-        args.note(&reword(&warning));
-    }
-    Ok(address.to_string())
+    let (address, warnings) = Wallets::of_network(&data)?.address(recipient).await?;
+    *recipient = address.to_string();
+    Ok(warnings.iter().map(|it| reword(it)).collect())
 }
 
 /// As [`address`], but leaves an unknown name to the service, which has its own error for it.
-pub(super) async fn known_address(args: &NetworkArgs, recipient: &str) -> Result<String, Failure> {
+pub(super) async fn known_address(
+    args: &NetworkArgs,
+    recipient: &mut String,
+) -> Result<Vec<String>, Failure> {
     match address(args, recipient).await {
-        Err(failure) if failure.code() == "bad-address" => Ok(recipient.to_owned()),
+        Err(failure) if failure.code() == "bad-address" => Ok(Vec::new()),
         outcome => outcome,
     }
 }

@@ -66,9 +66,10 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
                 .await?
                 .services
                 .control()?;
-            let to = match to {
-                Some(to) => Some(resolve::known_address(&target.network, to).await?),
-                None => None,
+            let mut to = to.clone();
+            let warnings = match &mut to {
+                Some(to) => resolve::known_address(&target.network, to).await?,
+                None => Vec::new(),
             };
             let how = DoubleSpend { to };
             let spent = control
@@ -85,7 +86,9 @@ pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
             let dropped = Vec::from_iter(spent.dropped.iter().map(HashHex::to_string));
             let warning = (!dropped.is_empty())
                 .then(|| format!("its descendants are lost with it: {}", dropped.join(", ")));
-            Ok(CommandOutput::new(json!(spent), text).warn(warning))
+            Ok(CommandOutput::new(json!(spent), text)
+                .warn(warning)
+                .warn(warnings))
         }
         TxCommand::Drop(target) => {
             let path = format!("transactions/{}", target.txid().await?);

@@ -292,7 +292,9 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
     if let Some(what) = what {
         output = hot.announce(output, what);
     }
-    Ok(output.warn_all(names.iter().filter_map(|name| hot.name_clash(name))))
+    Ok(hot
+        .with_warnings(output)
+        .warn_all(names.iter().filter_map(|name| hot.name_clash(name))))
 }
 
 async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> {

@@ -27,7 +27,11 @@ pub(crate) mod sweep;
 pub(crate) mod treasury;
 pub(crate) mod tx;
 
-use std::{io::IsTerminal as _, time::Duration};
+use std::{
+    io::IsTerminal as _,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
 use synod_wallet_core::{
     amount::{Ticker, parse_amount},
@@ -58,6 +62,8 @@ pub(crate) struct HotSession {
     pub(crate) offline: bool,
     pub(crate) as_json: bool,
     pub(crate) invocation: Invocation,
+    /// The warnings that the JSON document has to repeat.
+    pub(crate) warnings: Arc<Mutex<Vec<String>>>,
 }
 
 impl HotSession {
@@ -87,7 +93,29 @@ impl HotSession {
             offline: false,
             as_json: args.json,
             invocation,
+            warnings: Arc::default(),
         })
+    }
+
+    /// Prints a warning at once, so that it precedes a prompt.
+    pub(crate) fn warn(&self, warning: String) {
+        eprintln!("warning: {}", self.invocation.complete_text(&warning));
+        if self.as_json {
+            self.warnings
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push(warning);
+        }
+    }
+
+    /// Adds the warnings of [`Self::warn`] to a JSON result.
+    pub(crate) fn with_warnings(&self, output: Output) -> Output {
+        output.warn_all(
+            self.warnings
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .drain(..),
+        )
     }
 
     /// On a terminal, adds to the txid of a payment what happened, and a link to the explorer.

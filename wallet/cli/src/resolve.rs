@@ -48,15 +48,15 @@ impl Wallets {
         HotSession::new(&args, network, EXPLORER_TIMEOUT, invocation).map(Self)
     }
 
-    /// Returns the address that a wallet's name stands for, and a warning if two wallets have that name.
+    /// Returns the address that a wallet's name stands for, and warnings for the payer.
     ///
     /// # Errors
     /// There is no such wallet.
     pub fn address<'a>(
         &'a self,
         name: &'a str,
-    ) -> BoxFuture<'a, Result<(Address, Option<String>), Failure>> {
-        Box::pin(async { Ok((self.0.address_of(name).await?, self.0.name_clash(name))) })
+    ) -> BoxFuture<'a, Result<(Address, Vec<String>), Failure>> {
+        Box::pin(self.0.address_of(name))
     }
 
     /// Returns the transactions of all wallets that begin with some digits.

@@ -13,6 +13,7 @@ mod consolidation;
 mod contracts;
 mod delivery;
 mod excerpt;
+mod first_address;
 mod frozen;
 mod history;
 mod inheritance;

@@ -44,6 +44,7 @@ pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Ou
         AddressCommand::Unused => {
             let wallet = hot.fresh_wallet().await?;
             let unused = wallet.unused_address().await.map_err(failure)?;
+            wallet.mark_issued(&unused).await.map_err(failure)?;
             Ok(Output::new(
                 address_body(&unused, None),
                 unused.address.to_string(),

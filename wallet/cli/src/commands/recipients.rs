@@ -66,9 +66,9 @@ pub(super) async fn parse(hot: &HotSession, text: &str) -> Result<PaymentText, F
     }
     // As with an address, a malformed amount is reported first.
     amount.map(parse_amount).transpose()?;
-    let address = hot.address_of(name).await?;
-    if let Some(warning) = hot.name_clash(name) {
-        eprintln!("warning: {}", hot.invocation.complete_text(&warning));
+    let (address, warnings) = hot.address_of(name).await?;
+    for warning in warnings {
+        hot.warn(warning);
     }
     Ok(PaymentText {
         address,

@@ -70,10 +70,10 @@ impl HotSession {
         ))
     }
 
-    /// Returns the address that a name stands for: the wallet's first.
+    /// Returns the address that a name stands for, which is the wallet's first, and warnings for the payer.
     ///
     /// Correctness: it depends on no state, so a repeated request has the same recipient, also after a restore.
-    pub(crate) async fn address_of(&self, name: &str) -> Result<Address, Failure> {
+    pub(crate) async fn address_of(&self, name: &str) -> Result<(Address, Vec<String>), Failure> {
         let Some(session) = self.find_wallet(name) else {
             let message = format!("'{name}' is not an address or the name of a wallet");
             return Err(Failure::new(Exit::InvalidData, "address-invalid", message)
@@ -81,6 +81,7 @@ impl HotSession {
         };
         let (public, directory) = (session.public_wallet()?, session.home.dir());
         let address = public.descriptors.address_at(KeychainKind::External, 0)?;
+        let mut warnings = Vec::from_iter(self.name_clash(name));
         if Store::path(directory, name).exists() {
             let wallet = HotWallet::open(directory, name, &public.descriptors, public.birthday)
                 .await
@@ -93,8 +94,17 @@ impl HotSession {
                 return Err(Failure::new(Exit::Refused, "address-labelled", message)
                     .hint(format!("pay an address instead; `synod-wallet address new -w {name}` prints a new one")));
             }
+            if wallet
+                .may_have_issued_first_address()
+                .await
+                .map_err(failure)?
+            {
+                warnings.push(format!(
+                    "'{name}' stands for {address}, which may have been handed out to a customer, who would be credited with this payment; `synod-wallet address new -w {name}` prints an address to pay instead"
+                ));
+            }
         }
-        Ok(address)
+        Ok((address, warnings))
     }
 
     /// Returns the names of the network's wallets, without the faucet's.

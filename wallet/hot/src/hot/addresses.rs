@@ -42,6 +42,28 @@ impl HotWallet {
         Ok(new)
     }
 
+    /// Records that an address is about to be handed out to a payer.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn mark_issued(&self, address: &IndexedAddress) -> Result<(), HotError> {
+        if address.index == 0 {
+            self.store.mark_first_address_issued().await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether a payer may have been given the first address, which the wallet's name stands for.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn may_have_issued_first_address(&self) -> Result<bool, HotError> {
+        match self.store.is_first_address_issued().await? {
+            Some(is_issued) => Ok(is_issued),
+            None => self.read_recent(|it| it.revealed().external > 0).await,
+        }
+    }
+
     /// Records that the receiving addresses below an index may have been issued, which a restored wallet cannot know.
     ///
     /// # Errors

@@ -29,6 +29,7 @@ impl HotWallet {
         if label.is_some() && issued.index == 0 {
             issued = self.reveal_address(&mut locked).await?;
         }
+        self.mark_issued(&issued).await?;
         let address = issued.address.to_string();
         let body = AddressBody {
             warning: gap_warning(&locked.state.wallet),

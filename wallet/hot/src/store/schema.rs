@@ -115,5 +115,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "ticker",
             include_str!("../../../../migrations/wallet/0022_ticker.sql"),
         ),
+        (
+            23,
+            "first address",
+            include_str!("../../../../migrations/wallet/0023_first_address.sql"),
+        ),
     ],
 );
