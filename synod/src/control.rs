@@ -7,6 +7,7 @@ mod changes;
 mod condition;
 pub mod down;
 pub mod env;
+mod explorer;
 pub mod faucet;
 pub mod fees;
 mod funding;

@@ -10,7 +10,7 @@ use synod_wallet_core::amount::format_btc;
 use synod_wallet_core::payment_text::{AddressError, parse_address};
 
 use super::NetworkArgs;
-use super::network::RunningNetwork;
+use super::explorer::Explorer;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -35,7 +35,7 @@ fn parse_owner(text: &str) -> Result<String, AddressError> {
 impl BalanceArgs {
     /// Returns the arguments of `synod wallet` that show the balance, if a wallet is named.
     pub(crate) fn wallet_command(&self) -> Option<Vec<OsString>> {
-        let data = self.network.data_directory().ok();
+        let data = self.network.directory_to_read();
         if !is_name(&self.owner) || !Wallets::exists(data.as_deref(), &self.owner) {
             return None;
         }
@@ -80,12 +80,8 @@ pub async fn run(args: &BalanceArgs) -> Result<CommandOutput, Failure> {
         return Err(Failure::new(Exit::Usage, "usage", message)
             .hint("`synod wallet list --all` shows the wallets"));
     }
-    let mut network = RunningNetwork::find(&args.network).await?;
     let path = format!("/api/address/{}", args.owner);
-    let stats: AddressStats = match network.services.read_explorer(&path).await {
-        Ok(stats) => stats,
-        Err(failure) => return Err(network.stopped_or(failure).await),
-    };
+    let stats: AddressStats = Explorer::find(&args.network).await?.read(&path).await?;
     let (confirmed, unconfirmed) = (stats.chain_stats.net_sat(), stats.mempool_stats.net_sat());
     let total = confirmed.saturating_add(unconfirmed);
     let lines = [

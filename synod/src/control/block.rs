@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::Value;
 use synod_wallet::resolve::TxidPrefix;
 
-use super::network::{RunningNetwork, Services};
+use super::explorer::Explorer;
 use super::read::{btc, confirmations, items, rows, text, utc};
 use super::{NetworkArgs, resolve};
 use crate::failure::{Exit, Failure};
@@ -25,13 +25,11 @@ pub struct BlockArgs {
 /// # Errors
 /// No network runs, or it has no such block.
 pub async fn run(args: &BlockArgs) -> Result<CommandOutput, Failure> {
-    let network = RunningNetwork::find(&args.network).await?.services;
-    let id = find(&network, &args.block).await?;
-    let mut block: Value = network.read_explorer(&format!("/v1/blocks/{id}")).await?;
+    let mut explorer = Explorer::find(&args.network).await?;
+    let id = find(&mut explorer, &args.block).await?;
+    let mut block: Value = explorer.read(&format!("/v1/blocks/{id}")).await?;
     let hash = text(&block["hash"]);
-    block["txids"] = network
-        .read_explorer(&format!("/api/block/{hash}/txids"))
-        .await?;
+    block["txids"] = explorer.read(&format!("/api/block/{hash}/txids")).await?;
     let facts = [
         ("height", text(&block["height"])),
         ("hash", hash.clone()),
@@ -45,18 +43,16 @@ pub async fn run(args: &BlockArgs) -> Result<CommandOutput, Failure> {
     let txids = items(&block["txids"]).iter().map(|txid| ("", text(txid)));
     let shown = rows(facts.into_iter().chain(txids));
     Ok(CommandOutput::new(block, shown)
-        .on_terminal(|shown| network.with_link(shown, &format!("block/{hash}"))))
+        .on_terminal(|shown| explorer.with_link(shown, &format!("block/{hash}"))))
 }
 
 /// Returns a height or a whole hash.
-async fn find(network: &Services, block: &str) -> Result<String, Failure> {
+async fn find(explorer: &mut Explorer, block: &str) -> Result<String, Failure> {
     if matches!(block, "latest" | "tip") {
-        return Ok(text(
-            &network.read_explorer("/api/blocks/tip/height").await?,
-        ));
+        return Ok(text(&explorer.read("/api/blocks/tip/height").await?));
     }
     let found = match block.parse::<TxidPrefix>() {
-        Ok(prefix) => resolve::search(network, "block", &prefix).await?,
+        Ok(prefix) => resolve::search(explorer, "block", &prefix).await?,
         Err(_) => Vec::from_iter(block.parse::<u32>().map(|height| height.to_string())),
     };
     let [only] = <[String; 1]>::try_from(found).map_err(|found| {

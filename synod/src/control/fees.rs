@@ -6,6 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use synod_api::control::{FeeLevel, MAX_STEP_SAT_PER_VB};
 
+use super::explorer::Explorer;
 use super::network::RunningNetwork;
 use super::{NetworkArgs, read, step};
 use crate::failure::{Exit, Failure};
@@ -53,8 +54,8 @@ pub async fn run(command: &FeesCommand) -> Result<CommandOutput, Failure> {
 }
 
 async fn show(args: &NetworkArgs) -> Result<CommandOutput, Failure> {
-    let network = RunningNetwork::find(args).await?.services;
-    let rates: Value = network.read_explorer("/api/fee-estimates").await?;
+    let mut explorer = Explorer::find(args).await?;
+    let rates: Value = explorer.read("/api/fee-estimates").await?;
     let targets = [
         ("next block", "1"),
         ("6 blocks", "6"),

@@ -4,6 +4,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use clap::builder::PathBufValueParser;
+use synod_wallet::network::{Given, GivenParser, explorer_variable};
 
 use super::LocalNetwork;
 use crate::failure::{Exit, Failure};
@@ -16,8 +18,8 @@ pub(super) const START_ONE: &str = "start one with `synod up`";
 #[derive(Args, Debug, Clone)]
 pub struct NetworkArgs {
     /// The network's data directory [default: the nearest .synod, from here upwards].
-    #[arg(long, value_name = "DIR", env = "SYNOD_DATA")]
-    data: Option<PathBuf>,
+    #[arg(long, value_name = "DIR", env = "SYNOD_DATA", value_parser = GivenParser(PathBufValueParser::new()))]
+    data: Option<Given<PathBuf>>,
     /// Print one JSON document.
     #[arg(long)]
     pub json: bool,
@@ -33,7 +35,10 @@ impl NetworkArgs {
     /// Names a network by its data directory.
     pub(crate) fn of(data: &Path) -> Self {
         Self {
-            data: Some(data.to_owned()),
+            data: Some(Given {
+                value: data.to_owned(),
+                is_option: true,
+            }),
             json: false,
             is_typed: false,
             local: LocalNetwork::default(),
@@ -67,10 +72,15 @@ impl NetworkArgs {
 
     /// Returns whether `--data` was given, as opposed to its variable, which a script may have inherited.
     pub(super) fn has_data_option(&self) -> bool {
-        // The parsed value does not record its source.
-        let mut words = std::env::args_os();
-        !self.is_typed
-            || words.any(|it| it == "--data" || it.as_encoded_bytes().starts_with(b"--data="))
+        self.data.as_ref().is_some_and(|it| it.is_option)
+    }
+
+    /// Returns the data directory for a command that only reads. `None` leaves the choice of an explorer to the wallet's rules.
+    pub(super) fn directory_to_read(&self) -> Option<PathBuf> {
+        if self.data.is_none() && explorer_variable().is_some() {
+            return None;
+        }
+        self.data_directory().ok()
     }
 
     /// Returns the data directory of the selected network.
@@ -79,7 +89,7 @@ impl NetworkArgs {
     /// None was named, and there is none here or above.
     pub(crate) fn data_directory(&self) -> Result<PathBuf, Failure> {
         if let Some(data) = &self.data {
-            return Ok(files_of(data));
+            return Ok(files_of(&data.value));
         }
         let here = std::env::current_dir().map_err(|error| {
             let message = format!("the current directory cannot be read: {error}");

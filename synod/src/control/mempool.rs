@@ -12,6 +12,7 @@ use synod_wallet_core::bitcoin::consensus::serialize;
 
 use self::filler::Filler;
 use super::condition::Condition;
+use super::explorer::Explorer;
 use super::network::RunningNetwork;
 use super::{NetworkArgs, fees, funding, read, step};
 use crate::failure::{Exit, Failure};
@@ -66,9 +67,9 @@ pub async fn run(command: &MempoolCommand) -> Result<CommandOutput, Failure> {
 }
 
 async fn show(args: &NetworkArgs) -> Result<CommandOutput, Failure> {
-    let network = RunningNetwork::find(args).await?.services;
-    let pool: Value = network.read_explorer("/api/mempool").await?;
-    let recent: Value = network.read_explorer("/api/mempool/recent").await?;
+    let mut explorer = Explorer::find(args).await?;
+    let pool: Value = explorer.read("/api/mempool").await?;
+    let recent: Value = explorer.read("/api/mempool/recent").await?;
     let txids = Vec::from_iter(
         read::items(&recent)
             .iter()
@@ -85,7 +86,7 @@ async fn show(args: &NetworkArgs) -> Result<CommandOutput, Failure> {
             .into_iter()
             .chain(txids.into_iter().map(|txid| ("recent", txid))),
     );
-    Ok(CommandOutput::new(data, text).on_terminal(|text| network.with_link(text, "mempool")))
+    Ok(CommandOutput::new(data, text).on_terminal(|text| explorer.with_link(text, "mempool")))
 }
 
 /// Executes the step that [`run`] requests.

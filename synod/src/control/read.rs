@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use synod_api::ClientError;
+use synod_api::{ClientError, HashHex};
 use synod_wallet_core::amount::format_btc;
 
 use super::network::Services;
@@ -13,13 +13,22 @@ use crate::unix_time::UnixTime;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+pub(super) async fn read_explorer<T: DeserializeOwned>(
+    url: &str,
+    path: &str,
+) -> Result<T, Failure> {
+    let read = get(format!("{url}{path}"), None).await;
+    read.map_err(|error| Failure::of_request("cannot read from the explorer", &error))
+}
+
 impl Services {
-    pub(super) async fn read_explorer<T: DeserializeOwned>(
-        &self,
-        path: &str,
-    ) -> Result<T, Failure> {
-        let read = get(format!("{}{path}", self.endpoints.explorer.url), None).await;
-        read.map_err(|error| Failure::of_request("cannot read from the explorer", &error))
+    /// Returns the transaction that the explorer has seen take the coins of another.
+    pub(super) async fn replaced_by(&self, txid: HashHex) -> Option<HashHex> {
+        let path = format!("/v1/transactions/{txid}");
+        let known: Value = read_explorer(&self.endpoints.explorer.url, &path)
+            .await
+            .ok()?;
+        known["replaced_by"].as_str()?.parse().ok()
     }
 
     /// Reads a route under `/v1/wallets`.
@@ -32,20 +41,12 @@ impl Services {
         .await
         .ok()
     }
-
-    /// Appends the link to a page of the explorer.
-    pub(super) fn with_link(&self, text: &str, page: &str) -> String {
-        format!(
-            "{}\n{}/{page}",
-            text.trim_end(),
-            self.endpoints.explorer.url
-        )
-    }
 }
 
 async fn get<T: DeserializeOwned>(url: String, token: Option<&str>) -> Result<T, ClientError> {
-    let client = synod_api::client::http_builder()
-        .no_proxy()
+    let url = reqwest::Url::parse(&url).map_err(|error| ClientError::Connect(error.to_string()))?;
+    let client = synod_api::client::http_builder_for(&url)
+        .map_err(|error| ClientError::Connect(error.to_string()))?
         .timeout(TIMEOUT)
         .build()?;
     let mut request = client.get(url);

@@ -9,6 +9,7 @@ use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use tokio::time::sleep;
 
 use super::NetworkArgs;
+use super::explorer::Explorer;
 use super::network::{RunningNetwork, Services};
 use super::read::{items, text};
 use crate::failure::{Exit, Failure};
@@ -48,16 +49,25 @@ pub(super) async fn known_address(
     }
 }
 
-/// Completes a txid from the chain and the mempool, or else from the wallets, which also know replaced ones.
+/// Completes a txid for a command that controls a network of `synod up`, whichever explorer the wallet uses.
 pub(super) async fn txid(args: &NetworkArgs, prefix: &TxidPrefix) -> Result<HashHex, Failure> {
+    txid_to_read(&NetworkArgs::of(&args.data_directory()?), prefix).await
+}
+
+/// Completes a txid from the chain and the mempool, or else from the wallets, which also know replaced ones.
+pub(super) async fn txid_to_read(
+    args: &NetworkArgs,
+    prefix: &TxidPrefix,
+) -> Result<HashHex, Failure> {
     if let Some(txid) = prefix.whole() {
         return Ok(to_hash(txid));
     }
-    let network = RunningNetwork::find(args).await?.services;
-    let ids = search(&network, "transaction", prefix).await?;
+    let ids = search(&mut Explorer::find(args).await?, "transaction", prefix).await?;
     let mut found = prefix.choose(ids.iter().filter_map(|id| id.parse().ok()))?;
-    if found.is_none() {
-        found = prefix.choose(Wallets::of_network(&network.data)?.txids(prefix).await)?;
+    if found.is_none()
+        && let Some(data) = args.directory_to_read()
+    {
+        found = prefix.choose(Wallets::of_network(&data)?.txids(prefix).await)?;
     }
     found.map(to_hash).ok_or_else(|| {
         Failure::new(
@@ -71,13 +81,11 @@ pub(super) async fn txid(args: &NetworkArgs, prefix: &TxidPrefix) -> Result<Hash
 
 /// Returns the ids of one kind that the explorer finds for some digits.
 pub(super) async fn search(
-    network: &Services,
+    explorer: &mut Explorer,
     kind: &str,
     prefix: &TxidPrefix,
 ) -> Result<Vec<String>, Failure> {
-    let found: Value = network
-        .read_explorer(&format!("/v1/search?q={prefix}"))
-        .await?;
+    let found: Value = explorer.read(&format!("/v1/search?q={prefix}")).await?;
     let hits = items(&found["items"])
         .iter()
         .filter(|hit| hit["kind"] == kind);
@@ -142,11 +150,7 @@ async fn served_attempts(network: &Services, txid: HashHex) -> Vec<HashHex> {
 
 async fn user_attempt(network: &Services, txid: HashHex) -> Option<HashHex> {
     // Opening a wallet gives it a database for this network, so that waits until there is a replacement.
-    let known: Value = network
-        .read_explorer(&format!("/v1/transactions/{txid}"))
-        .await
-        .ok()?;
-    known["replaced_by"].as_str()?;
+    network.replaced_by(txid).await?;
     let wallets = Wallets::of_network(&network.data).ok()?;
     wallets
         .other_attempt(Txid::from_byte_array(txid.to_internal()))

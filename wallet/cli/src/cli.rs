@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, io::IsTerminal as _, path::PathBuf, process::ExitCode, time::Duration};
 
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand, builder::StringValueParser};
 use synod_wallet_offline::{
     cli::{CommonArgs, GLOBAL_OPTIONS, exit_codes, parse},
     commands::{
@@ -18,7 +18,10 @@ use crate::commands::{
     HotSession, address, amend, backup, consolidate, contract, create, history, label, manage,
     money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, treasury, tx,
 };
-use crate::{help, interrupt, network::Network};
+use crate::{
+    help, interrupt,
+    network::{Given, GivenParser, Network},
+};
 
 #[derive(Debug, Parser)]
 #[command(
@@ -45,8 +48,8 @@ struct NetworkArgs {
     #[arg(long, value_name = "DIR", global = true)]
     data: Option<PathBuf>,
     /// URL of the explorer's Esplora API, or several with commas [default: that of the network, else http://127.0.0.1:9332/api]
-    #[arg(long, value_name = "URL", global = true, env = "SYNOD_EXPLORER")]
-    explorer: Option<String>,
+    #[arg(long, value_name = "URL", global = true, env = "SYNOD_EXPLORER", value_parser = GivenParser(StringValueParser::new()))]
+    explorer: Option<Given<String>>,
     /// Timeout of each request to the explorer
     #[arg(long, value_name = "TIME", global = true, default_value = "30s", value_parser = synod_service::seconds_in(1..=3600_u64))]
     explorer_timeout: u64,
@@ -186,7 +189,7 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
         .with(
             "--explorer",
             "SYNOD_EXPLORER",
-            cli.network.explorer.as_ref(),
+            cli.network.explorer.as_ref().map(|it| &it.value),
         )
         .with("--data", "SYNOD_DATA", cli.network.data.as_ref());
     let runtime = match tokio::runtime::Builder::new_multi_thread()
@@ -215,7 +218,7 @@ pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
 
 /// Selects the network and the wallet directory.
 fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
-    let network = Network::select(cli.network.explorer.as_deref(), cli.network.data.as_deref())?;
+    let network = Network::select(cli.network.explorer.as_ref(), cli.network.data.as_deref())?;
     // These could store a payment for the network that was used last, or would never reach the selected one.
     if matches!(
         cli.command,

@@ -135,9 +135,9 @@ impl HotSession {
         };
         let link = self
             .local
-            .pages
+            .endpoints
             .as_ref()
-            .map(|pages| format!("\n{pages}/tx/{txid}"));
+            .map(|it| format!("\n{}/tx/{txid}", it.explorer.url));
         output.map_text(|text| format!("{headline}:\n{text}{}", link.unwrap_or_default()))
     }
 

@@ -1,5 +1,7 @@
 //! Finds the network that a command uses. The commands of `synod` share the search.
 
+mod given;
+mod service;
 mod socket;
 
 use std::{
@@ -20,7 +22,10 @@ use synod_wallet_offline::{
     io::read_text,
 };
 
-pub use self::socket::socket_path;
+pub use self::{
+    given::{Given, GivenParser},
+    socket::socket_path,
+};
 pub use synod_wallet_offline::commands::seeded;
 
 /// Where a network's files are stored by default.
@@ -96,26 +101,65 @@ pub(crate) struct Network {
     pub(crate) expected: Option<ExpectedNetwork>,
     /// The folder with its files.
     pub(crate) files: Option<PathBuf>,
-    /// The URL of its explorer's pages.
-    pub(crate) pages: Option<String>,
+    /// Where its services listen, if a file says so.
+    pub(crate) endpoints: Option<EndpointsFile>,
+    /// Whether an option has selected it.
+    is_option: bool,
+}
+
+/// Returns the URLs of the explorer that the wallet uses without options, in the order of preference.
+pub fn default_explorers() -> Vec<String> {
+    let urls = Network::from_environment().explorer;
+    let urls = synod_service::upstreams::split_urls(&urls);
+    urls.into_iter().map(str::to_owned).collect()
+}
+
+/// Returns the value of `SYNOD_EXPLORER`.
+pub fn explorer_variable() -> Option<String> {
+    std::env::var("SYNOD_EXPLORER")
+        .ok()
+        .filter(|it| !it.is_empty())
+}
+
+fn data_variable() -> Option<PathBuf> {
+    let named = std::env::var_os("SYNOD_DATA");
+    named.filter(|it| !it.is_empty()).map(PathBuf::from)
 }
 
 impl Network {
     /// Selects by `--explorer`, `--data`, their environment variables, then the current directory.
-    pub(crate) fn select(explorer: Option<&str>, data: Option<&Path>) -> Result<Self, Failure> {
-        let has_url_option = explorer != std::env::var("SYNOD_EXPLORER").ok().as_deref();
-        if let Some(data) = data.filter(|_| !has_url_option) {
-            return Self::of_directory(data).map_err(|reason| no_network(&reason));
-        }
+    pub(crate) fn select(
+        explorer: Option<&Given<String>>,
+        data: Option<&Path>,
+    ) -> Result<Self, Failure> {
+        let has_url_option = explorer.is_some_and(|it| it.is_option);
+        let mut network = match data {
+            Some(data) if !has_url_option => {
+                Self::of_directory(data).map_err(|reason| no_network(&reason))?
+            }
+            _ => {
+                let named = data.map(Path::to_owned).or_else(data_variable);
+                Self::search(explorer.map(|it| it.value.as_str()), has_url_option, named)
+            }
+        };
+        network.is_option = has_url_option || data.is_some();
+        Ok(network)
+    }
+
+    /// Selects as a command without options does.
+    pub(crate) fn from_environment() -> Self {
+        Self::search(explorer_variable().as_deref(), false, data_variable())
+    }
+
+    /// Combines an explorer's URL with the data directory that is `named`, or else the nearest.
+    fn search(explorer: Option<&str>, has_url_option: bool, named: Option<PathBuf>) -> Self {
         let here = std::env::current_dir().unwrap_or_default();
-        let named = std::env::var_os("SYNOD_DATA").filter(|it| !it.is_empty());
         // `synod env` sets both variables. Any other URL means whichever network it serves.
         let is_url_chosen = explorer.is_some() && (has_url_option || named.is_none());
         let local = named
-            .map(PathBuf::from)
             .or_else(|| nearest(&here, rustix::process::geteuid().as_raw()).ok())
             .map(|data| Self::of_directory(&data));
-        Ok(match (explorer, local) {
+        match (explorer, local) {
             (None, Some(Ok(local))) => local,
             (Some(url), Some(Ok(local))) if url == local.explorer => Self {
                 expected: local.expected.filter(|_| !is_url_chosen),
@@ -130,7 +174,7 @@ impl Network {
             (None, None) => {
                 Self::of_nearest_file(&here).unwrap_or_else(|| Self::of_explorer(DEFAULT_URL))
             }
-        })
+        }
     }
 
     /// Fails if the selected directory has no network.
@@ -179,7 +223,7 @@ impl Network {
             ));
         }
         network.files = Some(files);
-        network.pages = Some(endpoints.explorer.url);
+        network.endpoints = Some(endpoints);
         Ok(network)
     }
 
@@ -194,7 +238,8 @@ impl Network {
             identity: None,
             expected: None,
             files: None,
-            pages: None,
+            endpoints: None,
+            is_option: false,
         }
     }
 }

@@ -35,9 +35,7 @@ impl Wallets {
     pub fn exists(data: Option<&Path>, name: &str) -> bool {
         // The user's wallets exist without the network too.
         let network = data.and_then(|it| Network::of_directory(it).ok());
-        network
-            .map_or_else(|| Network::select(None, None), Ok)
-            .and_then(Self::new)
+        Self::new(network.unwrap_or_else(Network::from_environment))
             .is_ok_and(|it| it.0.find_wallet(name).is_some())
     }
 

@@ -3,17 +3,16 @@
 use serde_json::Value;
 
 use super::TxArgs;
-use crate::control::network::RunningNetwork;
+use crate::control::explorer::Explorer;
 use crate::control::read::{btc, confirmations, items, rows, text, utc};
+use crate::control::resolve::txid_to_read;
 use crate::failure::Failure;
 use crate::output::CommandOutput;
 
 pub(super) async fn run(args: &TxArgs) -> Result<CommandOutput, Failure> {
-    let txid = args.txid().await?;
-    let network = RunningNetwork::find(&args.network).await?.services;
-    let tx: Value = network
-        .read_explorer(&format!("/v1/transactions/{txid}"))
-        .await?;
+    let txid = txid_to_read(&args.network, &args.txid).await?;
+    let mut explorer = Explorer::find(&args.network).await?;
+    let tx: Value = explorer.read(&format!("/v1/transactions/{txid}")).await?;
     let fee = tx["fee_rate_sat_vb"]
         .as_f64()
         .map(|rate| format!("{} sat, {rate:.2} sat/vB", tx["fee_sat"]));
@@ -33,7 +32,7 @@ pub(super) async fn run(args: &TxArgs) -> Result<CommandOutput, Failure> {
     let outputs = items(&tx["outputs"]).iter().map(|it| ("to", coin(it)));
     let shown = rows(facts.into_iter().chain(inputs).chain(outputs));
     Ok(CommandOutput::new(tx, shown)
-        .on_terminal(|shown| network.with_link(shown, &format!("tx/{txid}"))))
+        .on_terminal(|shown| explorer.with_link(shown, &format!("tx/{txid}"))))
 }
 
 /// A coinbase's input has no coin.

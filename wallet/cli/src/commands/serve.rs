@@ -12,7 +12,7 @@ use synod_wallet_offline::{
 use synod_wallet_service::{self as service, Config, Settings, TOKEN_FILE};
 
 use super::HotSession;
-use crate::network::Network;
+use crate::network::{Given, Network};
 
 /// Options of `serve`.
 #[derive(Debug, Clone, Args)]
@@ -43,12 +43,16 @@ impl ServeArgs {
     pub(crate) fn load(
         &mut self,
         dir: &mut Option<PathBuf>,
-        explorer: &mut Option<String>,
+        explorer: &mut Option<Given<String>>,
     ) -> Result<(), Failure> {
         let mut settings = Settings::load(self.config.as_deref(), &self.http)
             .map_err(|e| Failure::new(Exit::Usage, "config", e))?;
         *dir = dir.take().or(settings.dir.take());
-        *explorer = explorer.take().or(settings.explorer.take());
+        let configured = settings.explorer.take().map(|value| Given {
+            value,
+            is_option: true,
+        });
+        *explorer = explorer.take().or(configured);
         settings.listen = self.listen.or(settings.listen);
         settings.data = self.data.take().or(settings.data);
         settings.keep_open = self.keep_open.or(settings.keep_open);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::StringValueParser};
 use serde_json::json;
 use synod_api::{
     AmountSat, ClientError,
@@ -21,20 +21,21 @@ use super::{
     payout::{format_payout, format_queue},
     tx::parse_state,
 };
+use crate::network::{Given, GivenParser};
 
 /// Options of `treasury`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct TreasuryArgs {
-    /// URL of the wallet service
+    /// URL of the wallet service [default: that of the network, else http://127.0.0.1:9333]
     #[arg(
         long,
         value_name = "URL",
         global = true,
         env = "SYNOD_URL_WALLET",
-        default_value = "http://127.0.0.1:9333"
+        value_parser = GivenParser(StringValueParser::new())
     )]
-    service: String,
-    /// Private file with the bearer token [default: the token in $SYNOD_TOKEN]
+    service: Option<Given<String>>,
+    /// Private file with the bearer token [default: the token in $SYNOD_TOKEN, else the network's]
     #[arg(long, value_name = "FILE", global = true)]
     token_file: Option<PathBuf>,
     #[command(subcommand)]
@@ -118,13 +119,14 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
         .wallet
         .as_deref()
         .ok_or_else(|| usage("name the service's wallet with --wallet"))?;
+    let (url, known_token) = hot.local.wallet_service(args.service.as_ref())?;
     let token = match &args.token_file {
         Some(file) => password::from_file(file)?,
-        None => std::env::var("SYNOD_TOKEN")
-            .map_err(|_| usage("no token; pass --token-file, or set SYNOD_TOKEN"))?
+        None => known_token
+            .ok_or_else(|| usage("no token; pass --token-file, or set SYNOD_TOKEN"))?
             .into(),
     };
-    let client = WalletClient::new(&args.service).and_then(|it| it.with_token(token.trim()));
+    let client = WalletClient::new(&url).and_then(|it| it.with_token(token.trim()));
     let client = client.map_err(|error| failure(&error))?;
     send(&client, name, args.command, &amounts)
         .await
