@@ -105,7 +105,8 @@ impl Condition {
             } => None,
             Self::Synced => obstacle::to_sync(network).await,
             Self::Final(_) => obstacle::to_finality(network).await,
-            Self::Height(_) | Self::Transaction { .. } => obstacle::to_blocks(network).await,
+            Self::Height(_) => obstacle::to_blocks(network).await,
+            Self::Transaction { txid, .. } => obstacle::to_confirmation(network, *txid).await,
         }
     }
 

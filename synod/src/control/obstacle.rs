@@ -1,8 +1,8 @@
 //! Why a network will not produce the block that a command waits for, and what the user can do about it.
 
-use synod_api::MinerClient;
 use synod_api::control::NodeState;
 use synod_api::miner::MiningPolicy;
+use synod_api::{HashHex, MinerClient};
 
 use super::network::Services;
 use super::{produce, quorum};
@@ -40,6 +40,14 @@ pub(super) async fn to_blocks(network: &Services) -> Option<String> {
         _ => return None,
     };
     Some(format!("{reason}; run `synod mine` in another terminal"))
+}
+
+/// Returns what keeps a transaction from confirming. More blocks do not help one that was replaced.
+pub(super) async fn to_confirmation(network: &Services, txid: HashHex) -> Option<String> {
+    match network.replaced_by(txid).await {
+        Some(other) => Some(format!("it was replaced by {other}")),
+        None => to_blocks(network).await,
+    }
 }
 
 /// Refuses to run slots on a side of a partition without validators: there, validator N uses only node N.

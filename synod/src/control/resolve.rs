@@ -18,7 +18,7 @@ use crate::wallet::reword;
 /// How long a wait lasts before it first looks for a fee bump; most are over by then.
 const FIRST_SEARCH: Duration = Duration::from_millis(250);
 /// The pause between later searches.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 /// How many wallets of the service are searched.
 const MAX_WALLETS: usize = 100;
 
@@ -102,26 +102,35 @@ pub(super) async fn next_attempt(
 ) -> HashHex {
     sleep(FIRST_SEARCH).await;
     loop {
-        if let Ok(node) = network.first_node()
-            && node
-                .transaction(txid)
-                .await
-                .is_err_and(|error| error.status() == Some(404))
-        {
-            let mut attempts = served_attempts(&network, txid).await;
-            if has_user_wallets {
-                attempts.extend(user_attempt(&network, txid).await);
-            }
-            for attempt in attempts {
-                if attempt != txid && node.transaction(attempt).await.is_ok() {
-                    return attempt;
-                }
-            }
+        if let Some(attempt) = other_attempt(&network, txid, has_user_wallets).await {
+            return attempt;
         }
         sleep(SEARCH_INTERVAL).await;
         // The wait itself reports a network that has stopped.
         let _ = network.refresh_states().await;
     }
+}
+
+/// Looks once for what [`next_attempt`] waits for.
+pub(super) async fn other_attempt(
+    network: &Services,
+    txid: HashHex,
+    has_user_wallets: bool,
+) -> Option<HashHex> {
+    let node = network.first_node().ok()?;
+    if node.transaction(txid).await.err()?.status() != Some(404) {
+        return None;
+    }
+    let mut attempts = served_attempts(network, txid).await;
+    if has_user_wallets {
+        attempts.extend(user_attempt(network, txid).await);
+    }
+    for attempt in attempts {
+        if attempt != txid && node.transaction(attempt).await.is_ok() {
+            return Some(attempt);
+        }
+    }
+    None
 }
 
 async fn served_attempts(network: &Services, txid: HashHex) -> Vec<HashHex> {

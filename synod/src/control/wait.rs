@@ -1,12 +1,11 @@
 //! `synod wait`: waits until a condition holds on the whole network.
 
-use std::io::{IsTerminal as _, stderr};
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use synod_api::HashHex;
 use synod_wallet::resolve::TxidPrefix;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
@@ -14,6 +13,9 @@ use super::{NetworkArgs, resolve};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
+
+/// How long a wait that has timed out may look for a fee bump to report.
+const LAST_SEARCH: Duration = Duration::from_secs(5);
 
 /// Arguments of `synod wait`.
 #[derive(Args)]
@@ -86,7 +88,7 @@ pub async fn run(args: &WaitArgs) -> Result<CommandOutput, Failure> {
     condition.wait(&mut network, left).await
 }
 
-/// Waits for the confirmations of exactly this transaction. A terminal gets a note when its fee is bumped.
+/// Waits for the confirmations of exactly this transaction. A fee bump is reported, and ends the wait once it is final.
 async fn for_transaction(
     network: &mut RunningNetwork,
     txid: HashHex,
@@ -98,16 +100,71 @@ async fn for_transaction(
         txid,
         confirmations,
     };
-    let mut reached = Box::pin(condition.wait(network, limit));
-    if args.is_typed && stderr().is_terminal() {
-        tokio::select! {
-            outcome = &mut reached => return outcome,
-            next = Box::pin(resolve::next_attempt(services, txid, true)) => {
-                args.note(&format!("it was replaced by {next}; add --follow-bumps to wait for that"));
-            }
+    let outcome = tokio::select! {
+        outcome = Box::pin(condition.wait(network, limit)) => outcome,
+        bump = Box::pin(final_bump(services, txid, &args)) => {
+            let message = format!("{txid} can no longer confirm, since its replacement is final");
+            return Err(Failure::new(Exit::Timeout, "timeout", message).hint(advice(bump, &args)));
+        }
+    };
+    match outcome {
+        Err(failure) if failure.exit() == Exit::Timeout => {
+            let search = Box::pin(resolve::other_attempt(
+                &network.services,
+                txid,
+                args.is_typed,
+            ));
+            Err(match timeout(LAST_SEARCH, search).await {
+                Ok(Some(bump)) => failure.hint(advice(bump, &args)),
+                _ => failure,
+            })
+        }
+        outcome => outcome,
+    }
+}
+
+/// Notes each fee bump of a transaction, and returns the one that becomes final. Until then a reorganization can bring the original back.
+async fn final_bump(mut network: Services, txid: HashHex, args: &NetworkArgs) -> HashHex {
+    let mut current = txid;
+    loop {
+        let replaced = Box::pin(resolve::next_attempt(
+            network.clone(),
+            current,
+            args.is_typed,
+        ));
+        current = tokio::select! {
+            next = replaced => next,
+            () = until_final(&mut network, current), if current != txid => return current,
+        };
+        if current != txid {
+            args.note(&advice(current, args));
         }
     }
-    reached.await
+}
+
+async fn until_final(network: &mut Services, txid: HashHex) {
+    while is_final(network, txid).await != Some(true) {
+        sleep(resolve::SEARCH_INTERVAL).await;
+        // The wait itself reports a network that has stopped.
+        let _ = network.refresh_states().await;
+    }
+}
+
+async fn is_final(network: &Services, txid: HashHex) -> Option<bool> {
+    let node = network.first_node().ok()?;
+    // Correctness: finality is read first. In the other order, the block could be replaced between the two requests.
+    let last = node.chain().await.ok()?.finalized?;
+    let found = node.transaction(txid).await.ok()?;
+    Some(found.confirmations > 0 && found.block?.height <= last.height)
+}
+
+fn advice(bump: HashHex, args: &NetworkArgs) -> String {
+    let option = if args.is_typed {
+        "--follow-bumps"
+    } else {
+        "follow_bumps=true"
+    };
+    format!("it was replaced by {bump}; add {option} to wait for that")
 }
 
 /// Waits for the confirmations of a transaction, or of the fee bump that takes its place.
