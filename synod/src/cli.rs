@@ -115,7 +115,7 @@ fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
     let tip = |name: &str| help::tip(name).filter(|_| words[1] == name);
     let matches = command
         .try_get_matches_from(help::with_defaults(words))
-        .map_err(|error| suggest(error, tip))?;
+        .map_err(|error| suggest(error, words, tip))?;
     Cli::from_arg_matches(&matches)
 }
 

@@ -155,7 +155,12 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "synod-service",
-        &["synod-atomic-file", "synod-time", "synod-api"],
+        &[
+            "synod-atomic-file",
+            "synod-cli-output",
+            "synod-time",
+            "synod-api",
+        ],
     ),
     ("synod-webhooks", &["synod-api", "synod-service"]),
     (

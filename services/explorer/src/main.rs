@@ -2,12 +2,17 @@
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::CommandFactory as _;
 use synod_explorer::Arguments;
+use synod_service::help;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    match Arguments::parse().execute().await {
+    let brief = |command| help::show_only(command, "config data listen node reindex");
+    match help::parse::<Arguments>(Arguments::command(), brief)
+        .execute()
+        .await
+    {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("synod-explorer: {error:#}");

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 use synod_service::atomic_file::data_directory;
-use synod_service::{DataDir, Shutdown, bind, docs, logging};
+use synod_service::{DataDir, Shutdown, bind, docs, help, logging};
 
 use crate::answer::{self, Answer, Failure};
 use crate::commands::{self, Service, channels, money, payments};
@@ -63,7 +63,7 @@ enum Command {
 
 /// Runs the command that the process was given, and prints how it ended.
 pub(crate) fn run() -> ExitCode {
-    let cli = Cli::parse();
+    let cli: Cli = help::parse(Cli::command(), help::hide_deployment_options);
     let as_json = cli.json;
     if matches!(cli.command, Command::Run(_))
         && let Err(error) = proxy::exempt_loopback()

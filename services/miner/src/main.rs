@@ -1,13 +1,14 @@
 //! `synod-miner`: loads the configuration and mines until it is stopped.
 
 use anyhow::Result;
-use clap::Parser;
+use clap::CommandFactory as _;
 use synod_miner::config::Arguments;
-use synod_service::{DataDir, Shutdown, bind};
+use synod_service::{DataDir, Shutdown, bind, help};
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let settings = Arguments::parse().settings()?;
+    let brief = |command| help::show_only(command, "config data listen node payout policy threads");
+    let settings = help::parse::<Arguments>(Arguments::command(), brief).settings()?;
     settings.http.init_logging()?;
     synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;

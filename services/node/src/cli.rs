@@ -1,13 +1,14 @@
 //! The command line of `synod-node`.
 
 mod arguments;
+mod help;
 mod settings;
 
 use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, anyhow, bail};
-use clap::{CommandFactory as _, FromArgMatches as _};
+use clap::CommandFactory as _;
 use synod_node_core::StorageError;
 use synod_service::config::{HttpSettings, Origins};
 use synod_service::{Limits, Shutdown, logging};
@@ -27,21 +28,8 @@ const INCLUSION_ONLY: u8 = 3;
 #[must_use]
 pub fn command() -> clap::Command {
     Cli::command().mut_subcommand("create-network", |command| {
-        command.mut_args(hide_if_for_serving)
+        command.mut_args(help::hide_if_for_serving)
     })
-}
-
-/// Hides an option that only a running node uses. It is still accepted, so that all commands can share their options.
-fn hide_if_for_serving(arg: clap::Arg) -> clap::Arg {
-    let prefixes = [
-        "listen", "peer", "tls-", "announce", "allow", "dev", "trust-", "limit",
-    ];
-    let name = arg.get_long().unwrap_or_default();
-    if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
-        arg.hide(true)
-    } else {
-        arg
-    }
 }
 
 /// Runs the command of the process.
@@ -50,7 +38,7 @@ fn hide_if_for_serving(arg: clap::Arg) -> clap::Arg {
 /// The command failed.
 #[tokio::main]
 pub async fn run() -> Result<ExitCode> {
-    let cli = Cli::from_arg_matches(&command().get_matches())?;
+    let cli: Cli = synod_service::help::parse(command(), help::brief);
     let init_logging = |settings: &HttpSettings| {
         let filter = cli.log.as_deref().or(settings.log.as_deref());
         logging::init(

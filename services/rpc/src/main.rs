@@ -1,13 +1,15 @@
 //! `synod-rpc`: loads the configuration and serves until it is stopped.
 
 use anyhow::Result;
-use clap::Parser;
+use clap::CommandFactory as _;
 use synod_rpc::Arguments;
-use synod_service::{DataDir, Shutdown, bind};
+use synod_service::{DataDir, Shutdown, bind, help};
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let settings = Arguments::parse().settings()?;
+    let brief =
+        |command| help::show_only(command, "config data listen node wallet wallet-token-file");
+    let settings = help::parse::<Arguments>(Arguments::command(), brief).settings()?;
     settings.http.init_logging()?;
     synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;

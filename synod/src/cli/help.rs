@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::Command;
-use synod_wallet::help::{hide_options, overview};
+use synod_wallet::help::{overview, show_only};
 use synod_wallet::resolve::TxidPrefix;
 
 /// The commands that `-h` describes.
@@ -11,9 +11,7 @@ const COMMON: [&str; 10] = [
     "up", "down", "status", "env", "wallet", "faucet", "balance", "block", "tx", "mine",
 ];
 /// The options that `up -h` describes.
-const COMMON_UP: [&str; 7] = [
-    "data", "test", "detach", "nodes", "engine", "wallet", "ports",
-];
+const COMMON_UP: &str = "data test detach nodes engine wallet ports";
 
 const GROUPS: [(&str, &[&str]); 7] = [
     (
@@ -55,9 +53,8 @@ pub(super) fn grouped(command: Command) -> Command {
 
 /// Returns the command line with the help of `-h`.
 pub(super) fn brief(command: Command) -> Command {
-    overview(command, &COMMON, &format!("Example:\n{EXAMPLE}")).mut_subcommand("up", |up| {
-        hide_options(up, |option| !COMMON_UP.contains(&option))
-    })
+    overview(command, &COMMON, &format!("Example:\n{EXAMPLE}"))
+        .mut_subcommand("up", |up| show_only(up, COMMON_UP))
 }
 
 /// Inserts the subcommand that only reads where none is given.
@@ -89,6 +86,8 @@ pub(super) fn tip(name: &str) -> Option<String> {
         "validators" => "wallet stake validators",
         "delegate" => "wallet -w NAME stake delegate AMOUNT --delegate KEY",
         "reset" | "clean" => return Some("`synod down --delete` erases the network and its wallets; `synod up` then starts a new one".to_owned()),
+        "miner" | "explorer" | "validator" | "rpc" => return Some(format!("use the program `synod-{name}`")),
+        _ if synod_node::cli::command().find_subcommand(name).is_some() && synod_wallet::cli::command().find_subcommand(name).is_none() => return Some(format!("use `synod-node {name}`")),
         _ => return synod_wallet::cli::command().find_subcommand(name).map(|_| format!("use the subcommand 'wallet {name}'")),
     };
     Some(format!("use the subcommand '{meant}'"))

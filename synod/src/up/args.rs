@@ -113,7 +113,7 @@ pub struct UpArgs {
     #[arg(long)]
     pub no_ephemeral: bool,
     /// Return when the network is ready and leave it running; `synod down` stops it.
-    #[arg(long)]
+    #[arg(long, short = 'd')]
     pub detach: bool,
     /// This is the process that `--detach` leaves running.
     #[arg(long, hide = true)]

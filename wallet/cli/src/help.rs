@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use clap::Command;
-pub use synod_wallet_offline::help::{hide_options, is_brief, print, suggest};
-use synod_wallet_offline::output::wrap;
+pub use synod_wallet_offline::help::{is_brief, print, show_only, suggest};
+use synod_wallet_offline::wrap;
 
 /// The commands that `-h` describes.
 const COMMON: [&str; 10] = [

@@ -64,22 +64,19 @@ pub fn parse<C: FromArgMatches>(
 ) -> Result<(C, bool), ExitCode> {
     let as_json = words.iter().any(|word| word == "--json");
     let is_brief = help::is_brief(&words);
-    let has_command = words
+    let name = words
         .iter()
         .skip(1)
-        .any(|word| command.find_subcommand(word).is_some());
+        .find_map(|word| command.find_subcommand(word));
+    let name = name.map_or("", Command::get_name).to_owned();
     let command = if is_brief {
-        help::hide_options(command, is_rare)
+        help::hide_options(command, &|option| is_rare(&name, option))
     } else {
         command
     };
     command
-        .try_get_matches_from(words)
-        .map_err(|error| {
-            help::suggest(error, |name| {
-                tip(name).filter(|_| !has_command).map(str::to_owned)
-            })
-        })
+        .try_get_matches_from(&words)
+        .map_err(|error| help::suggest(error, &words, |word| tip(&name, word).map(str::to_owned)))
         .and_then(|matches| C::from_arg_matches(&matches))
         .map(|cli| (cli, as_json))
         .map_err(|error| {
@@ -104,27 +101,40 @@ pub fn parse<C: FromArgMatches>(
         })
 }
 
-/// Returns whether `-h` omits an option. The errors that call for one of these name it.
-fn is_rare(option: &str) -> bool {
-    ["allow-", "password-", "explorer"]
-        .iter()
-        .any(|prefix| option.starts_with(prefix))
-        || matches!(
-            option,
-            "data"
-                | "offline"
-                | "max-inputs"
-                | "recovery-path"
-                | "no-retry"
-                | "restored"
-                | "unconfirmed"
-                | "fee-from-amount"
-                | "encoding"
-        )
+/// Returns whether `-h` omits an option of a command, because it is rarely needed or has no effect there.
+fn is_rare(command: &str, option: &str) -> bool {
+    let is_among = |commands: &str| commands.split(' ').any(|it| it == command);
+    match option {
+        "wallet" => {
+            is_among("create list restore rename delete serve signer completions exit-codes")
+        }
+        "yes" => is_among(
+            "create list info address balance history utxo label export sync treasury serve signer completions exit-codes",
+        ),
+        "json" => is_among("serve completions"),
+        "dir" => !(command.is_empty() || is_among("create list restore serve")),
+        "data" | "explorer" => command != "serve",
+        "account" | "birthday" | "words" | "type" => command == "create",
+        "amount" | "from" | "to" => command == "send",
+        "offline" | "explorer-timeout" | "max-inputs" | "recovery-path" | "no-retry"
+        | "restored" | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open" => true,
+        _ => {
+            ["allow-", "password-", "bip39-"]
+                .iter()
+                .any(|prefix| option.starts_with(prefix))
+                || (command == "serve" && help::is_for_deployment(option))
+        }
+    }
 }
 
-fn tip(command: &str) -> Option<&'static str> {
-    Some(match command {
+/// Returns the tip for an unknown word after a command, which is empty if the line has none.
+fn tip(command: &str, word: &str) -> Option<&'static str> {
+    Some(match word {
+        "-o" | "--output" if command == "export" => {
+            "say what to export, as in `export watch-only -o FILE`"
+        }
+        _ if !command.is_empty() => return None,
+        "run" | "start" => "`serve` starts the wallet service",
         "new" | "init" => "`create NAME` creates a wallet",
         "recover" | "import" => {
             "use `create NAME --recover` for seed words, `create NAME --watch-only FILE` for public keys, `restore FILE` for a backup"

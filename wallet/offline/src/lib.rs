@@ -13,7 +13,6 @@ pub mod backup;
 pub mod cli;
 pub mod commands;
 pub mod exit;
-pub mod help;
 pub mod hints;
 pub mod home;
 pub mod io;
@@ -21,3 +20,5 @@ pub mod output;
 pub mod password;
 mod secret_prompt;
 pub mod signer;
+
+pub use synod_cli_output::{help, wrap};

@@ -1,8 +1,12 @@
-//! The JSON document that every command prints with `--json`.
+//! What all commands print in the same way: the JSON document of `--json`, and the short help.
 //!
 //! It is a crate of its own because the cold wallet may not depend on `synod-api`.
 
+pub mod help;
+mod wrap;
+
 use serde_json::{Value, json};
+pub use wrap::{UNBROKEN_SPACE, wrap};
 
 const SCHEMA_VERSION: u32 = 1;
 

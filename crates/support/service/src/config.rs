@@ -220,6 +220,9 @@ fn extract<T: DeserializeOwned>(
         let reason = match &error.kind {
             Kind::UnknownField(name, all) => SerdeError::unknown_field(name, all).to_string(),
             Kind::UnknownVariant(name, all) => SerdeError::unknown_variant(name, all).to_string(),
+            Kind::MissingField(name) if name == "data" => {
+                "no data directory is set; add --data DIR".to_owned()
+            }
             other => other.to_string(),
         };
         return Err(origins.error(&error.path, &reason));

@@ -5,6 +5,7 @@ use std::{
     io::{self, IsTerminal as _},
 };
 
+use synod_cli_output::{UNBROKEN_SPACE, wrap};
 use synod_wallet_core::{
     amount::{SAT_PER_BTC, Ticker, format_btc, format_rate},
     psbt::{Finding, InputView, OutputView, Review, Role, Severity},
@@ -12,7 +13,6 @@ use synod_wallet_core::{
 };
 
 use super::{Session, contract, stake};
-use crate::output::{UNBROKEN_SPACE, wrap};
 
 /// The column at which the values begin.
 const INDENT: usize = 13;
