@@ -9,10 +9,10 @@ use crate::AmountSat;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PaymentTextError {
     /// Not a number with a known unit.
-    #[error("'{0}' is not an amount: write 0.1btc or 10000sat")]
+    #[error("'{0}' is not an amount: write 0.1{unit} or 10000sat", unit = Ticker::typed_unit())]
     Amount(String),
     /// A number with a point where a unit is needed: the text, and the satoshis that it is as bitcoin.
-    #[error("'{0}' has no unit: write {0}btc or {1}sat")]
+    #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = Ticker::typed_unit())]
     NoUnit(String, u64),
     /// A link with two amounts, or with an unknown required parameter.
     #[error("this payment link cannot be paid: '{0}'")]

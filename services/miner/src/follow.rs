@@ -247,7 +247,12 @@ impl Follower {
     }
 
     fn report_unavailable(&self, error: &TemplateUnavailable) {
-        let reason = error.to_string();
+        let reason = match error {
+            TemplateUnavailable::Client(cause) if cause.code() == Some("bad-address") => format!(
+                "{error}; --payout needs an address, such as the one that `synod-wallet address` prints"
+            ),
+            _ => error.to_string(),
+        };
         {
             let mut progress = self.state.progress();
             let was_known = progress.last_error.as_ref() == Some(&reason);

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{FaucetPaid, FaucetPayment};
-use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, parse_amount};
+use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, Ticker, parse_amount};
 use synod_api::{AmountSat, ClientError, ExplorerClient, HashHex};
 use synod_explorer::ExplorerHandle;
 use synod_wallet_core::amount::format_btc;
@@ -85,8 +85,9 @@ impl FaucetArgs {
         };
         if recipient != payment.address && typed.note.is_some() {
             return Err(usage("the amount has no unit").hint(format!(
-                "add btc or sat, as in `synod faucet {} 0.5btc`",
-                self.address
+                "add {unit} or sat, as in `synod faucet {} 0.5{unit}`",
+                self.address,
+                unit = Ticker::typed_unit()
             )));
         }
         Ok((recipient, typed, warnings))

@@ -164,7 +164,10 @@ pub struct UpArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_MINERS))]
     pub miners: Option<u16>,
     /// A wallet without a password for `synod wallet -w NAME` and /v1/wallets/NAME, such as bob or shop=1btc; can be repeated.
-    #[arg(long, value_name = "NAME[=AMOUNT]", value_parser = parse_wallet)]
+    #[arg(long = "wallet", value_name = "NAME[=AMOUNT]")]
+    typed_wallets: Vec<String>,
+    /// Those wallets with their first coins.
+    #[arg(skip)]
     pub wallet: Vec<(String, AmountSat)>,
     /// Fixes the keys of a new network, and under pow its first blocks.
     #[arg(long)]
@@ -218,6 +221,16 @@ pub struct UpArgs {
 }
 
 impl UpArgs {
+    /// Parses the amounts of `--wallet`. Their unit may be the ticker, which is known only after all options are read.
+    pub(super) fn with_wallets(mut self) -> Result<Self, String> {
+        let ticker = self
+            .ticker
+            .or_else(|| synod_wallet::network::ticker_of(&self.data));
+        let wallets = self.typed_wallets.iter().map(|it| parse_wallet(it));
+        self.wallet = Ticker::with(ticker, || wallets.collect::<Result<_, _>>())?;
+        Ok(self)
+    }
+
     /// Sets the options that `--test` implies and that are not given.
     pub(super) fn apply_test_defaults(&mut self) {
         self.ephemeral = (self.ephemeral || self.test) && !self.no_ephemeral;
@@ -289,10 +302,15 @@ impl UpArgs {
 fn parse_wallet(text: &str) -> Result<(String, AmountSat), String> {
     let (name, amount) = text.split_once('=').unwrap_or((text, "0"));
     // The grammar of amounts has no zero, since no payment has.
-    if matches!(amount.trim(), "0" | "0btc" | "0sat") {
+    if amount
+        .trim()
+        .strip_prefix('0')
+        .is_some_and(|unit| matches!(unit, "" | "btc" | "sat") || Ticker::is_current(unit))
+    {
         return Ok((name.trim().to_owned(), AmountSat::ZERO));
     }
-    let amount = parse_amount(amount, BareNumber::Satoshis).map_err(|error| error.to_string())?;
+    let amount = parse_amount(amount, BareNumber::Satoshis)
+        .map_err(|error| format!("invalid value '{text}' for --wallet: {error}"))?;
     Ok((name.trim().to_owned(), amount))
 }
 

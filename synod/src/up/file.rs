@@ -35,7 +35,9 @@ const COMMAND_WORDS: usize = 2;
 /// The file cannot be read, or is invalid.
 pub(crate) fn with_file(args: UpArgs, words: &[OsString]) -> Result<UpArgs, Failure> {
     let Some(path) = &args.config else {
-        return Ok(args);
+        return args
+            .with_wallets()
+            .map_err(|error| Failure::new(Exit::Usage, "usage", error));
     };
     let text = text_file::read(path)?;
     let folder = path.parent().unwrap_or(Path::new(""));
@@ -65,7 +67,7 @@ fn merge(text: &str, folder: &Path, typed: &[OsString]) -> Result<UpArgs, String
     }
     let mut args = UpArgs::from_arg_matches(&parse(&words)?).map_err(|it| first_paragraph(&it))?;
     args.faults = faults.unwrap_or_default();
-    Ok(args)
+    args.with_wallets()
 }
 
 fn sentence(error: &impl ToString) -> String {

@@ -1,6 +1,6 @@
 //! Amounts as spreadsheets format them: with a decimal point or comma, and with groups of thousands.
 
-use synod_payment_text::parse_sat;
+use synod_payment_text::{Ticker, parse_sat};
 
 use super::vocabulary::is_ticker;
 
@@ -143,6 +143,7 @@ impl Notation {
         if cell.is_empty() {
             return Err("the amount is missing".to_owned());
         }
+        let coin = Ticker::typed_unit();
         let (number, own) = split(cell);
         if own.is_some() && column.is_some() && own != column {
             return Err(format!(
@@ -157,12 +158,12 @@ impl Notation {
         let number = match readings {
             (None, None) => {
                 return Err(format!(
-                    "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005btc"
+                    "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005{coin}"
                 ));
             }
             _ if unit.is_none() && has_separator => {
                 return Err(format!(
-                    "'{cell}' has no unit: add btc or sat, or name the column amount_btc or amount_sat"
+                    "'{cell}' has no unit: add {coin} or sat, or name the column amount_{coin} or amount_sat"
                 ));
             }
             (Some(number), None) | (None, Some(number)) => number,
@@ -174,13 +175,15 @@ impl Notation {
                 }
                 _ => {
                     return Err(format!(
-                        "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write whole satoshis without a separator, or BTC with four or more decimals"
+                        "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write {} for a whole number, or {} with four or more decimals",
+                        number.replace(['.', ','], ""),
+                        Ticker::unit()
                     ));
                 }
             },
         };
         let suffix = if unit == Some(Unit::Btc) {
-            "btc"
+            coin.as_str()
         } else {
             "sat"
         };

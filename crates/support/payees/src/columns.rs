@@ -1,7 +1,9 @@
 //! The meaning of a table's columns, and the checks that a row has only one reading.
 
+use synod_payment_text::Ticker;
+
 use super::{
-    LineError, NAME_COLUMNS, ParseAddress, Payee, Row,
+    Content, LineError, NAME_COLUMNS, ParseAddress, Payee, Row,
     amount::{self, Notation, Unit, is_number},
     has_address,
     units::{self, Encoding},
@@ -39,7 +41,7 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    pub(super) fn of_header(header: &Row) -> Result<Self, LineError> {
+    pub(super) fn of_header(header: &Row, content: Content) -> Result<Self, LineError> {
         let only = |columns: Vec<usize>, what: &str| match columns[..] {
             [column] => Ok(column),
             [] => Err((
@@ -55,7 +57,11 @@ impl Columns {
                 ),
             )),
         };
-        let amount = only(header.columns(is_amount_title), "amount in sat or BTC")?;
+        let mut amounts = header.columns(is_amount_title);
+        if amounts.is_empty() && content == Content::Balances {
+            amounts = header.columns(vocabulary::is_balance_title);
+        }
+        let amount = only(amounts, &format!("amount in sat or {}", Ticker::unit()))?;
         let units = header.columns(is_unit_title);
         Ok(Self {
             address: only(header.columns(is_address_title), "address")?,
@@ -99,9 +105,17 @@ impl Columns {
     }
 
     /// Looks for a unit in the titles and comments, and in the other columns.
-    pub(super) fn find_other_unit(&mut self, notes: &[&Row], data: &[Row], encoding: Encoding) {
+    pub(super) fn find_other_unit(
+        &mut self,
+        notes: &[&Row],
+        data: &[Row],
+        encoding: Encoding,
+        content: Content,
+    ) {
         let mut cells = notes.iter().flat_map(|row| &row.cells);
-        let mut texts = notes.iter().filter(|row| Self::of_header(row).is_err());
+        let mut texts = notes
+            .iter()
+            .filter(|row| Self::of_header(row, content).is_err());
         let beside = [self.amount + 1, self.amount.saturating_sub(1)].into_iter();
         self.other_unit = cells
             .find_map(|cell| vocabulary::unit_in_text(cell).map(str::to_owned))
@@ -162,7 +176,9 @@ impl Columns {
         parse_address: ParseAddress<A>,
     ) -> Result<Payee<A>, String> {
         row.check_syntax()?;
-        if row.cell(self.address).is_empty() {
+        if row.cell(self.address).is_empty()
+            || vocabulary::has_any(&words(row.cell(self.address)), "total totals subtotal sum")
+        {
             return Err(
                 "the address is missing; remove rows that are not payees, such as totals"
                     .to_owned(),

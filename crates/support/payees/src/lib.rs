@@ -26,6 +26,15 @@ pub type LineError = (u64, String);
 /// Parses an address, and returns it with its dust limit in satoshis.
 pub type ParseAddress<A> = fn(&str) -> Result<(A, u64), String>;
 
+/// What the amounts of a file are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Content {
+    /// Payments. A column named `balance` is never paid.
+    Payments,
+    /// First balances. A column named `balance` holds them, unless another is named `amount`.
+    Balances,
+}
+
 /// A row of the file.
 #[derive(Debug)]
 pub struct Payee<A> {
@@ -57,6 +66,7 @@ struct Row {
 /// The first row that is invalid or ambiguous.
 pub fn parse<A>(
     bytes: &[u8],
+    content: Content,
     parse_address: ParseAddress<A>,
 ) -> Result<(Vec<Payee<A>>, Option<String>), LineError> {
     let (text, encoding) = Encoding::decode(bytes);
@@ -76,7 +86,7 @@ pub fn parse<A>(
     });
     let (delimiter, rows) = best.unwrap_or_default();
     let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
-    let (columns, data) = table(&rows, &comments, encoding)?;
+    let (columns, data) = table(&rows, &comments, encoding, content)?;
     if data.is_empty() {
         return Err((
             rows.last().map_or(1, |row| row.line),
@@ -98,6 +108,7 @@ fn table<'r>(
     rows: &'r [Row],
     comments: &[Row],
     encoding: Encoding,
+    content: Content,
 ) -> Result<(Columns, &'r [Row]), LineError> {
     let first = rows.iter().position(Row::has_address);
     let (before, data) = rows.split_at(first.unwrap_or(rows.len()));
@@ -105,7 +116,11 @@ fn table<'r>(
         .iter()
         .rposition(|row| row.cells.len() > 1 && row.column(is_address_title).is_some());
     let (mut columns, above, data) = match header {
-        Some(at) => (Columns::of_header(&rows[at])?, &rows[..at], &rows[at + 1..]),
+        Some(at) => (
+            Columns::of_header(&rows[at], content)?,
+            &rows[..at],
+            &rows[at + 1..],
+        ),
         None => {
             // Titles have one cell. Anything wider is a header with a unit that is not understood, or a damaged payee.
             if let Some(row) = before.iter().find(|row| row.cells.len() > 1) {
@@ -119,7 +134,7 @@ fn table<'r>(
                 .iter()
                 .rev()
                 .filter(|comment| comment.line < first.line)
-                .find_map(|row| Columns::of_header(row).ok());
+                .find_map(|row| Columns::of_header(row, content).ok());
             (
                 commented.unwrap_or_else(|| Columns::of_row(first)),
                 before,
@@ -128,7 +143,7 @@ fn table<'r>(
         }
     };
     let notes = Vec::from_iter(above.iter().chain(comments));
-    columns.find_other_unit(&notes, data, encoding);
+    columns.find_other_unit(&notes, data, encoding, content);
     Ok((columns, data))
 }
 

@@ -140,6 +140,15 @@ pub(super) fn is_amount_title(title: &[String]) -> bool {
         && title.iter().all(|word| is_amount(word) || is_filler(word))
 }
 
+/// As [`is_amount_title`], for titles such as "Balance (ACME)" and "Opening balance".
+pub(super) fn is_balance_title(title: &[String]) -> bool {
+    let as_amount = title.iter().map(|word| match word.as_str() {
+        "balance" | "balances" | "first" | "initial" | "opening" => "amount".to_owned(),
+        _ => word.clone(),
+    });
+    has_any(title, "balance balances") && is_amount_title(&Vec::from_iter(as_amount))
+}
+
 /// Returns whether a number under `title` could be meant instead of the one under `chosen`, which may have a unit.
 pub(super) fn competes(title: &[String], chosen: &[String], has_unit: bool) -> bool {
     if has_any(title, IDENTIFIERS) {

@@ -12,10 +12,10 @@ pub const MAX_MONEY_SAT: u64 = 21_000_000 * SAT_PER_BTC;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AmountError {
     /// The text is not a number with a known unit.
-    #[error("'{0}' is not an amount: write 50000, 50000sat or 0.0005{unit}", unit = typed_unit())]
+    #[error("'{0}' is not an amount: write 50000sat or 0.0005{unit}", unit = Ticker::typed_unit())]
     Malformed(String),
     /// A number with a point and no unit: the text, and the satoshis that it is as bitcoin.
-    #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = typed_unit())]
+    #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = Ticker::typed_unit())]
     NoUnit(String, u64),
     /// More digits after the point than the unit has.
     #[error("'{0}' has too many decimal places for its unit")]
@@ -41,10 +41,6 @@ impl AmountError {
             Self::OutOfRange(_) => "amount-out-of-range",
         }
     }
-}
-
-fn typed_unit() -> String {
-    Ticker::unit().to_string().to_ascii_lowercase()
 }
 
 /// Formats satoshis as coins with eight decimals, as in `0.00050000 BTC`, or with the current [`Ticker`].

@@ -63,6 +63,11 @@ impl Ticker {
         Self::current().unwrap_or(Self(*b"BTC\0\0\0\0\0"))
     }
 
+    /// Returns [`Self::unit`] as it is typed after a number, such as `btc`.
+    pub fn typed_unit() -> String {
+        Self::unit().to_string().to_ascii_lowercase()
+    }
+
     /// Returns whether a word is the current ticker, in any letter case.
     pub fn is_current(word: &str) -> bool {
         Self::current().is_some_and(|current| word.parse() == Ok(current))

@@ -69,7 +69,7 @@ pub(crate) struct CpfpArgs {
 
 pub(crate) async fn bump(hot: &HotSession, args: &BumpArgs) -> Result<Output, Failure> {
     let fee_rate = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
-    let wallet = hot.fresh_wallet().await?;
+    let wallet = open(hot, &args.txid).await?;
     let request = AmendRequest {
         amendment: Amendment::Bump,
         txid: args.txid.in_wallet(&wallet).await?,
@@ -83,7 +83,7 @@ pub(crate) async fn bump(hot: &HotSession, args: &BumpArgs) -> Result<Output, Fa
 
 pub(crate) async fn cancel(hot: &HotSession, args: &CancelArgs) -> Result<Output, Failure> {
     let fee_rate = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
-    let wallet = hot.fresh_wallet().await?;
+    let wallet = open(hot, &args.txid).await?;
     let request = AmendRequest {
         amendment: Amendment::Cancel,
         txid: args.txid.in_wallet(&wallet).await?,
@@ -97,7 +97,7 @@ pub(crate) async fn cancel(hot: &HotSession, args: &CancelArgs) -> Result<Output
 
 pub(crate) async fn cpfp(hot: &HotSession, args: &CpfpArgs) -> Result<Output, Failure> {
     let fee_rate = Some(parse_fee_rate(&args.fee_rate)?);
-    let wallet = hot.fresh_wallet().await?;
+    let wallet = open(hot, &args.txid).await?;
     let request = AmendRequest {
         amendment: Amendment::Cpfp,
         txid: args.txid.in_wallet(&wallet).await?,
@@ -107,6 +107,27 @@ pub(crate) async fn cpfp(hot: &HotSession, args: &CpfpArgs) -> Result<Output, Fa
         overrides: args.amend.submit.allow.overrides(),
     };
     amend(hot, &wallet, &request, &args.amend).await
+}
+
+/// Opens the selected wallet. If none is selected, the error names those that have the transaction.
+async fn open(hot: &HotSession, txid: &TxidPrefix) -> Result<HotWallet, Failure> {
+    let failure = match hot.fresh_wallet().await {
+        Err(failure) if failure.code() == "wallet-ambiguous" => failure,
+        outcome => return outcome,
+    };
+    let mut options = Vec::new();
+    for candidate in hot.searched_wallets() {
+        if !txid.search(&candidate).await.is_empty() {
+            options.extend(candidate.session.wallet.map(|name| format!("-w {name}")));
+        }
+    }
+    if options.is_empty() {
+        return Err(failure);
+    }
+    Err(failure.hint(format!(
+        "select the wallet that has this transaction: {}",
+        options.join(" or ")
+    )))
 }
 
 /// Builds the transaction, and shows it, writes it as a PSBT, or signs and sends it.

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod properties;
 
-use synod_payees::{LineError, MAX_FILE_BYTES};
+use synod_payees::{Content, LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
     bitcoin::Amount,
     payment_text::{PaymentText, parse_address},
@@ -14,6 +14,8 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
 };
+
+use crate::resolve::is_name;
 
 /// Reads the payees of a file, or of standard input for `-`.
 pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
@@ -37,11 +39,15 @@ pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
 
 /// Returns the payees, and a word that might have been meant as their unit.
 fn parse_file(bytes: &[u8]) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
-    let (payees, doubtful_word) = synod_payees::parse(bytes, |text| {
-        let address = parse_address(text).map_err(|error| error.to_string())?;
-        let dust = address.script_pubkey().minimal_non_dust();
-        Ok((address, dust.to_sat()))
-    })?;
+    let (payees, doubtful_word) =
+        synod_payees::parse(bytes, Content::Payments, |text| {
+            let address = parse_address(text).map_err(|error| match is_name(text) {
+ true => format!("{error}; if it is a wallet, `synod-wallet address -w {text}` prints its address"),
+ false => error.to_string(),
+})?;
+            let dust = address.script_pubkey().minimal_non_dust();
+            Ok((address, dust.to_sat()))
+        })?;
     if let Some(payee) = payees.get(MAX_RECIPIENTS) {
         let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
         return Err((payee.line, reason));

@@ -45,7 +45,13 @@ impl RecipientArgs {
             }
             _ => return Err(malformed("a separate amount needs exactly one recipient")),
         };
-        let mut payee = parse(hot, recipient).await?;
+        let mut payee =
+            parse(hot, recipient)
+                .await
+                .map_err(|failure| match parse_amount(recipient) {
+                    Ok(_) => failure.hint("write the recipient first, then the amount"),
+                    Err(_) => failure,
+                })?;
         if let Some(amount) = amount {
             if payee.amount.is_some() {
                 return Err(malformed("the recipient has two amounts"));
@@ -85,14 +91,19 @@ fn split(text: &str) -> Option<(&str, &str)> {
 
 /// A bare number is in satoshis after `--to ADDRESS:` and in bitcoin for the faucet, so no other form accepts one.
 fn with_unit(text: &str) -> Result<Amount, Failure> {
-    let amount = parse_amount(text)?;
+    let amount = parse_amount(text).map_err(|error| match text {
+        "all" | "max" => {
+            Failure::from(error).hint("to send everything, write --max in place of the amount")
+        }
+        _ => error.into(),
+    })?;
     if text
         .trim_end()
         .ends_with(|it: char| it.is_ascii_alphabetic())
     {
         return Ok(amount);
     }
-    let unit = Ticker::unit().to_string().to_ascii_lowercase();
+    let unit = Ticker::typed_unit();
     let message = format!("'{text}' has no unit: write {text}sat or {text}{unit}");
     Err(Failure::new(Exit::Usage, "amount-malformed", message))
 }

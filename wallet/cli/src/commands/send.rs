@@ -26,6 +26,7 @@ use super::{
     HotSession, attempts, failure, label::parse_label, payees, recipients::RecipientArgs,
     submit::Submission,
 };
+use crate::resolve::is_name;
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -58,7 +59,7 @@ pub(crate) struct PaymentArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct FundingArgs {
     /// Spend exactly this coin, even if it is frozen or unconfirmed; can be repeated
-    #[arg(long, value_name = "TXID:VOUT", value_parser = outpoint)]
+    #[arg(long, value_name = "TXID:VOUT", value_parser = parse_coin)]
     from: Vec<OutPoint>,
     /// Also spend unconfirmed incoming coins; the payment fails if a sender double-spends one
     #[arg(long)]
@@ -69,6 +70,13 @@ pub(crate) struct FundingArgs {
     /// Spend through a timelocked recovery path of a miniscript wallet; 1 is the path with the shortest timelock
     #[arg(long, value_name = "N")]
     recovery_path: Option<std::num::NonZeroUsize>,
+}
+
+fn parse_coin(text: &str) -> Result<OutPoint, String> {
+    outpoint(text).map_err(|error| match is_name(text) {
+        true => format!("{error}; to pay from a wallet, write -w {text}"),
+        false => error,
+    })
 }
 
 /// Options of `send`.

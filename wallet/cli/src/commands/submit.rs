@@ -122,6 +122,7 @@ impl Submission<'_> {
                 Prepared::Ready(ready) => *ready,
                 Prepared::Repeat(paid) => return Ok((*paid, Vec::new())),
             };
+            self.hot.session.check_signers()?;
             ready.preview.review.findings.extend(warning.cloned());
             // Without a prompt nothing waits the second time, so the wallet stays locked against other payments.
             let (ready, keys) = if let (Some(keys), false) = (&unlocked, is_prompted) {

@@ -21,7 +21,10 @@ use super::{
     payout::{format_payout, format_queue},
     tx::parse_state,
 };
-use crate::network::{Given, GivenParser};
+use crate::{
+    network::{Given, GivenParser},
+    resolve::is_name,
+};
 
 /// Options of `treasury`.
 #[derive(Debug, Clone, Args)]
@@ -123,14 +126,30 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
     let token = match &args.token_file {
         Some(file) => password::from_file(file)?,
         None => known_token
-            .ok_or_else(|| usage("no token; pass --token-file, or set SYNOD_TOKEN"))?
+            .ok_or_else(|| usage("no token; pass --token-file, such as the service's wallet.token, or set SYNOD_TOKEN"))?
             .into(),
     };
     let client = WalletClient::new(&url).and_then(|it| it.with_token(token.trim()));
     let client = client.map_err(|error| failure(&error))?;
-    send(&client, name, args.command, &amounts)
-        .await
-        .map_err(|error| failure(&error))
+    let named = match &args.command {
+        TreasuryCommand::Grant(grant) => grant
+            .address
+            .iter()
+            .flatten()
+            .find(|it| is_name(it))
+            .cloned(),
+        _ => None,
+    };
+    let sent = send(&client, name, args.command, &amounts).await;
+    sent.map_err(|error| match (failure(&error), named) {
+        (failure, _) if failure.message().contains("max_fee_rate_sat_vb") => failure.hint(
+            "on the service's machine, `synod-wallet payout queue --max-fee-rate 50` sets a cap of 50 sat/vB",
+        ),
+        (failure, Some(wallet)) if failure.exit() == Exit::InvalidData => failure.hint(format!(
+            "--address takes no wallet name; `synod-wallet address -w {wallet}` prints an address"
+        )),
+        (failure, _) => failure,
+    })
 }
 
 async fn send(

@@ -109,7 +109,7 @@ impl TxidPrefix {
     }
 
     /// Looking up a transaction needs no wallet, so a damaged one is skipped.
-    pub(super) async fn search(&self, hot: &HotSession) -> Vec<Txid> {
+    pub(crate) async fn search(&self, hot: &HotSession) -> Vec<Txid> {
         let mut found = Vec::new();
         for candidate in hot.searched_wallets() {
             if let Ok(wallet) = candidate.wallet().await {

@@ -135,7 +135,15 @@ pub fn left_out(home: &Home, public: &PublicWallet) -> Vec<String> {
 /// # Errors
 /// When the file is no backup, the password is wrong, or the name is taken.
 pub fn restore(session: &Session, args: &RestoreArgs) -> Result<Restored, Failure> {
-    let bytes = read_input(&args.file, MAX_BACKUP_BYTES)?;
+    let bytes = read_input(&args.file, MAX_BACKUP_BYTES).map_err(|failure| {
+        if failure.exit() != Exit::NotFound || WalletName::parse(&args.file).is_err() {
+            return failure;
+        }
+        failure.hint(format!(
+            "restore reads a backup file; for seed words, use `synod-wallet create {} --recover`",
+            args.file
+        ))
+    })?;
     let backup = session
         .password
         .retrying(|| Backup::decrypt(&bytes, || session.password.read()))?;

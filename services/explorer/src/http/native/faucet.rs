@@ -112,12 +112,13 @@ fn check(address: &str, amount: AmountSat, most: AmountSat) -> Result<(), ApiErr
             AddressError::OtherNetwork { .. } => FaucetProblem::OtherNetwork,
             _ => FaucetProblem::BadAddress,
         };
-        kind.error(format!("The address cannot be paid: {error}."))
+        kind.error(format!("The address cannot be paid: {error}.")).with_hint("Give an address, not a wallet's name: POST /v1/wallets/NAME/addresses on the wallet service returns one.")
     })?;
     if amount == AmountSat::ZERO || amount > most {
         let detail = format!(
-            "The faucet pays 1 to {} satoshis per request.",
-            most.to_sat()
+            "The faucet pays 1 to {} satoshis per request, which is at most {} coins.",
+            most.to_sat(),
+            most.to_sat() as f64 / 1e8
         );
         return Err(FaucetProblem::BadAmount
             .error(detail)

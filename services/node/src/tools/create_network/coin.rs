@@ -1,5 +1,6 @@
 //! The coin of a new network: its name, who has it at first, and how much blocks add.
 
+use std::collections::HashSet;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::Read as _;
@@ -9,7 +10,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use synod_chainspec::ChainSpec;
 use synod_ledger::Rules;
-use synod_payees::MAX_FILE_BYTES;
+use synod_payees::{Content, MAX_FILE_BYTES};
 use synod_payment_text::{MAX_MONEY_SAT, Ticker, format_btc, parse_sat};
 use synod_primitives::Height;
 use synod_script::{Address, Network};
@@ -60,6 +61,13 @@ impl CoinArgs {
         }
         if let Some(file) = &self.balances {
             balances.extend(read_balances(file).with_context(|| file.display().to_string())?);
+        }
+        let mut seen = HashSet::new();
+        for (address, _) in balances
+            .iter()
+            .filter(|(it, _)| !seen.insert(it.to_ascii_lowercase()))
+        {
+            eprintln!("warning: {address} is listed more than once, and gets each of its amounts");
         }
         let given = |text: &Option<String>| text.as_deref().map(amount).transpose();
         let default_address =
@@ -169,7 +177,7 @@ fn read_balances(file: &Path) -> Result<Vec<(String, u64)>> {
         bytes.len() <= MAX_FILE_BYTES,
         "the file is larger than {MAX_FILE_BYTES} bytes"
     );
-    let parsed = synod_payees::parse(&bytes, |text| {
+    let parsed = synod_payees::parse(&bytes, Content::Balances, |text| {
         match Address::parse(text, Network::Regtest) {
             Ok(_) => Ok((text.to_owned(), MIN_BALANCE_SAT)),
             Err(error) => Err(format!("{text:?}: {error}")),
