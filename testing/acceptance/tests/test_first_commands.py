@@ -1,53 +1,15 @@
 """What a newcomer types without the manual: wallet names, short txids, bare commands, and a terminal."""
 
-import contextlib
 import json
-import os
 import re
-import select
-import shlex
 import shutil
 import subprocess
 
 import pytest
 import synod_client
 
-from network import PATIENCE_S, ROOT, SOMEBODY, program
-
-
-class Newcomer:
-    """Types commands in an empty directory, which is also the home."""
-
-    def __init__(self, folder):
-        self.folder = folder
-        self.variables = {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")} | {"HOME": str(folder)}
-        (folder / "pass").write_text("a long passphrase\n")
-
-    def start(self, line, **streams):
-        return subprocess.Popen([program("synod"), *shlex.split(line)], cwd=self.folder, env=self.variables, text=True, **streams)
-
-    def run(self, line, code=0):
-        """Returns standard output, or of a failure standard error."""
-        process = self.start(line, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        output, errors = process.communicate(timeout=PATIENCE_S)
-        assert code in (None, process.returncode), (line, output, errors)
-        return errors if code else output.strip()
-
-    def data(self, line):
-        return json.loads(self.run(f"{line} --json"))["data"]
-
-    def on_terminal(self, line):
-        screen, terminal = os.openpty()
-        process = self.start(line, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
-        os.close(terminal)
-        shown = b""
-        # Reading fails once the terminal is closed.
-        with contextlib.suppress(OSError):
-            while select.select([screen], [], [], PATIENCE_S)[0] and (part := os.read(screen, 4096)):
-                shown += part
-        os.close(screen)
-        assert process.wait(PATIENCE_S) == 0, shown
-        return shown.decode().replace("\r", "")
+from network import PATIENCE_S, ROOT, SOMEBODY
+from newcomer import Newcomer
 
 
 @pytest.fixture
@@ -227,3 +189,128 @@ def test_the_javascript_kit_takes_bigints_and_funds_a_wallet_with_any_amount(use
     subprocess.run(["node", "-e", script, ROOT / "clients/js/src/index.js", SOMEBODY], cwd=user.folder, check=True, timeout=PATIENCE_S)
     assert user.data(f"balance {SOMEBODY}")["total_sat"] == 57_000
     assert sum(it["amount_sat"] for it in user.kit.wallet("whale").deposits()) == 2_000_000_001
+
+
+def test_a_payment_to_a_name_warns_if_a_customer_has_that_address(user):
+    def warnings(name):
+        lines = f"faucet {name} 0.5btc", f"wallet -w faucet send {name} 0.1btc", f"mine --to {name}", f"wallet -w faucet payout add --to {name}:5000sat"
+        return [sum("handed out" in it for it in json.loads(user.run(f"{line} --json"))["warnings"]) for line in lines]
+
+    user.kit.wallet("bob").new_address()
+    user.kit.wallet("bob").new_address("order 2")
+    user.kit.create_wallet("careful").new_address("order 1")
+    user.run("wallet create own --password-file pass")
+    user.run("wallet -w own address")
+    assert warnings("bob") == warnings("own") == [1] * 4
+    assert warnings("alice") == warnings("careful") == [0] * 4
+    shown = user.on_terminal("wallet -w alice send bob 5000sat")
+    assert shown.index("handed out") < shown.index("Sent ")
+
+
+def test_a_wait_names_the_fee_bump_at_once_and_in_its_error(user):
+    first = user.run("wallet -w alice send bob 0.1btc")
+    last = user.run(f"wallet -w alice bump {user.run(f'wallet -w alice bump {first}')}")
+    user.run("mine")
+    advice = f"{last}; add --follow-bumps"
+    error = json.loads(user.run(f"wait --tx {first} --timeout 1s --json", code=None))["error"]
+    assert advice in error["hint"] and "synod mine" not in error["hint"]
+    with user.start(f"wait --tx {first} --timeout {PATIENCE_S}s", stderr=subprocess.PIPE) as waiting:
+        line = next(it for it in waiting.stderr if advice in it)
+        waiting.kill()
+    assert line.startswith("note: ")
+
+
+def test_a_wait_ends_when_the_fee_bump_is_final(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        user.run("up -d --test --engine raft --wallet alice=1btc")
+        first = user.run(f"wallet -w alice send {SOMEBODY} 0.1btc")
+        second = user.run(f"wallet -w alice bump {first}")
+        user.run("mine")
+        error = user.run(f"wait --tx {first}", code=8).splitlines()[-1]
+        assert "is final" in error and f"{second}; add --follow-bumps" in error
+    finally:
+        user.run("down", code=None)
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="Git is not installed")
+def test_git_ignores_new_data_directories_but_no_directory_of_the_user(user):
+    (user.folder / "project").mkdir()
+    for line in "wallet --dir keys create own --password-file pass", "synod-node member --data node", "synod-node member --data project":
+        user.run(line)
+    try:
+        user.run("up --detach --test --no-ephemeral --nodes 1 --data durable")
+        subprocess.run(["git", "init", "-q"], cwd=user.folder, check=True)
+        added = subprocess.check_output(["git", "ls-files", "--others", "--exclude-standard"], cwd=user.folder, text=True)
+        assert {it.split("/")[0] for it in added.split()} == {"pass", "project"}
+    finally:
+        user.run("down --delete --data durable")
+    assert not (user.folder / "durable").exists()
+
+
+def test_first_coins_can_be_given_in_the_ticker(tmp_path):
+    user = Newcomer(tmp_path)
+    up = "up --detach --test --no-ephemeral --nodes 1"
+    try:
+        assert "0.1acme" in user.run(f"{up} --wallet alice=100gold --ticker ACME", code=2)
+        user.run(f"{up} --wallet alice=100acme --ticker ACME")
+        user.run("down")
+        user.run(f"{up} --wallet bob=2ACME")
+        assert [user.data(f"balance {it}")["total_sat"] for it in ("alice", "bob")] == [100 * 10**8, 2 * 10**8]
+        assert "add acme or sat" in user.run("faucet bob 1", code=1)
+    finally:
+        user.run("down", code=None)
+
+
+@pytest.mark.parametrize(("rows", "code", "expected"), [
+    ("address,balance\n@,100 ACME", 0, "100.00000000 ACME"),
+    ("Address;Opening balance (ACME)\n@;2,5", 0, "2.50000000 ACME"),
+    ("address,balance,amount\n@,9 ACME,3 ACME", 0, "3.00000000 ACME"),
+    ("address,balance\n@,1 ACME\n@,1 ACME", 0, "more than once"),
+    ("address,balance\n@,1000", 1, "no unit"),
+    ('address,Amount (ACME)\n@,"1,000"', 1, "write 1000 "),
+    ("address,Amount (ACME)\n@,0", 1, "acme' is out of range"),
+    ("address,Amount (ACME)\n@,1\nTotal,1", 1, "such as totals"),
+])
+def test_a_file_of_first_balances_is_read_or_names_its_fault(tmp_path, rows, code, expected):
+    (tmp_path / "first.csv").write_text(rows.replace("@", SOMEBODY))
+    line = "synod-node create-network --engine pow --ticker ACME --balances first.csv spec.toml"
+    process = Newcomer(tmp_path).start(line, stderr=subprocess.STDOUT, stdout=subprocess.PIPE)
+    assert expected in process.communicate(timeout=PATIENCE_S)[0] and process.returncode == code
+
+
+def test_a_guessed_command_names_the_one_that_works(user):
+    (user.folder / "names.csv").write_text("address,amount_sat\nbob,5000\n")
+    (user.folder / "balances.csv").write_text(f"address,balance\n{SOMEBODY},1 btc\n")
+    for name in "ab":
+        user.run(f"wallet create {name} --password-file pass")
+    txid = user.run(f"wallet -w alice send {SOMEBODY} 5000sat")
+    for line, tip in [
+        ("faucet bob 1 BTC", "write 1btc"),
+        ("faucet bob 20btc", "10 coins"),
+        ("status # a comment", "remove the comment"),
+        ("create-network", "synod-node create-network"),
+        ("wallet -w alice send bob 0.1 BTC", "write 0.1btc"),
+        ("wallet -w alice send bob .5btc", "write 50000sat or"),
+        ("wallet -w alice send bob all", "--max"),
+        ("wallet -w alice send 0.1btc bob", "recipient first"),
+        ("wallet -w alice send --payees names.csv", "address -w bob"),
+        ("wallet -w alice send --payees balances.csv", "no column holds the amount"),
+        ("wallet send bob 1btc --from alice", "-w alice"),
+        ("wallet restore carol", "create carol --recover"),
+        ("wallet export -o file", "export watch-only"),
+        (f"wallet bump {txid[:8]}", "-w alice"),
+        ("wallet -w alice treasury grant spend --per-day 1btc", "payout queue --max-fee-rate"),
+        ("wallet -w alice treasury grant spend --address bob", "address -w bob"),
+        ("synod-node run", "add --data DIR"),
+        ("synod-node --data node", "'run'"),
+        ("synod-miner run", "remove 'run'"),
+    ]:
+        process = user.start(line, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        assert tip in process.communicate(timeout=PATIENCE_S)[1] and process.returncode, line
+
+
+@pytest.mark.parametrize("page", ["README.md", "README.zh.md"])
+def test_the_readme_has_no_shell_comment_for_zsh_to_pass_on(page):
+    blocks = re.findall(r"```sh\n(.*?)```", (ROOT / page).read_text(), re.S)
+    assert blocks and [it for it in blocks if re.search(r"(^|\s)#", it)] == []
