@@ -17,7 +17,7 @@ workspace=(--workspace --locked)
 with_core=("${workspace[@]}" --features synod-differential/bitcoin-core)
 separate=(services/lightning testing/compat testing/fuzz)
 # The oldest first.
-releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9 4a06b028)
+releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9 4a06b028 d3c0c8a3)
 # The integration tests of a plain run. `network` tests dpos, and `node_core` the permissioned engines.
 basic_programs=(ledger mempool pos network node_core payments)
 export SYNOD_BIN=${SYNOD_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug}

@@ -18,7 +18,7 @@ from network import PATIENCE_S, ROOT
 
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
 FOLDERS = {"82bae49": VECTORS / "released" / "82bae49"}
-FOLDERS |= {release: VECTORS / f"released-{release}" for release in ("7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028")}
+FOLDERS |= {release: VECTORS / f"released-{release}" for release in ("7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3")}
 PASSWORD = "fixture passphrase"
 
 
