@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use jiff::Timestamp;
+use synod_service::parse_period;
 
 /// A timestamp that fits in a block header, in Unix seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,10 +26,11 @@ impl FromStr for UnixTime {
     type Err = UnixTimeError;
 
     fn from_str(text: &str) -> Result<Self, UnixTimeError> {
+        let text = text.trim();
         let seconds = if text.bytes().all(|byte| byte.is_ascii_digit()) {
             text.parse().ok()
         } else {
-            parse_utc(text)
+            parse_period(text).map(|period| period.start)
         };
         let seconds = seconds.and_then(|it| u32::try_from(it).ok());
         seconds.filter(|it| *it > 0).map(Self).ok_or(UnixTimeError)
@@ -40,14 +42,6 @@ impl fmt::Display for UnixTime {
         let time = Timestamp::from_second(self.0.into()).map_err(|_| fmt::Error)?;
         write!(f, "{time}")
     }
-}
-
-/// Reads `YYYY-MM-DD`, or that with `THH:MM:SSZ`, and no other way to write it.
-fn parse_utc(text: &str) -> Option<i64> {
-    let midnight = if text.contains('T') { "" } else { "T00:00:00Z" };
-    let text = format!("{text}{midnight}");
-    let time: Timestamp = text.parse().ok()?;
-    (format!("{time:.0}") == text).then(|| time.as_second())
 }
 
 #[cfg(test)]
@@ -67,7 +61,16 @@ mod tests {
             assert_eq!(unix.to_string().parse(), Ok(UnixTime(unix)), "{text}");
             assert_eq!(UnixTime(unix).to_string(), text);
         }
-        assert_eq!("2026-01-01".parse(), Ok(UnixTime(1_767_225_600)));
+        for text in [
+            "2026-01-01",
+            "2026-1-1",
+            "2026-01-01T00:00:00",
+            "2026-01-01T00:00Z",
+            "2026-01-01T00:00:00.5Z",
+        ] {
+            assert_eq!(text.parse(), Ok(UnixTime(1_767_225_600)), "{text}");
+        }
+        assert_eq!("2026".parse(), Ok(UnixTime(2026)));
         for bad in [
             "",
             "0",
@@ -75,11 +78,7 @@ mod tests {
             "1969-12-31",
             "2026-02-29",
             "2026-13-01",
-            "2026-1-1",
             "2026-01-01T24:00:00Z",
-            "2026-01-01T00:00:00",
-            "2026-01-01T00:00Z",
-            "2026-01-01T00:00:00.5Z",
             "2106-02-07T06:28:16Z",
             "4294967296",
             "tomorrow",

@@ -239,7 +239,12 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ),
     (
         "synod-wallet-core",
-        &["synod-payment-text", "synod-records", "synod-keyfile"],
+        &[
+            "synod-payment-text",
+            "synod-records",
+            "synod-keyfile",
+            "synod-time",
+        ],
     ),
     (
         "synod-wallet-offline",

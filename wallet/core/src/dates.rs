@@ -3,10 +3,9 @@
 use std::ops::RangeInclusive;
 
 use jiff::{SignedDuration, civil::DateTime};
+use synod_time::parse_period;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
-/// Supplies the fields that a shortened timestamp leaves out.
-const PADDING: &str = "0000-01-01T00:00:00";
 
 /// Formats Unix seconds as `2026-12-21T20:32:46Z`; times after the year 9999 are shown as its end.
 pub fn utc(unix: u64) -> String {
@@ -15,25 +14,18 @@ pub fn utc(unix: u64) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// Parses a UTC period and returns its first and last Unix second: `2026`, `2026-12`, `2026-12-21`, `2026-12-21T20:32` or
-/// `2026-12-21T20:32:46`, with or without `Z`, with `T` or a space.
+/// Returns the first and last Unix second of a date that [`parse_period`] reads; earlier times than 1970 become 0.
 pub fn parse_utc(text: &str) -> Option<RangeInclusive<u64>> {
-    let text = text.trim().to_ascii_uppercase().replace(' ', "T");
-    let text = text.strip_suffix('Z').unwrap_or(&text);
-    let padded = format!("{text}{}", PADDING.get(text.len()..)?);
-    // jiff also reads other ISO 8601 forms and leap seconds, which the padding would misinterpret.
-    let first = padded.parse::<DateTime>().ok();
-    let first = first.filter(|time| time.to_string() == padded)?;
-    let last = match text.len() {
-        4 => first.last_of_year().end_of_day(),
-        7 => first.last_of_month().end_of_day(),
-        10 => first.end_of_day(),
-        16 => first.saturating_add(SignedDuration::from_secs(59)),
-        19 => first,
-        _ => return None,
-    };
-    let unix = |time: DateTime| u64::try_from(time.duration_since(EPOCH).as_secs()).ok();
-    Some(unix(first)?..=unix(last)?)
+    let text = text.trim();
+    // In a wallet, `20:32Z` is a whole minute, like `20:32`.
+    let without_zone = text.strip_suffix(['Z', 'z']).and_then(parse_period);
+    let period = without_zone.or_else(|| parse_period(text))?;
+    // A number such as 1500 is more likely meant as a height than as a year.
+    if period.start < 0 && text.parse::<u32>().is_ok() {
+        return None;
+    }
+    let unix = |time| u64::try_from(time).unwrap_or(0);
+    Some(unix(period.start)..=unix(period.end - 1))
 }
 
 #[cfg(test)]
@@ -84,6 +76,15 @@ mod tests {
         assert_eq!(utc(*month.end()), "2024-02-29T23:59:59Z");
         let minute = parse_utc("2024-02-29 12:30").expect("a minute");
         assert_eq!(utc(*minute.end()), "2024-02-29T12:30:59Z");
+        assert_eq!(parse_utc("2024-02-29T12:30Z"), Some(minute));
+        assert_eq!(
+            parse_utc("2024-2-1"),
+            Some(*month.start()..=month.start() + DAY - 1)
+        );
+        assert_eq!(
+            parse_utc("2016-12-31T23:59:60"),
+            Some(1_483_228_799..=1_483_228_799)
+        );
         for bad in [
             "",
             "24-02-01",
@@ -95,8 +96,6 @@ mod tests {
             "2024-02 12:30",
             "2024-02-01 24:00",
             "2024-02-01T12",
-            "2024-2-1",
-            "2016-12-31T23:59:60",
         ] {
             assert_eq!(parse_utc(bad), None, "{bad}");
         }

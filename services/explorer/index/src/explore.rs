@@ -37,7 +37,7 @@ pub use dropped_status::DroppedTxStatus;
 pub use history::HistoryEntry;
 pub(crate) use kv::PendingStore;
 pub use kv::{OpenStore, ReadPoint, WatchPosition};
-pub use listing::{TxFilter, TxKind, TxPage, parse_period};
+pub use listing::{TxFilter, TxKind, TxPage};
 pub use proof::merkle_block;
 pub use scripts::{CoinCursor, ScriptUse, Unspent};
 pub use settlement::{OutputSettlement, Settlement, SettlementStatus};

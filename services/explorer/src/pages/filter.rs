@@ -6,13 +6,14 @@ use std::ops::Range;
 use askama::Template;
 use serde::de::{self, IntoDeserializer};
 use serde::{Deserialize, Deserializer};
-use synod_explorer_index::explore::{ExploreError, parse_period};
+use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::Window;
 use synod_explorer_index::{ADDRESSES, text};
 use synod_primitives::hex;
 use synod_script::Address;
+use synod_service::parse_period;
 use utoipa::IntoParams;
 use utoipa::openapi::path::{Parameter, ParameterIn};
 

@@ -95,6 +95,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
             "synod-keyfile",
             "synod-payment-text",
             "synod-records",
+            "synod-time",
             "synod-wallet-cold",
             "synod-wallet-core",
             "synod-wallet-offline"

@@ -42,7 +42,7 @@ impl fmt::Display for Timelock {
 /// [`ContractError::Delay`], also for a time that a script cannot express.
 pub fn parse_delay(text: &str) -> Result<Timelock, ContractError> {
     // A year alone is a number of blocks.
-    let Some(period) = parse_utc(text).filter(|_| text.contains('-')) else {
+    let Some(period) = parse_utc(text).filter(|_| text.trim().parse::<u32>().is_err()) else {
         return parse_relative(text).map(Timelock::Delay);
     };
     u32::try_from(*period.start())

@@ -4,8 +4,6 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use futures_util::future::BoxFuture;
-use jiff::Timestamp;
-use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 use synod_primitives::TxOut;
 use synod_seal::StakeProgram;
@@ -16,7 +14,6 @@ use crate::kv::payload_of;
 use crate::snapshot::Snapshot;
 use crate::store::TxNumber;
 
-const DAY_S: i64 = 86_400;
 /// How far a block's timestamp may be ahead of the clock.
 const MAX_FUTURE_S: u32 = 7200;
 /// The blocks that determine a median time past.
@@ -69,37 +66,6 @@ impl TxKind {
             Self::Payment => "payment",
         }
     }
-}
-
-/// Returns the Unix seconds that an RFC 3339 timestamp covers, or a year, month, day, minute or second in UTC.
-pub fn parse_period(text: &str) -> Option<Range<i64>> {
-    let text = text.trim().to_ascii_uppercase().replace(' ', "T");
-    if let Ok(time) = text.parse::<Timestamp>() {
-        return Some(time.as_second()..time.as_second() + 1);
-    }
-    let text = text.strip_suffix('Z').unwrap_or(&text);
-    // `%Y` would read 31-01-26 as a day of the year 31.
-    if text
-        .find(|c: char| !c.is_ascii_digit())
-        .unwrap_or(text.len())
-        != 4
-    {
-        return None;
-    }
-    let separators = text.matches(['-', 'T', ':']).count();
-    let omitted = "-01-01T00:00:00".get(3 * separators..)?;
-    let first = DateTime::strptime("%Y-%m-%dT%H:%M:%S", format!("{text}{omitted}")).ok()?;
-    let length_s = match separators {
-        0 => i64::from(first.days_in_year()) * DAY_S,
-        1 => i64::from(first.days_in_month()) * DAY_S,
-        2 => DAY_S,
-        4 => 60,
-        5 => 1,
-        _ => return None,
-    };
-    let epoch = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
-    let start = first.duration_since(epoch).as_secs();
-    Some(start..start + length_s)
 }
 
 fn clamp(time: i64) -> u32 {
