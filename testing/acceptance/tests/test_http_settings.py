@@ -103,6 +103,14 @@ def test_an_unknown_route_points_to_the_documentation(network):
     for url in network.pages, network.node():
         assert "/docs" in get(f"{url}/v1/nothing").json.get("hint", "")
     assert get(f"{network.api}/nothing").text.startswith("endpoint does not exist")
+    assert get(f"{network.api}/nothing").headers["Link"] == '</docs>; rel="service-doc"'
+
+
+@pytest.mark.parametrize("block", ["1", "latest", "1/raw", "1/spent", "1/finality"])
+def test_a_height_in_place_of_a_block_hash_points_to_its_route(network, block):
+    refused = get(f"{network.node()}/v1/blocks/{block}")
+    assert refused.status == 400
+    assert "/v1/blocks/at/HEIGHT" in refused.json["hint"]
 
 
 def test_open_pages_do_not_stop_payments(network, stack):

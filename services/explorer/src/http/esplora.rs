@@ -44,7 +44,7 @@ mod tx_raw;
 mod tx_status;
 pub(crate) mod txs_outspends;
 
-use axum::http::{StatusCode, Uri};
+use axum::http::{StatusCode, Uri, header};
 use axum::response::IntoResponse;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
@@ -136,11 +136,12 @@ pub(crate) fn streams() -> OpenApiRouter<Explorer> {
         .routes(routes!(changes::changes))
 }
 
-/// Rejects a path that the API does not have, as electrs does.
+/// Rejects a path that the API does not have. The body is that of electrs, so a header points to the documentation.
 pub(crate) async fn no_such_endpoint(uri: Uri) -> impl IntoResponse {
     let text = format!("endpoint does not exist {:?}", uri.path());
-    Refusal {
+    let refusal = Refusal {
         status: StatusCode::NOT_FOUND,
         text,
-    }
+    };
+    ([(header::LINK, r#"</docs>; rel="service-doc""#)], refusal)
 }

@@ -6,6 +6,7 @@ mod finality;
 mod json;
 pub(crate) mod load;
 pub(crate) mod lookup;
+mod path;
 mod range;
 mod raw;
 mod show;

@@ -3,8 +3,9 @@
 use axum::extract::State;
 use synod_api::node::{FinalityProof, FullFinalityProof};
 use synod_api::{HashHex, HexBytes};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json};
 
+use super::path::BlockPath;
 use super::{certificate, load};
 use crate::http::error;
 use crate::http::members::history::decided_changes;
@@ -29,7 +30,7 @@ use crate::state::AppState;
 )]
 pub(crate) async fn get_finality(
     State(state): State<AppState>,
-    Path(hash): Path<HashHex>,
+    BlockPath(hash): BlockPath,
 ) -> Result<Json<FullFinalityProof>, ApiError> {
     let located = load::by_hash(&state, hash).await?;
     let height = located.record.height;

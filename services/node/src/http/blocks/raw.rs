@@ -5,9 +5,10 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::HashHex;
 use synod_primitives::BlockHash;
-use synod_service::{ApiError, Path, cache};
+use synod_service::{ApiError, cache};
 
 use super::load;
+use super::path::BlockPath;
 use crate::http::problems::BlockProblem;
 use crate::http::render::response::binary;
 use crate::state::AppState;
@@ -26,7 +27,7 @@ use crate::state::AppState;
 )]
 pub(crate) async fn get_raw_block(
     State(state): State<AppState>,
-    Path(hash): Path<HashHex>,
+    BlockPath(hash): BlockPath,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     answer(&state, hash, &headers).await

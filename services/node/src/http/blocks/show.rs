@@ -6,9 +6,10 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::HashHex;
 use synod_api::node::BlockBody;
-use synod_service::{ApiError, Path, Query};
+use synod_service::{ApiError, Query};
 
 use super::json::{BlockQuery, Renderers};
+use super::path::BlockPath;
 use super::{load, raw};
 use crate::http::problems::BlockProblem;
 use crate::http::render::response;
@@ -33,7 +34,7 @@ use crate::state::AppState;
 pub(crate) async fn get_block(
     State(state): State<AppState>,
     Extension(renderers): Extension<Renderers>,
-    Path(hash): Path<HashHex>,
+    BlockPath(hash): BlockPath,
     Query(query): Query<BlockQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {

@@ -3,9 +3,10 @@
 use axum::extract::State;
 use synod_api::HashHex;
 use synod_api::node::coins::SpentCoins;
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json};
 
 use super::load;
+use super::path::BlockPath;
 use crate::http::problems::{BlockProblem, SpentProblem};
 use crate::http::render;
 use crate::state::AppState;
@@ -25,7 +26,7 @@ use crate::state::AppState;
 )]
 pub(crate) async fn get_spent_coins(
     State(state): State<AppState>,
-    Path(hash): Path<HashHex>,
+    BlockPath(hash): BlockPath,
 ) -> Result<Json<SpentCoins>, ApiError> {
     let located = load::by_hash(&state, hash).await?;
     let Some(undo) = load::undo(&state, &located).await? else {
