@@ -139,9 +139,10 @@ pub(crate) fn document(mut routes: OpenApiRouter<AppState>) -> OpenApiRouter<App
             body.properties.extend(options.properties);
         }
         let responses = &mut operation.responses.responses;
-        responses
-            .entry("200".to_owned())
-            .or_insert_with(|| preview_response().into());
+        // OpenAPI Generator takes the lowest success status as the return type, and sorts the range after 201 and 202.
+        if !responses.contains_key("200") {
+            responses.insert("2XX".to_owned(), preview_response().into());
+        }
     }
     routes
 }
@@ -156,6 +157,6 @@ fn preview_response() -> ResponseBuilder {
         "notes": [],
     }));
     ResponseBuilder::new()
-        .description("With `dry_run`: the transaction that the request would build.")
+        .description("Status 200, with `dry_run`: the transaction that the request would build.")
         .content("application/json", content)
 }

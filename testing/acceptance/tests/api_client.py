@@ -95,7 +95,7 @@ class Api:
             if isinstance(body, dict | list | str) and self.example(name) is None:
                 example["request"] = {"text/plain" if isinstance(body, str) else JSON: body}
             if kind not in ("", BYTES):
-                example["responses"] = with_unsent(operation, {str(response.status): {kind: shorten(value)}})
+                example["responses"] = with_unsent(operation, {status_key(operation, response.status): {kind: shorten(value)}})
             first = self.examples.setdefault(name, {key: it for key, it in example.items() if it})
             if "responses" in first:
                 first["responses"] = example.get("responses", {}) | first["responses"]
@@ -113,7 +113,7 @@ class Api:
         self.examples[name] = {"responses": {"200": {EVENTS: event}}}
 
     def check(self, operation, status, kind, value):
-        documented = operation["responses"].get(str(status))
+        documented = operation["responses"].get(status_key(operation, status))
         if not documented:
             return ["the status is not documented"]
         contents = resolve(self.document, documented).get("content", {"": {}})
@@ -139,6 +139,11 @@ class Api:
                 saved[name] = (old or {}) | example
         lines = [f"  {json.dumps(name)}: {json.dumps(it, ensure_ascii=False)}" for name, it in sorted(saved.items())]
         file.write_text("{\n" + ",\n".join(lines).replace(f"{folder}/data", ".synod") + "\n}\n")
+
+
+def status_key(operation, status):
+    """Returns the status if the operation lists it, or else its range, such as `2XX`."""
+    return str(status) if str(status) in operation["responses"] else f"{str(status)[0]}XX"
 
 
 def responses(example):

@@ -4,7 +4,7 @@ import json
 import uuid
 
 import pytest
-from api_client import mismatches
+from api_client import mismatches, status_key
 from network import ROOT, SOMEBODY, bearer, request
 from synod_client import WALLET_PASSPHRASE, ControlError, Network
 
@@ -39,7 +39,8 @@ def rehearse(network, route, body, name="alice", **parameters):
     before = state()
     preview = wallet.call("POST", path, dry, key)
     assert state() == before
-    for documented, value in (operation(route)["requestBody"], dry), (operation(route)["responses"]["200"], preview):
+    spend = operation(route)
+    for documented, value in (spend["requestBody"], dry), (spend["responses"][status_key(spend, 200)], preview):
         assert mismatches(DOCUMENT, documented["content"]["application/json"]["schema"], value) == []
     done = wallet.call("POST", path, body | {"dry_run": False}, key)
     assert state() != before

@@ -54,9 +54,10 @@ impl DocumentedStatuses {
             Method::DELETE => HttpMethod::Delete,
             _ => return true,
         };
+        let lists = |key: &str| key == status.as_str() || (key == "2XX" && status.is_success());
         self.0
             .paths
             .get_path_operation(route, method)
-            .is_none_or(|it| it.responses.responses.contains_key(status.as_str()))
+            .is_none_or(|it| it.responses.responses.keys().any(|key| lists(key)))
     }
 }
