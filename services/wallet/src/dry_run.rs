@@ -3,7 +3,6 @@
 use axum::{
     body::Bytes,
     extract::{FromRequest, Request},
-    http::Uri,
     response::{IntoResponse, Response},
 };
 use futures_util::future::BoxFuture;
@@ -60,16 +59,13 @@ impl SpendOptions {
     /// Takes the options out of a request's body. A body without them stays as it is.
     fn take(request: Request) -> BoxFuture<'static, Result<(Self, Request), ApiError>> {
         Box::pin(async move {
-            let (mut parts, body) = request.into_parts();
+            let (parts, body) = request.into_parts();
             let mut body = read_body(Request::from_parts(parts.clone(), body)).await?;
             let mut options = Self::default();
             if mentions_field(&body) {
                 let whole = Request::from_parts(parts.clone(), body.clone().into());
                 Json(options) = Json::from_request(whole, &()).await?;
-                if let Some(rest) = without_field(&body) {
-                    // `Json` would refuse a query beside a body that has become empty.
-                    (body, parts.uri) = (rest, Uri::default());
-                }
+                body = without_field(&body).unwrap_or(body);
             }
             Ok((options, Request::from_parts(parts, body.into())))
         })

@@ -1,12 +1,11 @@
 //! `POST /control/v1/mine` and `/reorg`.
 
 use axum::Extension;
-use axum::extract::{Query, State};
-use axum::http::Uri;
+use axum::extract::State;
 use serde::Deserialize;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks, ReplaceBlocks, ReplacedBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 use tokio_util::sync::CancellationToken;
 use utoipa::IntoParams;
 
@@ -37,13 +36,10 @@ pub(super) struct MineOptions {
 pub(super) async fn mine(
     State(state): State<ControlState>,
     Extension(disconnected): Extension<CancellationToken>,
-    uri: Uri,
+    Query(options): Query<MineOptions>,
     Json(request): Json<MineNetworkBlocks>,
 ) -> Result<Json<NetworkBlocks>, ApiError> {
     check_range("blocks", request.blocks, MAX_MINE_BLOCKS)?;
-    // With the service kit's extractor, `Json` would no longer refuse `?blocks=5` in place of the body.
-    let options = Query::<MineOptions>::try_from_uri(&uri)
-        .map_err(|error| ApiError::bad_request(error.body_text()))?;
     let cancelled = match options.cancel_on_disconnect {
         true => disconnected,
         false => CancellationToken::new(),

@@ -56,6 +56,54 @@ def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
     assert network.explorer.mempool()["count"] == 0
 
 
+@pytest.mark.parametrize("query", ["amount=1000000000", "preview=true", "preview", "request_id=order-17", "requestId=order-17"])
+def test_no_spend_ignores_an_amount_a_preview_or_a_key(network, query):
+    document = json.loads((ROOT / "openapi/wallet.json").read_text())
+    targets = ["wallet /v1/psbts/finalize", "control /control/v1/faucet", "explorer /faucet"]
+    for it in operations(document).values():
+        body = it.get("requestBody", {}).get("content", {}).get("application/json", {})
+        if "dry_run" in resolve(document, body.get("schema", {})).get("properties", {}):
+            targets.append("wallet " + it["path"].format(name="alice", txid="1" * 64, mending="bump", payout=1, store="cargo"))
+    assert len(targets) >= 25
+    for target in targets:
+        assert refused_field(send(network, f"POST {target}?{query}", {"dry_run": False})) == query.split("=")[0], target
+
+
+def test_a_spend_only_reports_those_names_beside_the_real_amount_dry_run_or_key(network):
+    [key] = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
+    network.create_wallet("carol", 41 * 10**8).delegate(key, 40 * 10**8)
+    for target, body, correction, headers, hint in [
+        ("stake/unbond?amount=10", {"delegate": key, "amount_sat": None}, {"amount_sat": 10**9}, {}, "amount_sat"),
+        ("payments?preview=true", PAYMENT, {"dry_run": True}, {}, "dry_run"),
+        ("payments?request_id=17", PAYMENT, {}, {"Idempotency-Key": "17"}, "Idempotency-Key"),
+    ]:
+        network.mine()
+        line = f"POST wallet /v1/wallets/carol/{target}"
+        refused = send(network, line, body)
+        assert network.explorer.mempool()["count"] == 0
+        assert hint in refused.json["hint"]
+        accepted = send(network, line, body | correction, **headers)
+        assert (accepted.status < 300, accepted.headers["Ignored-Parameters"]) == (True, refused_field(refused)), accepted.text
+
+
+def test_those_names_are_only_reported_where_they_cost_nothing(network):
+    for target, body, ignored in [
+        (f"wallet {ALICE}/payments?preview=false&amount=5000", PAYMENT, "preview, amount"),
+        (f"wallet {ALICE}/addresses?amount=1&preview=true&request_id=1", {"label": "a"}, "amount, preview, request_id"),
+        (f"wallet {ALICE}/payout-queue/flush?trace=1", None, "trace"),
+        ("control /control/v1/faucet?amount=5000", {"address": SOMEBODY, "amount": 5000}, "amount"),
+    ]:
+        response = send(network, f"POST {target}", body)
+        assert (response.status < 300, response.headers["Ignored-Parameters"]) == (True, ignored), response.text
+    network.mine()
+
+
+@pytest.mark.parametrize("body", [None, {}])
+def test_a_query_beside_an_empty_body_does_not_run_with_the_defaults(network, body):
+    assert refused_field(send(network, "POST control /control/v1/mine?count=5", body)) == "count"
+    assert refused_field(send(network, f"POST wallet {ALICE}/addresses?customer=7", body)) == "customer"
+
+
 @pytest.mark.parametrize("name", ["amountSat", "AMOUNT-SAT", "recipients[]", "recipients[0][amount_sat]", "options[dry_run]"])
 def test_a_field_is_recognized_in_other_spellings(network, name):
     assert refused_field(send(network, f"POST wallet {ALICE}/payments?{name}=6000", PAYMENT | {"dry_run": True})) == name
@@ -133,10 +181,20 @@ def test_new_lists_and_downloads_apply_both_spellings(network):
             assert (response.status, txid in response.text) == (200, query == "since=2001-01-01"), path + query
 
 
+@pytest.mark.parametrize("rest", ["-12-01T00:00:00.000Z", "-12-01T00:00:00%2B02:00", "-12-01+00:00:00.123456", "-1-1", ""])
+def test_wallet_and_explorer_read_the_dates_of_javascript_and_python(network, rest):
+    txid = network.wallet("alice").pay(SOMEBODY, 9000)
+    network.mine()
+    for target in f"wallet {ALICE}/history/statement", f"wallet {ALICE}/history/export", "explorer /v1/transactions":
+        for query, is_listed in (f"since=2001{rest}", True), (f"since=2099{rest}", False), (f"since=0001-01-01&until=2099{rest}", True):
+            response = send(network, f"GET {target}?{query}")
+            assert (response.status, txid in response.text) == (200, is_listed), f"{target}?{query}"
+
+
 def exemptions():
     """Returns the handling of each operation that is not strict, by its package and id."""
     lines = [it.split() for it in (ROOT / "openapi/query-exemptions.txt").read_text().splitlines() if it[:1].isalpha()]
-    return {(package, name): handling for handling, package, *names in lines for name in names}
+    return {(package, name): handling for handling, package, *names in lines for name in names if handling != "spend"}
 
 
 def strict_operations():

@@ -7,10 +7,10 @@ use std::sync::LazyLock;
 
 use axum::extract::Request;
 use axum::handler::Handler;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use futures_util::future::BoxFuture;
 
-use crate::query::{IGNORED, QueryRules};
+use crate::query::QueryRules;
 
 type ResponseFuture = BoxFuture<'static, Response>;
 
@@ -46,17 +46,7 @@ impl<S: Send> Handler<(), S> for ErasedHandler<S> {
         let Some(rules) = self.rules.filter(|_| needs_check) else {
             return (self.call)(request, state);
         };
-        Box::pin(async move {
-            let (request, ignored) = match rules.check(request).await {
-                Ok(checked) => checked,
-                Err(refusal) => return refusal.into_response(),
-            };
-            let mut response = (self.call)(request, state).await;
-            if let Some(names) = ignored {
-                response.headers_mut().insert(IGNORED, names);
-            }
-            response
-        })
+        Box::pin(rules.run(request, move |request| (self.call)(request, state)))
     }
 }
 

@@ -42,14 +42,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Json<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
-        let has_query = request.uri().query().is_some_and(|query| !query.is_empty());
-        let ignores_query = has_query && request.extensions().get::<QueryRead>().is_none();
         let body = read_json(request).await?;
-        // Otherwise `POST /mine?blocks=5` would succeed with the defaults.
-        if ignores_query && or_empty_object(body.trim_ascii()) == b"{}" {
-            let error = ApiError::bad_request("This route takes no query parameters.");
-            return Err(error.with_hint("Send the values as fields of a JSON body."));
-        }
         let mut json = serde_json::Deserializer::from_slice(or_empty_object(&body));
         let value = serde_path_to_error::deserialize(&mut json);
         let value = value.map_err(|error| body_error(&error, body.is_empty()))?;
@@ -160,10 +153,6 @@ impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequestParts<S> for Path<T>
     }
 }
 
-/// Marks a request whose route reads the query.
-#[derive(Clone)]
-struct QueryRead;
-
 /// The query.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Query<T>(pub T);
@@ -172,7 +161,6 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for Query<T> {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
-        parts.extensions.insert(QueryRead);
         match axum::extract::Query::<T>::from_request_parts(parts, state).await {
             Ok(axum::extract::Query(value)) => Ok(Self(value)),
             Err(rejection) => Err(query_error(&rejection)),

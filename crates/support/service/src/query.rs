@@ -2,10 +2,13 @@
 
 mod dry_run;
 mod rules;
+mod spend;
 
 use axum::body::{Bytes, HttpBody as _};
 use axum::extract::{Query, Request};
 use axum::http::{HeaderMap, HeaderValue, Uri};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
 use serde_json::Value;
 
 pub use self::dry_run::refuse_dry_run;
@@ -13,10 +16,10 @@ use self::dry_run::{DRY_RUN, is_dry_run};
 use self::rules::Handling;
 pub use self::rules::QueryRules;
 use crate::ApiError;
-use crate::extract::read_body;
+use crate::extract::{or_empty_object, read_body};
 
 /// The response header that names the parameters without effect.
-pub(crate) const IGNORED: &str = "ignored-parameters";
+const IGNORED: &str = "ignored-parameters";
 /// The most names in that header; further ones are left out.
 const MAX_IGNORED: usize = 16;
 /// The most bytes of a name in that header; a longer one is cut.
@@ -30,9 +33,34 @@ struct Parameter<'a> {
     value: String,
 }
 
+/// Middleware for a route outside the OpenAPI document: reports the parameters that are not `known`, or refuses them under
+/// `Prefer: handling=strict`.
+pub async fn report_ignored(known: &[&str], request: Request, next: Next) -> Response {
+    QueryRules::lenient(known)
+        .run(request, |request| next.run(request))
+        .await
+}
+
 impl QueryRules {
+    /// Calls the handler unless the query is refused, and names the ignored parameters in its response.
+    pub(crate) async fn run<F: Future<Output = Response>>(
+        &self,
+        request: Request,
+        handler: impl FnOnce(Request) -> F,
+    ) -> Response {
+        let (request, ignored) = match self.check(request).await {
+            Ok(checked) => checked,
+            Err(refusal) => return refusal.into_response(),
+        };
+        let mut response = handler(request).await;
+        if let Some(names) = ignored {
+            response.headers_mut().insert(IGNORED, names);
+        }
+        response
+    }
+
     /// Returns the request with the operation's own spelling of each filter, and the value of [`IGNORED`].
-    pub(crate) async fn check(
+    async fn check(
         &self,
         mut request: Request,
     ) -> Result<(Request, Option<HeaderValue>), ApiError> {
@@ -91,7 +119,7 @@ impl QueryRules {
     ) -> Result<Request, ApiError> {
         let is_field = |it: &&Parameter<'_>| is_dry_run(&it.name) || self.has_field(&it.name);
         let fields = Vec::from_iter(unknown.iter().filter(is_field));
-        if fields.is_empty() {
+        if fields.is_empty() && !self.is_spend && !self.takes_only_fields() {
             return Ok(request);
         }
         let (request, bytes) = buffer(request).await?;
@@ -108,6 +136,16 @@ impl QueryRules {
                     false => self.unknown(name),
                 });
             }
+        }
+        if self.is_spend {
+            self.check_spend(unknown, request.headers(), &body)?;
+        }
+        // Otherwise `POST /mine?count=5` would succeed with the defaults.
+        if let Some(first) = unknown.first()
+            && self.takes_only_fields()
+            && or_empty_object(bytes.trim_ascii()) == b"{}"
+        {
+            return Err(misplaced(&first.name));
         }
         Ok(request)
     }

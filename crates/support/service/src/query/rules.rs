@@ -7,7 +7,7 @@ use utoipa::__dev::SchemaReferences;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::{RefOr, Schema};
 
-use super::{DRY_RUN, normalize};
+use super::{DRY_RUN, is_dry_run, normalize};
 
 /// The operations that are not strict.
 const EXEMPTIONS: &str = include_str!("../../../../../openapi/query-exemptions.txt");
@@ -19,6 +19,8 @@ const SPELLINGS: [[&[&str]; 2]; 2] = [
 ];
 /// The two names of the state before a block.
 const PENDING: [&str; 2] = ["pending", "unconfirmed"];
+/// A parameter about the connection, which is not an option of the operation itself.
+const CONNECTION_OPTION: &str = "cancel_on_disconnect";
 /// How many levels of a body are searched for fields, as in `recipients[0].address`.
 const MAX_DEPTH: usize = 3;
 
@@ -35,17 +37,21 @@ pub(super) enum Handling {
 
 impl Handling {
     fn of(package: &str, id: &str) -> Self {
-        let kind = EXEMPTIONS.lines().find_map(|line| {
-            let mut words = line.split(' ');
-            let kind = words.next()?;
-            (words.next()? == package && words.any(|it| it == id)).then_some(kind)
-        });
-        match kind {
-            Some("lenient") => Self::Lenient,
-            Some("unchecked") => Self::Unchecked,
-            _ => Self::Strict,
+        if is_listed("lenient", package, id) {
+            Self::Lenient
+        } else if is_listed("unchecked", package, id) {
+            Self::Unchecked
+        } else {
+            Self::Strict
         }
     }
+}
+
+fn is_listed(kind: &str, package: &str, id: &str) -> bool {
+    EXEMPTIONS.lines().any(|line| {
+        let mut words = line.split(' ');
+        words.next() == Some(kind) && words.next() == Some(package) && words.any(|it| it == id)
+    })
 }
 
 /// For `routes!`: the names that an operation accepts.
@@ -53,6 +59,8 @@ impl Handling {
 #[derive(Debug)]
 pub struct QueryRules {
     pub(super) handling: Handling,
+    /// Whether it moves money although it is lenient.
+    pub(super) is_spend: bool,
     /// Its query parameters, with the values of those that are enumerations.
     pub(super) parameters: BTreeMap<String, Vec<Value>>,
     /// Other names of its parameters, each with the operation's own.
@@ -69,18 +77,30 @@ impl QueryRules {
         Self::new(&P::operation(), P::schemas, package)
     }
 
+    /// Returns the rules of a route that reads these parameters and no body.
+    pub(super) fn lenient(names: &[&str]) -> Self {
+        Self {
+            handling: Handling::Lenient,
+            is_spend: false,
+            parameters: names
+                .iter()
+                .map(|&it| (it.to_owned(), Vec::new()))
+                .collect(),
+            synonyms: Vec::new(),
+            ignores_dry_run: false,
+            fields: BTreeMap::new(),
+        }
+    }
+
     fn new(operation: &Operation, add_schemas: fn(&mut Schemas), package: &str) -> Self {
         let mut schemas = Vec::new();
         add_schemas(&mut schemas);
+        let id = operation.operation_id.as_deref().unwrap_or_default();
         let mut rules = Self {
-            handling: Handling::of(
-                package,
-                operation.operation_id.as_deref().unwrap_or_default(),
-            ),
-            parameters: BTreeMap::new(),
-            synonyms: Vec::new(),
+            handling: Handling::of(package, id),
+            is_spend: is_listed("spend", package, id),
             ignores_dry_run: operation.request_body.is_none(),
-            fields: BTreeMap::new(),
+            ..Self::lenient(&[])
         };
         for parameter in items(&json!(operation.parameters)).filter(|it| it["in"] == "query") {
             let parts = parts(&parameter["schema"], &schemas);
@@ -128,6 +148,12 @@ impl QueryRules {
                 }
             }
         }
+    }
+
+    /// Returns whether the operation has options besides `dry_run`, and all of them are in its body.
+    pub(super) fn takes_only_fields(&self) -> bool {
+        self.parameters.keys().all(|it| it == CONNECTION_OPTION)
+            && self.fields.keys().any(|it| !is_dry_run(it))
     }
 
     pub(super) fn has_field(&self, name: &str) -> bool {
