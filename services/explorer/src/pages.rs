@@ -55,6 +55,7 @@ mod statement;
 mod status;
 mod summary;
 mod table;
+mod table_query;
 mod texts;
 mod transaction;
 mod transactions;
@@ -76,45 +77,23 @@ pub(crate) fn routes() -> Router<Explorer> {
     let pages = Router::new()
         .route("/", get(erase(home::home)))
         .route("/block/{name}", get(erase(block::block)))
-        .route("/block/{name}/{part}", get(erase(block_parts::part)))
         .route("/blocks", get(erase(block::list)))
-        .route("/blocks.csv", get(erase(block_parts::blocks)))
         .route("/charts", get(erase(charts::charts)))
-        .route("/charts.csv", get(erase(charts::table)))
         .route("/miners", get(erase(miners::miners)))
-        .route("/miners.csv", get(erase(miners::table)))
         .route("/transactions", get(erase(transactions::list)))
-        .route("/transactions.csv", get(erase(transactions::table)))
         .route("/payments", get(erase(payments::show)))
-        .route("/payments.csv", get(erase(payments::table)))
         .route("/statement", get(erase(statement::statement)))
-        .route("/statement.csv", get(erase(statement::statement)))
         .route("/tx/{txid}", get(erase(transaction::transaction)))
-        .route("/tx/{txid}/{table}", get(erase(tx_tables::table)))
         .route("/address/{address}", get(erase(address::address)))
-        .route(
-            "/address/{address}/{table}",
-            get(erase(address_tables::table)),
-        )
         .route("/scripthash/{hash}", get(erase(address::script)))
-        .route(
-            "/scripthash/{hash}/{table}",
-            get(erase(address_tables::table)),
-        )
         .route("/mempool", get(erase(mempool::mempool)))
-        .route("/mempool.csv", get(erase(projected::table)))
         .route("/mempool/block/{index}", get(erase(projected::block)))
         .route("/reorgs", get(erase(reorgs::reorgs)))
-        .route("/tips.csv", get(erase(node_tips::table)))
-        .route("/reorgs.csv", get(erase(reorgs::table)))
         .route("/reorg/{id}", get(erase(reorgs::reorg)))
-        .route(
-            "/reorg/{id}/payments.csv",
-            get(erase(reorg_payments::table)),
-        )
         .route("/stores", get(erase(records::stores)))
         .route("/store/{name}", get(erase(records::store)))
         .route("/store/{name}/record", get(erase(records::record)))
+        .merge(table_routes())
         .merge(visitor_routes())
         .merge(consensus_routes())
         .route("/search", get(erase(search::search)))
@@ -127,15 +106,54 @@ pub(crate) fn routes() -> Router<Explorer> {
     synod_service::compress_text(pages)
 }
 
+/// CSV files.
+fn table_routes() -> Router<Explorer> {
+    Router::new()
+        .route("/block/{name}/{part}", get(erase(block_parts::part)))
+        .route("/blocks.csv", get(erase(block_parts::blocks)))
+        .route("/charts.csv", get(erase(charts::table)))
+        .route("/miners.csv", get(erase(miners::table)))
+        .route("/transactions.csv", get(erase(transactions::table)))
+        .route("/payments.csv", get(erase(payments::table)))
+        .route("/statement.csv", get(erase(statement::statement)))
+        .route("/tx/{txid}/{table}", get(erase(tx_tables::table)))
+        .route(
+            "/address/{address}/{table}",
+            get(erase(address_tables::table)),
+        )
+        .route(
+            "/scripthash/{hash}/{table}",
+            get(erase(address_tables::table)),
+        )
+        .route("/mempool.csv", get(erase(projected::table)))
+        .route("/tips.csv", get(erase(node_tips::table)))
+        .route("/reorgs.csv", get(erase(reorgs::table)))
+        .route(
+            "/reorg/{id}/payments.csv",
+            get(erase(reorg_payments::table)),
+        )
+        .route("/webhooks.csv", get(erase(developer::webhooks_table)))
+        .route("/names.csv", get(erase(names::table)))
+        .route("/wallet.csv", get(erase(wallet::table)))
+        .route("/validators.csv", get(erase(stake::validators_table)))
+        .route(
+            "/validator/{delegate}/{table}",
+            get(erase(stake::staker_table)),
+        )
+        .route("/owner/{owner}/{table}", get(erase(stake::staker_table)))
+        .route("/slots.csv", get(erase(stake::slots_table)))
+        .route("/finality.csv", get(erase(stake::finality_table)))
+        .route("/evidence.csv", get(erase(stake::evidence_table)))
+        .route("/members.csv", get(erase(members::table)))
+        .route_layer(axum::middleware::from_fn(table_query::check))
+}
+
 /// Pages with forms.
 fn visitor_routes() -> Router<Explorer> {
     Router::new()
-        .route("/webhooks.csv", get(erase(developer::webhooks_table)))
-        .route("/names.csv", get(erase(names::table)))
         .route("/names", get(erase(names::names)).post(erase(names::give)))
         .route("/names.jsonl", get(erase(names::file)))
         .route("/wallet", get(erase(wallet::wallet)))
-        .route("/wallet.csv", get(erase(wallet::table)))
         .route("/developer", get(erase(developer::developer)))
         .route(
             "/developer/transaction",
@@ -163,19 +181,9 @@ fn visitor_routes() -> Router<Explorer> {
 fn consensus_routes() -> Router<Explorer> {
     Router::new()
         .route("/validators", get(erase(stake::validators)))
-        .route("/validators.csv", get(erase(stake::validators_table)))
         .route("/validator/{delegate}", get(erase(stake::validator)))
         .route("/owner/{owner}", get(erase(stake::owner)))
-        .route(
-            "/validator/{delegate}/{table}",
-            get(erase(stake::staker_table)),
-        )
-        .route("/owner/{owner}/{table}", get(erase(stake::staker_table)))
         .route("/finality", get(erase(stake::finality)))
-        .route("/slots.csv", get(erase(stake::slots_table)))
-        .route("/finality.csv", get(erase(stake::finality_table)))
         .route("/evidence", get(erase(stake::evidence)))
-        .route("/evidence.csv", get(erase(stake::evidence_table)))
         .route("/members", get(erase(members::members)))
-        .route("/members.csv", get(erase(members::table)))
 }

@@ -176,10 +176,20 @@ const COLUMNS: Columns<'_, StatementEntry> = &[
 pub(crate) struct StatementQuery {
     address: Option<ScriptId>,
     wallet: Option<String>,
+    /// The name of `wallet` in `/v1/wallet/statement`.
+    #[serde(default, deserialize_with = "unless_empty")]
+    q: Option<String>,
     #[serde(default, deserialize_with = "unless_empty")]
     owner: Option<KeyHashHex>,
     validator: Option<KeyHashHex>,
     cursor: Option<i64>,
+}
+
+impl StatementQuery {
+    /// Returns whether another parameter names the subject.
+    pub(super) fn ignores_q(&self) -> bool {
+        self.address.is_some() || self.wallet.is_some() || self.validator.is_some()
+    }
 }
 
 #[derive(Template)]
@@ -223,7 +233,12 @@ pub(crate) async fn statement(
     PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let t = visit.language.texts();
-    let subject = match (query.address, query.wallet, query.owner, query.validator) {
+    let wallet = if query.ignores_q() {
+        query.wallet
+    } else {
+        query.q
+    };
+    let subject = match (query.address, wallet, query.owner, query.validator) {
         (Some(script), None, None, None) => Subject::Script(script),
         (None, Some(wallet), owner, None) => Subject::Wallet(wallet, owner),
         (None, None, Some(owner), None) => Subject::Staker(Staker::Owner(owner)),

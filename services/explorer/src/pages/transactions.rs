@@ -42,6 +42,7 @@ pub(crate) struct Filters {
 #[serde(rename_all = "lowercase")]
 enum Source {
     Confirmed,
+    #[serde(alias = "pending")]
     Unconfirmed,
 }
 

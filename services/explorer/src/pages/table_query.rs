@@ -1,0 +1,58 @@
+//! The query parameters that each CSV file applies. Others are reported, or refused under strict handling.
+
+use axum::extract::{Query, Request};
+use axum::http::Uri;
+use axum::middleware::Next;
+use axum::response::Response;
+use synod_service::report_ignored;
+
+use super::period::Span;
+use super::statement::StatementQuery;
+
+const PERIOD: &[&str] = &["since", "until", "from", "to"];
+
+/// Middleware for the routes of CSV files.
+pub(super) async fn check(request: Request, next: Next) -> Response {
+    match parameters(request.uri()) {
+        Some(known) => report_ignored(&known, request, next).await,
+        None => next.run(request).await,
+    }
+}
+
+/// Returns `None` for a page that shares its route with a file.
+fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
+    let path = Vec::from_iter(uri.path().strip_suffix(".csv")?.split('/').skip(1));
+    Some(match path[..] {
+        ["transactions" | "payments"] => [PERIOD, &["kind", "state", "status", "address"]].concat(),
+        ["statement"] => [
+            PERIOD,
+            &["address", "wallet", "owner", "validator"],
+            wallet_synonym(uri),
+        ]
+        .concat(),
+        ["miners"] => [PERIOD, span(uri)].concat(),
+        ["charts"] => span(uri).to_vec(),
+        ["wallet"] => vec!["q"],
+        ["validators"] => vec!["sort"],
+        [_, _, "unspent" | "delegators" | "outputs"] => Vec::new(),
+        ["blocks" | "reorgs"] | ["address" | "scripthash" | "validator" | "owner", _, _] => {
+            PERIOD.to_vec()
+        }
+        _ => Vec::new(),
+    })
+}
+
+/// An unknown span is ignored: the file covers the whole chain.
+fn span(uri: &Uri) -> &'static [&'static str] {
+    match Query::<Span>::try_from_uri(uri) {
+        Ok(span) if span.period().is_err() => &[],
+        _ => &["span"],
+    }
+}
+
+fn wallet_synonym(uri: &Uri) -> &'static [&'static str] {
+    match Query::<StatementQuery>::try_from_uri(uri) {
+        Ok(query) if query.ignores_q() => &[],
+        _ => &["q"],
+    }
+}
