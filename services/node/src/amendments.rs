@@ -79,6 +79,12 @@ pub(crate) fn amendment_mismatch(
     ))
 }
 
+/// Returns the lowest amendment that only one of two specs has.
+pub(crate) fn first_difference(one: &ChainSpec, other: &ChainSpec) -> Option<Amendment> {
+    let [one, other] = [one, other].map(|spec| BTreeSet::from_iter(spec.all_amendments()));
+    one.symmetric_difference(&other).next().copied()
+}
+
 /// Checks that `spec` gives the blocks up to `tip` the rules that they were validated with.
 pub(crate) fn check_amendments(
     stored: Option<&ChainSpec>,

@@ -166,7 +166,7 @@ pub(super) struct RunArgs {
     #[arg(long)]
     pub(super) reindex: bool,
     /// Start although acknowledged commits are missing, as after restoring an older copy; with --reindex, although the
-    /// rebuilt chain is shorter.
+    /// rebuilt chain is shorter or lacks final blocks.
     #[arg(long)]
     pub(super) accept_older: bool,
     /// Delete old blocks when the database exceeds this size in megabytes; 0 keeps as few as

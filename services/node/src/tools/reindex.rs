@@ -4,6 +4,7 @@
 //! is killed before, the next `--reindex` continues. The old one is deleted only if all its blocks
 //! and records were carried over.
 
+mod finality;
 mod gaps;
 
 use std::path::Path;
@@ -15,11 +16,13 @@ use synod_engine::{Input, Millis};
 use synod_node_core::{Node, Placement, PreparedBlock};
 use synod_primitives::Header;
 use synod_sqlite::{
-    Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Salvage, install_rebuilt, keep_replaced,
+    Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Reader, Salvage, install_rebuilt, keep_replaced,
 };
 use tokio::runtime::Handle;
 
+use self::finality::AmendedFinalBlock;
 use super::{network, recover};
+use crate::amendments::first_difference;
 use crate::app::{identity_of, open_node};
 use crate::clock;
 use crate::config::NodeConfig;
@@ -61,7 +64,7 @@ impl ReindexReport {
 ///
 /// # Errors
 /// There is no database, or it is in use or of another network; its old blocks were pruned; no
-/// block connects; a node without peers would lose the end of its chain;
+/// block connects; a node without peers would lose the end of its chain; other amendments invalidate a final block;
 /// a member's votes cannot be read; the disk is full or broken.
 /// The old database stays unchanged.
 pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<ReindexReport> {
@@ -70,32 +73,17 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
     let may_truncate = source.is_none() && (has_peers || config.accept_older);
     let stored = network::of_directory(&config.data).await.ok().flatten();
     let mut old = Salvage::open(&config.data, &identity_of(&spec)).await?;
-    if let (Some(stored), Some(tip)) = (stored, old.height()) {
+    if let (Some(stored), Some(tip)) = (&stored, old.height()) {
         recover::check_adoption(&stored.recoveries, &spec.recoveries, tip)?;
     }
-    if old.pruned_below().0 > 0 {
-        bail!(
-            "the blocks below height {} were pruned, so nothing can be rebuilt from what is \
-             left: move {} away and let the node fetch the chain again",
-            old.pruned_below(),
-            config.data.display()
-        );
-    }
     let records = Records::load(&mut old, &config.data, &spec).await?;
-    let before = old.height();
+    let amended = stored
+        .filter(|_| !config.accept_older)
+        .and_then(|stored| AmendedFinalBlock::find(&old, records.votes.as_ref(), &stored, &spec));
+    check_unpruned(&old, &config.data, amended)?;
+    let before = old.height().map(|it| it.0);
     let built = config.data.join(REINDEX_DIRECTORY);
-    let inner = NodeConfig {
-        data: built.clone(),
-        ..config.clone()
-    };
-    let (mut node, reader, maintenance) = open_node(&inner, &spec).await?;
-    // These blocks were accepted before.
-    node.chain_mut().trust_stored_chain();
-    node.notify_engine(Millis(clock::now_ms()), Input::TrustBlocks)?;
-    tracing::info!(
-        height = node.view().height.0,
-        "rebuilding from the stored blocks"
-    );
+    let (node, reader, maintenance) = open_rebuilt(config, &built, &spec).await?;
     let runtime = Handle::current();
     let work = tokio::task::spawn_blocking(move || {
         let mut rebuild = Rebuild {
@@ -106,9 +94,11 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
             report: ReindexReport::default(),
         };
         let done = rebuild.submit_all(&mut old, records);
-        (done, rebuild, old)
+        let (chain, has_damage) = (rebuild.node.chain(), rebuild.report.damaged > 0);
+        let kept = done.map(|()| amended.map_or(Ok(()), |it| it.check_kept(chain, has_damage)));
+        (kept, rebuild, old)
     });
-    let (done, rebuild, old) = work.await.context("rebuilding")?;
+    let (kept, rebuild, old) = work.await.context("rebuilding")?;
     let Rebuild {
         node,
         maintenance,
@@ -121,8 +111,53 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
     drop(reader);
     maintenance.close().await?;
     old.close().await?;
-    done?;
-    finish(config, &built, report, before.map(|it| it.0), may_truncate).await
+    if let Err(refusal) = kept?.and_then(|()| check_result(&report, before, may_truncate, config)) {
+        // It holds only copies, and the refusal is the error to report.
+        let _ = std::fs::remove_dir_all(built);
+        return Err(refusal);
+    }
+    finish(config, &built, report, before).await
+}
+
+fn check_unpruned(old: &Salvage, data: &Path, amended: Option<AmendedFinalBlock>) -> Result<()> {
+    if old.pruned_below().0 == 0 {
+        return Ok(());
+    }
+    let condition = amended.map_or_else(String::new, |it| {
+        format!(", but only if a peer with the new spec has this node's final block. Otherwise keep it: {}", it.advice())
+    });
+    bail!(
+        "the blocks below height {} were pruned, so nothing can be rebuilt from what is \
+         left: move {} away and let the node fetch the chain again{condition}",
+        old.pruned_below(),
+        data.display()
+    )
+}
+
+/// Opens the new database. An interrupted rebuild is continued, unless it had other amendments.
+async fn open_rebuilt(
+    config: &NodeConfig,
+    built: &Path,
+    spec: &ChainSpec,
+) -> Result<(Node, Reader, Maintenance)> {
+    if let Ok(Some(interrupted)) = network::of_directory(built).await
+        && first_difference(&interrupted, spec).is_some()
+    {
+        std::fs::remove_dir_all(built).with_context(|| format!("removing {}", built.display()))?;
+    }
+    let inner = NodeConfig {
+        data: built.to_owned(),
+        ..config.clone()
+    };
+    let (mut node, reader, maintenance) = open_node(&inner, spec).await?;
+    // These blocks were accepted before.
+    node.chain_mut().trust_stored_chain();
+    node.notify_engine(Millis(clock::now_ms()), Input::TrustBlocks)?;
+    tracing::info!(
+        height = node.view().height.0,
+        "rebuilding from the stored blocks"
+    );
+    Ok((node, reader, maintenance))
 }
 
 /// What does not follow from the blocks.
@@ -156,7 +191,12 @@ impl Records {
 }
 
 /// Refuses a shorter chain unless peers can supply the rest: a lone node would mine or seal a fork on it.
-fn check_result(report: &ReindexReport, before: Option<u32>, may_truncate: bool) -> Result<()> {
+fn check_result(
+    report: &ReindexReport,
+    before: Option<u32>,
+    may_truncate: bool,
+    config: &NodeConfig,
+) -> Result<()> {
     if report.is_truncated && !may_truncate {
         let tip = before.map_or_else(|| "the tip".to_owned(), |height| height.to_string());
         bail!(
@@ -166,9 +206,9 @@ fn check_result(report: &ReindexReport, before: Option<u32>, may_truncate: bool)
             report.height + 1
         );
     }
-    if report.height == 0 && before != Some(0) && report.damaged == 0 {
+    if report.height == 0 && before != Some(0) && report.damaged == 0 && !config.accept_older {
         bail!(
-            "none of the {} stored blocks connects to the genesis block; the old database stays",
+            "none of the {} stored blocks connects to the genesis block; the old database stays, unless you add --accept-older",
             report.read
         );
     }
@@ -180,13 +220,7 @@ async fn finish(
     built: &Path,
     report: ReindexReport,
     before: Option<u32>,
-    may_truncate: bool,
 ) -> Result<ReindexReport> {
-    if let Err(error) = check_result(&report, before, may_truncate) {
-        // It holds only copies, and the refusal is the error to report.
-        let _ = std::fs::remove_dir_all(built);
-        return Err(error);
-    }
     if !report.is_lossless() {
         let kept = keep_replaced(&config.data, built)?;
         tracing::warn!(directory = %kept.display(), "keeping the old database, which has data that the new one lacks");

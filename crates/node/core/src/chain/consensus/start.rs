@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use synod_engine::Input;
+use synod_engine::{FinalBlock, Input};
 use synod_storage::{Durability, StorageError};
 
 use super::records::EngineRecords;
@@ -15,6 +15,12 @@ fn decode_records(bytes: &Bytes) -> Result<EngineRecords, StorageError> {
 }
 
 impl Chain {
+    /// Reads the last final block from the engine records of a database that is not open as a chain.
+    #[must_use]
+    pub fn recorded_final_block(records: &Bytes) -> Option<FinalBlock> {
+        Some(EngineRecords::decode(records)?.finality?.0)
+    }
+
     /// Stores the voting state from the engine records of the database that this one replaces. The engine reads
     /// it when the chain is opened again.
     ///
