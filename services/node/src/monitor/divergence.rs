@@ -116,9 +116,14 @@ async fn cause(state: &AppState, view: &ChainView, peer: &PeerState, theirs: &Ti
             "its block {at} is invalid here ({code}); compare the versions and chain specs of both nodes"
         )
     } else if ahead_s > allowed_s {
+        let remedy = if u64::from(view.header.time) > clock::now().saturating_add(allowed_s) {
+            "it is in the future by this node's clock too"
+        } else {
+            "synchronize the clocks with NTP"
+        };
         format!(
             "this node's tip is {ahead_s} s ahead of the peer's clock, and {allowed_s} s are allowed (time-too-new); \
-             synchronize the clocks with NTP"
+             {remedy}"
         )
     } else if is_refused_as(peer, "bad-fork-prior-to-pruned")
         && let Some(snapshot) = state.snapshot.load_full()

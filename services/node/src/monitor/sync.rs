@@ -197,14 +197,24 @@ pub(super) fn clock(state: &AppState, view: &ChainView, peers: &[PeerState]) -> 
     let is_real = !super::is_test_network(state);
     let least = offsets.min().filter(|it| is_real && *it >= limits.clock_s);
     let ahead_s = u64::from(view.header.time).saturating_sub(clock::now());
-    let what = match least.or(median.map(|_| limits.median_clock_s)) {
-        Some(offset_s) => format!("more than {offset_s} s off those of its peers"),
-        None if is_real && ahead_s > limits.max_future_s => {
-            format!("{ahead_s} s behind its last block, so it refuses new ones")
-        }
-        None => return None,
+    match least.or(median.map(|_| limits.median_clock_s)) {
+        Some(offset_s) => Some(format!(
+            "This computer's date and time appear to be more than {offset_s} s off those of its peers; synchronize the clocks with NTP"
+        )),
+        None => (is_real && ahead_s > limits.max_future_s).then(|| future_tip(state, ahead_s)),
+    }
+}
+
+fn future_tip(state: &AppState, ahead_s: u64) -> String {
+    // Sealed blocks may be final, and their keys cannot sign for an earlier time anyway.
+    let cure = if state.spec.consensus.engine.kind().is_sealed() {
+        "the node continues when their time has come"
+    } else {
+        "restart the node once with `--reindex --accept-older` to drop them, or they may later replace the blocks of other miners"
     };
-    Some(format!(
-        "This computer's date and time appear to be {what}; synchronize the clocks with NTP"
-    ))
+    format!(
+        "This node's tip is in the future: this computer's date and time are {ahead_s} s behind its last block, so it \
+         refuses new ones. If the time is wrong, synchronize the clocks with NTP. If it is right, the last blocks were made \
+         by a fast clock; {cure}"
+    )
 }
