@@ -16,10 +16,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use synod_api::p2p::Handshake;
 use synod_chainspec::{ChainId, ChainSpec};
-use synod_engine::Millis;
+use synod_engine::{Finality, Millis};
 use synod_gossip::PeerState;
 use synod_primitives::{Height, PeerId};
-use synod_seal::Epoch;
 use synod_service::Reloadable;
 
 use self::stability::Stability;
@@ -47,6 +46,7 @@ pub(crate) enum Kind {
     MissingRecovery,
     OutdatedPeer,
     LostVotes,
+    BlockedKey,
     Halted,
     MissingVotes,
     FinalityLag,
@@ -60,11 +60,12 @@ pub(crate) enum Kind {
     AmendmentMismatch,
     Diverged,
     StorageFull,
+    UnlistedMember,
 }
 
 impl Kind {
     /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 17] = [
+    pub(crate) const LABELS: [(Self, &str); 19] = [
         (Self::Conflict, "conflict"),
         (Self::MissingRecovery, "missing_recovery"),
         (Self::OutdatedPeer, "outdated_peer"),
@@ -82,6 +83,8 @@ impl Kind {
         (Self::AmendmentMismatch, "amendment_mismatch"),
         (Self::Diverged, "diverged"),
         (Self::StorageFull, "storage_full"),
+        (Self::BlockedKey, "blocked_key"),
+        (Self::UnlistedMember, "unlisted_member"),
     ];
 }
 
@@ -103,8 +106,8 @@ pub(crate) struct Monitor {
     outdated_peer: Mutex<Option<(u64, String)>>,
     /// The warnings about peers that have finalized another chain.
     conflicts: Mutex<BTreeMap<PeerId, String>>,
-    /// The epoch that validators vote from, if this node cannot justify it.
-    unjustified_source: Mutex<Option<Epoch>>,
+    /// What an engine with stake has last reported.
+    finality: Mutex<Option<Finality>>,
     pub(crate) stability: Mutex<Stability>,
 }
 
@@ -128,7 +131,7 @@ impl Monitor {
                 .collect(),
             outdated_peer: Mutex::default(),
             conflicts: Mutex::default(),
-            unjustified_source: Mutex::default(),
+            finality: Mutex::default(),
             stability: Mutex::default(),
         }
     }
@@ -223,6 +226,10 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
             (Kind::Conflict, conflict),
             (Kind::LostVotes, consensus::lost_votes(&members)),
             (
+                Kind::UnlistedMember,
+                consensus::unlisted_members(state, &members),
+            ),
+            (
                 Kind::Halted,
                 consensus::halt(&members, Millis(clock::now_ms())),
             ),
@@ -230,8 +237,14 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     } else if !is_syncing(state, &view) {
         let stall = consensus::stall(state, &view, now);
         let lag = consensus::finality_lag(&state.spec, &view);
-        let source = lock(&monitor.unjustified_source).filter(|_| lag.is_some());
-        all.push((Kind::MissingVotes, source.map(consensus::missing_votes)));
+        if let Some(finality) = &*lock(&monitor.finality) {
+            let source = finality.unjustified_source.filter(|_| lag.is_some());
+            all.push((Kind::MissingVotes, source.map(consensus::missing_votes)));
+            all.push((
+                Kind::BlockedKey,
+                finality.blocked_key.map(consensus::blocked_key),
+            ));
+        }
         all.extend([(Kind::Halted, stall), (Kind::FinalityLag, lag)]);
     }
     let present = all

@@ -23,13 +23,14 @@ const MAX_PAGES: usize = 20;
 /// Keeps the keys' states up to date. The check fails while every key needs its operator.
 pub(crate) async fn run(nodes: &[NodeClient], state: &State, check: &Check) -> Infallible {
     loop {
-        let Some(states) = fetch(nodes, state).await else {
+        let Some((states, blocked_key)) = fetch(nodes, state).await else {
             sleep(RETRY_INTERVAL).await;
             continue;
         };
         state.progress().listed = states;
+        state.progress().blocked_key.clone_from(&blocked_key);
         let states = state.progress().key_states();
-        let problem = problem(&states);
+        let problem = problem(&states).or(blocked_key);
         match &problem {
             Some(problem) if are_all_disabled(&states) => check.fail(problem.clone()),
             Some(problem) => check.warn(problem.clone()),
@@ -39,13 +40,22 @@ pub(crate) async fn run(nodes: &[NodeClient], state: &State, check: &Check) -> I
     }
 }
 
-/// Reads the states from the node that duties come from.
-async fn fetch(nodes: &[NodeClient], state: &State) -> Option<BTreeMap<HashHex, KeyState>> {
+/// Reads the states from the node that duties come from, and its warning about one of our keys.
+async fn fetch(
+    nodes: &[NodeClient],
+    state: &State,
+) -> Option<(BTreeMap<HashHex, KeyState>, Option<String>)> {
     let status = state.status();
     let node = nodes
         .iter()
         .find(|node| Some(node.root()) == status.node.as_deref())?;
-    read(node, &status.keys).await
+    let states = read(node, &status.keys).await?;
+    let warnings = node.chain().await.ok()?.warnings;
+    let blocked_key = warnings.into_iter().find(|warning| {
+        let mut keys = status.keys.iter();
+        keys.any(|it| warning.contains(&format!("key {} cannot seal", it.key)))
+    });
+    Some((states, blocked_key))
 }
 
 /// Reads the states of keys from a node.

@@ -33,6 +33,8 @@ pub(crate) struct Progress {
     pub(crate) exhausted: BTreeSet<HashHex>,
     /// The delegates that vote only above a height which the chain has not reached, with that height.
     pub(crate) votes_above: BTreeMap<HashHex, u32>,
+    /// The node's warning that it gives a key no duties.
+    pub(crate) blocked_key: Option<String>,
 }
 
 impl Progress {
@@ -79,6 +81,7 @@ impl State {
             listed: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             votes_above: BTreeMap::new(),
+            blocked_key: None,
         };
         Self {
             chain_id,
@@ -112,6 +115,7 @@ impl State {
         let mut status = self.status();
         if status.phase == ValidatorPhase::Active {
             status.last_error = key_states::problem(&states)
+                .or_else(|| self.progress().blocked_key.clone())
                 .or(status.last_error)
                 .or_else(|| self.progress().withheld_votes());
         }

@@ -76,7 +76,10 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
                 )
             });
             let problem = status.last_error.map(|error| {
-                if is_disabled || error.contains("votes only above") {
+                if is_disabled
+                    || error.contains("votes only above")
+                    || error.contains("cannot seal:")
+                {
                     error
                 } else {
                     failed_duty(&error, status.refused)

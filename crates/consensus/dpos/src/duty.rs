@@ -86,6 +86,22 @@ impl Duties {
         !has_sealed || (prevoted, height) > (history.prevoted, history.above)
     }
 
+    /// Of the own keys that may not seal such a block, returns the one that has stated the greatest height, with that height.
+    pub(crate) fn blocked_key(
+        &self,
+        height: Height,
+        prevoted: Height,
+    ) -> Option<(SealKey, Height)> {
+        self.keys
+            .values()
+            .filter(|key| !self.may_seal(key, height, prevoted))
+            .map(|key| {
+                let history = self.history(key);
+                (*key, history.height.max(history.prevoted))
+            })
+            .max_by_key(|(_, stated)| *stated)
+    }
+
     /// Records that a block is requested; `None` where the slot was used, or the limit on key
     /// histories is reached.
     pub(crate) fn record_request(

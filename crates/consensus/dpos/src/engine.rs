@@ -100,6 +100,13 @@ impl DelegatedStake {
         self.chain.votes().prevoted()
     }
 
+    /// Returns an own key that may not seal the block after the tip, with the greatest height that it has stated.
+    pub(crate) fn blocked_key(&self) -> Option<(SealKey, Height)> {
+        let height = self.chain.tip().height.next();
+        let prevoted = self.prevoted().max(self.chain.statement_floor(height));
+        self.duties.blocked_key(height, prevoted)
+    }
+
     fn restore(&mut self, records: &[Record]) {
         for record in records {
             if record.key == STATE_RECORD {

@@ -162,6 +162,7 @@ impl DelegatedStake {
             justified: None,
             prevoted: Some(self.prevoted()),
             unjustified_source: None,
+            blocked_key: self.blocked_key(),
             lag_blocks: quorum.saturating_mul(2).saturating_sub(1),
             slot_s: settings.slot_s,
             links: Vec::new(),

@@ -127,6 +127,9 @@ pub struct Finality {
     pub justified: Option<LocatedCheckpoint>,
     /// A later epoch that validators vote from, although this node lacks the votes that justify it.
     pub unjustified_source: Option<Epoch>,
+    /// A key of this node that cannot seal the next block, since that would contradict its blocks on another branch, and
+    /// the greatest height that those state.
+    pub blocked_key: Option<(SealKey, Height)>,
     /// The greatest height with a quorum of prevotes.
     pub prevoted: Option<Height>,
     /// The minimum finality lag in blocks, when all validators are online.

@@ -409,6 +409,7 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
             justified: None,
             prevoted: None,
             unjustified_source: None,
+            blocked_key: None,
             lag_blocks: 0,
             slot_s: 0,
             links: Vec::new(),

@@ -213,6 +213,7 @@ impl ProofOfStake {
             lag_blocks: schedule.epoch_slots.saturating_add(1),
             slot_s: schedule.slot_s,
             unjustified_source: self.unjustified_source(&links),
+            blocked_key: None,
             links,
         }
     }

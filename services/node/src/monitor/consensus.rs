@@ -2,8 +2,10 @@
 
 use synod_chainspec::ChainSpec;
 use synod_engine::{FinalityConflict, MemberOverview, MemberRole, Millis};
+use synod_gossip::MemberId;
 use synod_node_core::ChainView;
-use synod_seal::Epoch;
+use synod_primitives::Height;
+use synod_seal::{Epoch, SealKey};
 
 use crate::config::DevControl;
 use crate::state::AppState;
@@ -61,7 +63,7 @@ pub(super) fn finality_lag(spec: &ChainSpec, view: &ChainView) -> Option<String>
         }
         format!(
             "The last {lag} blocks are not final: a third of the validators or more are down or unreachable; \
-             GET /v1/validators shows which"
+             GET /v1/validators shows which, and `synod doctor --validator URL` why"
         )
     })
 }
@@ -71,6 +73,34 @@ pub(super) fn missing_votes(source: Epoch) -> String {
         "Validators vote from the checkpoint of epoch {source}, but the votes that justify it are missing here; start and \
          connect all nodes, and if this warning stays, have the network run `synod-node recover --resume-finality`"
     )
+}
+
+/// Validators recognize this warning by its words "key KEY cannot seal", and repeat it in their status.
+pub(super) fn blocked_key((key, height): (SealKey, Height)) -> String {
+    format!(
+        "The key {key} cannot seal: it has signed up to height {height} on a branch that its node has discarded, as after \
+         a late amendment, and must not contradict those blocks. It resumes when the chain has overtaken that branch. If \
+         no block becomes final without it, have the network run `synod-node recover --resume-sealing {height}`"
+    )
+}
+
+/// Returns a warning if this node refuses the connections of a member, or of a key that is proposed as one.
+pub(crate) fn unlisted_members(state: &AppState, overview: &MemberOverview) -> Option<String> {
+    let list = state.peers.members()?;
+    let joining = overview
+        .proposed
+        .iter()
+        .filter_map(|(change, _)| change.joins);
+    let keys = overview.members.iter().map(|it| it.key).chain(joining);
+    let missing = keys.filter(|key| !list.contains(&MemberId(key.0)));
+    let options = Vec::from_iter(missing.map(|key| format!("--member {key}")));
+    (!options.is_empty()).then(|| {
+        format!(
+            "A present or proposed member is missing from this node's --member list, so it cannot connect here, although \
+             every member counts toward the quorum; restart the node with `{}` added",
+            options.join(" ")
+        )
+    })
 }
 
 /// Returns the risks that remain on a chain with stake rules version 1.

@@ -1,4 +1,5 @@
-//! Detects conflicting finality under pos and dpos, by comparing final blocks with peers, and missing votes.
+//! Detects conflicting finality under pos and dpos, by comparing final blocks with peers, and polls the engine for
+//! missing votes and blocked keys.
 //!
 //! Security: a node cannot validate a branch that lacks its final block. So it relies on the peer's claim, and
 //! queries only the peers that its operator has configured.
@@ -8,9 +9,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use synod_api::HashHex;
 use synod_api::node::BlockRef;
+use synod_engine::Finality;
 use synod_gossip::PeerState;
 use synod_primitives::Height;
-use synod_seal::Epoch;
 use synod_service::Shutdown;
 
 use crate::locks::lock;
@@ -24,8 +25,8 @@ pub(crate) async fn run(state: AppState, shutdown: Shutdown) {
     let watch = async {
         loop {
             tokio::time::sleep(INTERVAL).await;
-            let source = unjustified_source(&state).await;
-            *lock(&state.monitor.unjustified_source) = source;
+            let finality = engine_finality(&state).await;
+            *lock(&state.monitor.finality) = finality;
             let mut peers = state.peers.registry().list();
             peers.retain(PeerState::is_configured);
             lock(&state.monitor.conflicts).retain(|id, _| peers.iter().any(|peer| peer.id == *id));
@@ -38,13 +39,11 @@ pub(crate) async fn run(state: AppState, shutdown: Shutdown) {
     }
 }
 
-/// Returns the epoch whose missing votes keep finality from advancing, if it lags.
-async fn unjustified_source(state: &AppState) -> Option<Epoch> {
-    super::consensus::finality_lag(&state.spec, &state.chain.view())?;
+async fn engine_finality(state: &AppState) -> Option<Finality> {
     let query = state
         .chain
         .query(|node, _| Ok(node.chain().engine().finality()));
-    query.await.ok()??.unjustified_source
+    query.await.ok()?
 }
 
 /// Updates the warning about a peer. Without a response it stays as it is.

@@ -69,6 +69,8 @@ fn fails(kind: Kind, has_progressed: bool) -> bool {
         Kind::OutdatedPeer
         | Kind::LostVotes
         | Kind::MissingVotes
+        | Kind::BlockedKey
+        | Kind::UnlistedMember
         | Kind::SyncStalled
         | Kind::Clock
         | Kind::Damaged

@@ -105,6 +105,12 @@ impl Members {
         self.key.id()
     }
 
+    /// Returns whether a key may connect.
+    #[must_use]
+    pub fn contains(&self, id: &MemberId) -> bool {
+        self.ids.contains(id)
+    }
+
     /// Returns the number of refused requests by error code.
     pub fn refusals(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
         let counts = self.refusals.iter().map(|it| it.load(Ordering::Relaxed));

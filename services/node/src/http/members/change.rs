@@ -3,19 +3,20 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use synod_api::node::{ChangeMembers, MemberStatus};
 use synod_engine::{Input, Millis};
 use synod_node_core::missing_for_quorum;
 use synod_seal::{MemberChange, SealKey};
 use synod_service::{ApiError, Json, Query};
 use tokio::time::sleep;
-use utoipa::IntoParams;
+use utoipa::{IntoParams, ToSchema};
 
-use super::list::status;
+use super::list::{body, overview, status};
 use crate::clock;
 use crate::http::error;
 use crate::http::problems::{ChangeProblem, MembersProblem};
+use crate::monitor::consensus::unlisted_members;
 use crate::state::AppState;
 
 /// The time between two looks at who has responded to a ping.
@@ -34,6 +35,15 @@ pub(crate) struct ChangeQuery {
     force: bool,
 }
 
+/// The members after an approval.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ApprovedChange {
+    #[serde(flatten)]
+    status: MemberStatus,
+    /// What the operator still has to do, such as adding the joining key to this node's `--member` list.
+    warnings: Vec<String>,
+}
+
 /// Approves a change of the members.
 #[utoipa::path(
     post, path = "/v1/members/changes", tag = "members", operation_id = "changeMembers",
@@ -47,7 +57,7 @@ pub(crate) struct ChangeQuery {
     params(ChangeQuery),
     request_body = ChangeMembers,
     responses(
-        (status = 200, description = "The members, with the change among those that are proposed", body = MemberStatus),
+        (status = 200, description = "The members, with the change among those that are proposed", body = ApprovedChange),
         MembersProblem,
         ChangeProblem,
     )
@@ -56,7 +66,7 @@ pub(crate) async fn change_members(
     State(state): State<AppState>,
     Query(query): Query<ChangeQuery>,
     Json(request): Json<ChangeMembers>,
-) -> Result<Json<MemberStatus>, ApiError> {
+) -> Result<Json<ApprovedChange>, ApiError> {
     let before = status(&state).await?;
     if !before.members.iter().any(|it| it.is_self) {
         let detail = "This node is not one of the members that decide.";
@@ -86,7 +96,11 @@ pub(crate) async fn change_members(
                       must be a member, and 2 to 128 members must remain.";
         return Err(ChangeProblem::Impossible.error(detail));
     }
-    status(&state).await.map(Json)
+    let after = overview(&state).await?;
+    Ok(Json(ApprovedChange {
+        status: body(&before.engine, &after),
+        warnings: Vec::from_iter(unlisted_members(&state, &after)),
+    }))
 }
 
 /// Waits until enough members have responded to go on deciding after a change.

@@ -55,7 +55,7 @@ pub(crate) async fn overview(state: &AppState) -> Result<MemberOverview, ApiErro
     })
 }
 
-fn body(engine: &str, overview: &MemberOverview) -> MemberStatus {
+pub(super) fn body(engine: &str, overview: &MemberOverview) -> MemberStatus {
     let tip = overview.at.height.0;
     let proposed = overview
         .proposed
