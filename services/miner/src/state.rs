@@ -118,10 +118,10 @@ impl State {
         let others = AwaitedServices::new(&config.wait_for, config.wait_limit);
         let (requests, receiver) = mpsc::channel(MAX_REQUESTS);
         let state = Self {
-            nodes: config
-                .pool
-                .clone()
-                .map_or_else(|| Nodes::parse(&config.node), Ok)?,
+            nodes: config.pool.clone().map_or_else(
+                || Nodes::parse(&config.node).map(Nodes::preferring_connected),
+                Ok,
+            )?,
             controls: watch::Sender::new(controls),
             requests,
             others: Arc::new(others.map_err(MinerError::WaitFor)?),

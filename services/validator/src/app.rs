@@ -114,6 +114,11 @@ pub fn run(
     Box::pin(sign_and_serve(config, listener, shutdown))
 }
 
+/// Returns what is served while the validator waits for a dependency.
+pub(crate) fn waiting_app(settings: &HttpSettings) -> App {
+    App::new(http::document(), &Limits::default()).access(settings.access(AccessPolicy::default()))
+}
+
 async fn sign_and_serve(
     config: ValidatorConfig,
     listener: TcpListener,
@@ -122,10 +127,7 @@ async fn sign_and_serve(
     let shutdown = shutdown.child();
     let nodes = config.nodes.iter().map(NodeEndpoint::client);
     let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-    let app = || {
-        App::new(http::document(), &Limits::default())
-            .access(config.http.access(AccessPolicy::default()))
-    };
+    let app = || waiting_app(&config.http);
     let read_chain_id = || async { Ok(config.signer.chain_id().await?) };
     let is_down = |error: &_| match error {
         ValidatorError::Signer(SignError::Remote(error)) => error.is_transient(),

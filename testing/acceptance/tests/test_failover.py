@@ -177,3 +177,24 @@ def test_services_wait_for_their_database_and_signer(site, tmp_path):
     validator = site.start("validator", "run", *options)
     validator.assert_fails("signer", "waiting for the signer")
     assert [it.process.stop() for it in (explorer, validator)] == [0, 0]
+
+
+def test_a_validator_waits_for_the_token_of_its_node(site, tmp_path):
+    closed, token = f"http://127.0.0.1:{free_port()}", tmp_path / "node-2/token"
+    (tmp_path / "token").write_text("t" * 32)
+    signer = ["--remote-signer", closed, "--remote-signer-token-file", tmp_path / "token"]
+    validator = site.start("validator", "run", "--node", closed, "--node-token-file", token, *signer)
+    validator.assert_fails("token", "waiting for the token")
+    assert str(token) in validator.log.read_text()
+    site.node()
+    validator.assert_fails("signer", "waiting for the signer")
+
+
+def test_a_miner_leaves_a_node_without_peers_although_that_has_more_blocks(site):
+    alone, second = site.node(), site.node()
+    miner = site.start("miner", "--node", alone.url, "--node", second.url, "--policy", "manual", "--payout", SOMEBODY)
+    assert miner.post("/v1/mine", {"blocks": 3}).status == 200
+    peer = site.node("--peer", second.url)
+    wait_for("the switch", lambda: miner.get("/v1/status").json["node"] == second.url)
+    [block] = miner.post("/v1/mine", {"blocks": 1}).json["blocks"]
+    wait_for("the block", lambda: peer.get("/v1/chain").json["best_block_hash"] == block)

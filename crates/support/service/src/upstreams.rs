@@ -125,11 +125,7 @@ impl<C: Upstream> Upstreams<C> {
     /// There is no client.
     pub fn replace(&self, clients: &[C]) {
         let mut state = self.lock();
-        state.ranking = Ranking::new(
-            clients.len(),
-            state.ranking.expected_chain.take(),
-            C::MAY_GO_BACK,
-        );
+        state.ranking.reset(clients.len());
         state.clients = clients.into();
         self.0.current.send_replace(clients[0].clone());
     }
@@ -137,6 +133,14 @@ impl<C: Upstream> Upstreams<C> {
     /// Names the chain that upstreams must serve. Otherwise it is the one that most of those reported that responded first.
     pub fn expect_chain(&self, chain_id: String) {
         self.update(&self.all(), |it| it.expected_chain = Some(chain_id));
+    }
+
+    /// Prefers a node with peers to one without, even if that has more blocks. A miner needs this, because its own blocks
+    /// keep a node that is cut off ahead of the others.
+    #[must_use]
+    pub fn preferring_connected(self) -> Self {
+        self.lock().ranking.prefers_connected = true;
+        self
     }
 
     /// Returns the upstream in use.

@@ -1,16 +1,16 @@
 //! `synod-validator run`.
 
-use std::io::IsTerminal as _;
-use std::path::Path;
+use std::io::{ErrorKind, IsTerminal as _};
 use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use synod_api::Payout;
-use synod_service::auth::client_token;
-use synod_service::{DataDir, Shutdown, Token, bind, logging::LogFormat};
+use synod_service::auth::{TokenError, client_token};
+use synod_service::{DataDir, Shutdown, Token, bind, logging::LogFormat, wait_for_dependency};
 
 use super::settings::Settings;
 use super::{open_existing, open_signer, paths};
+use crate::app::waiting_app;
 use crate::protection::ProtectionOptions;
 use crate::signer::{RemoteSigner, Signer};
 use crate::{NodeEndpoint, ValidatorConfig};
@@ -19,11 +19,24 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
     settings.http.init_logging()?;
     synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
-    let signer = match &settings.remote_signer {
-        Some(root) => remote(root, settings.remote_signer_token_file.as_deref())?,
-        None => Signer::Local(local(&settings, &data).await?),
+    // Keys are opened first: their errors should not wait for a token, and Ctrl-C has to end the passphrase prompt.
+    let local_signer = match settings.remote_signer {
+        Some(_) => None,
+        None => Some(Signer::Local(local(&settings, &data).await?)),
     };
     let token = Token::load_or_create(&data.join("token"))?;
+    let listener = bind(settings.listen).await?;
+    let shutdown = Shutdown::new();
+    shutdown.listen_for_signals()?;
+    let read_tokens = || async { anyhow::Ok((remote(&settings)?, endpoints(&settings)?)) };
+    let server = (&listener, || waiting_app(&settings.http));
+    let waited = wait_for_dependency("token", server, &shutdown, read_tokens, is_token_missing);
+    let Some((remote_signer, nodes)) = waited.await? else {
+        return Ok(());
+    };
+    let signer = local_signer
+        .or(remote_signer)
+        .expect("the signer is local unless it is remote");
     let is_for_people =
         settings.http.log_format == LogFormat::Text && std::io::stderr().is_terminal();
     let payout = Payout {
@@ -37,12 +50,9 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
         accepts_protection_loss: settings.dangerously_accept_protection_loss,
         http: settings.http.clone(),
         has_status_line: is_for_people,
-        ..ValidatorConfig::new(endpoints(&settings)?, signer, token)
+        ..ValidatorConfig::new(nodes, signer, token)
     };
-    let listener = bind(settings.listen).await?;
     tracing::info!(listen = %listener.local_addr()?, nodes = ?config.nodes, "validating");
-    let shutdown = Shutdown::new();
-    shutdown.listen_for_signals()?;
     Ok(crate::run(config, listener, shutdown).await?)
 }
 
@@ -64,14 +74,20 @@ pub(super) async fn local(
     open_signer(data, protection, settings.passphrase_file.as_deref()).await
 }
 
-fn remote(root: &str, token_file: Option<&Path>) -> Result<Signer> {
-    let Some(path) = token_file else {
+/// A node or signer creates its token when it first starts, which may be after the validator.
+fn is_token_missing(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref::<TokenError>(), Some(TokenError::Io { error, .. }) if error.kind() == ErrorKind::NotFound)
+}
+
+fn remote(settings: &Settings) -> Result<Option<Signer>> {
+    let Some(root) = &settings.remote_signer else {
+        return Ok(None);
+    };
+    let Some(path) = &settings.remote_signer_token_file else {
         bail!("a remote signer needs its token: --remote-signer-token-file FILE");
     };
-    Ok(Signer::Remote(RemoteSigner::with_token_source(
-        root,
-        client_token(path)?,
-    )?))
+    let signer = RemoteSigner::with_token_source(root, client_token(path)?)?;
+    Ok(Some(Signer::Remote(signer)))
 }
 
 fn endpoints(settings: &Settings) -> Result<Vec<NodeEndpoint>> {

@@ -112,6 +112,8 @@ pub(super) struct Ranking {
     /// The chain to serve if none is expected.
     adopted_chain: Option<String>,
     may_go_back: bool,
+    /// Whether the blocks of a node without peers are ignored while another node has peers.
+    pub(super) prefers_connected: bool,
     pub(super) current: usize,
     /// The position of the current upstream when it last passed a probe.
     reached: Position,
@@ -124,9 +126,18 @@ impl Ranking {
             expected_chain,
             adopted_chain: None,
             may_go_back,
+            prefers_connected: false,
             current: 0,
             reached: Position::default(),
         }
+    }
+
+    /// Starts over with other upstreams.
+    pub(super) fn reset(&mut self, count: usize) {
+        *self = Self {
+            prefers_connected: self.prefers_connected,
+            ..Self::new(count, self.expected_chain.take(), self.may_go_back)
+        };
     }
 
     pub(super) fn record_probes(
@@ -202,12 +213,14 @@ impl Ranking {
                 .filter(|it| it.fault(chain_id).is_none());
             members.filter_map(|it| it.samples.as_ref())
         };
+        let is_any_connected = sound().any(|(then, now)| !then.is_isolated && !now.is_isolated);
+        let ignores_isolated = self.prefers_connected && is_any_connected;
         let best = sound()
+            .filter(|(_, now)| !(ignores_isolated && now.is_isolated))
             .map(|(then, now)| then.position.min(now.position))
             .max();
         let has_failed = self.members[self.current].fault(chain_id).is_some();
         let best = best.max((has_failed && !self.may_go_back).then_some(self.reached));
-        let is_any_connected = sound().any(|(then, now)| !then.is_isolated && !now.is_isolated);
         let compare = |sample: &Sample| {
             if Some(sample.position) < best {
                 Some(Defect::Behind)
