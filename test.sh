@@ -96,6 +96,7 @@ remaining_tests() {
     documentation_tests "${with_core[@]}"
     if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
         suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
+        suite "frozen explorer" testing/acceptance/postgres.sh testing/acceptance/run.sh tests/test_frozen_explorer.py
     else
         skip "explorer on PostgreSQL" "$missing"
     fi

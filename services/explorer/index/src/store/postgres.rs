@@ -24,9 +24,15 @@ use super::open::{ACQUIRE_TIMEOUT, READERS};
 
 const BEGIN_READ: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 /// The key of the lock is "synod" in ASCII. All explorers wait for its holder, so the server gives up on a vanished machine
-/// after three seconds. A busy explorer is safe, since its kernel sends the acknowledgements.
+/// after three seconds. A busy explorer is safe, since its kernel sends the acknowledgements. So does the kernel of a frozen
+/// one, whose session therefore ends after 15 seconds without a statement.
 pub(super) const BEGIN_WRITE: &str = "BEGIN; SET LOCAL tcp_user_timeout = 3000; SET LOCAL tcp_keepalives_idle = 1; \
-    SET LOCAL tcp_keepalives_interval = 1; SELECT pg_advisory_xact_lock(495788715876)";
+    SET LOCAL tcp_keepalives_interval = 1; SET LOCAL idle_in_transaction_session_timeout = 15000; \
+    SELECT pg_advisory_xact_lock(495788715876)";
+/// Releases the session-level locks of a frozen explorer; a working one confirms them every second. Servers before
+/// version 14 lack the setting.
+const LIMIT_IDLE_SESSION: &str =
+    "SELECT set_config(name, '15s', false) FROM pg_settings WHERE name = 'idle_session_timeout'";
 /// Every statement uses indexes and lists its tables in join order, so the planner is limited to that. With the
 /// keepalives the server ends the session of a vanished machine after about a minute, which releases its locks.
 const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
@@ -219,6 +225,7 @@ impl Session {
             let has_succeeded: bool = call.bind(key).fetch_one(&mut self.connection).await?;
             if is_wanted && has_succeeded {
                 self.locks.insert(key);
+                self.connection.execute(LIMIT_IDLE_SESSION).await?;
             } else {
                 self.locks.remove(&key);
             }
