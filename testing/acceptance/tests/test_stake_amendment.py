@@ -205,3 +205,17 @@ def test_a_node_whose_spec_has_no_rules_version_warns_at_start(tmp_path):
     log = (tmp_path / "node.log").read_text()
     assert "the default without rules_version" in log
     assert "`amendment_height = HEIGHT` under [pos]" in log
+
+
+def test_a_delegator_gets_a_notice_when_its_validator_leaves(tmp_path):
+    options = ["--engine=pos", "--mine=manual", "--nodes=1", "--validators=2", "--epoch-slots=4"]
+    network = Network(tmp_path, *options, "--wallet=bob=11btc", "--wallet=carol=11btc")
+    try:
+        stakers = Stakers(network)
+        stakers.send("bob", "bond", delegate=stakers.key["key"], anchor=stakers.key["anchor"], amount_sat=10 * COIN)
+        stakers.delegate("carol")
+        assert stakers.status("carol")["notices"] == []
+        stakers.unbond("bob")
+        assert [notice["code"] for notice in stakers.status("carol")["notices"]] == ["validator-inactive"]
+    finally:
+        network.stop()

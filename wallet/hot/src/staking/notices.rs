@@ -60,11 +60,12 @@ impl Staking<'_> {
         let validators = self.explorer.validators().await;
         for delegate in bonded {
             let found = match &validators {
-                Ok(all) => all
-                    .iter()
-                    .filter(|it| it.delegate.to_bytes() == delegate.0)
-                    .flat_map(|it| self.concerns(stake, it))
-                    .collect(),
+                Ok(all) => match all.iter().find(|it| it.delegate.to_bytes() == delegate.0) {
+                    Some(validator) => self.concerns(stake, validator),
+                    // An explorer without the list returns none, and a new registration is listed only once it is confirmed.
+                    None if all.is_empty() || has_registration(stake, delegate.0) => Vec::new(),
+                    None => vec![departure()],
+                },
                 Err(error) => vec![("validator-unchecked", error.to_string())],
             };
             notices.extend(found.into_iter().map(|(code, text)| {
@@ -94,10 +95,10 @@ impl Staking<'_> {
                 format!("{}, so its stake earns nothing", state.name()),
             ));
         }
-        let mut coins = stake.entries.iter().map(|entry| &entry.coin);
-        let is_own = coins.any(|it| {
-            it.is_registration() && it.program.delegate.0 == validator.delegate.to_bytes()
-        });
+        let is_own = has_registration(stake, validator.delegate.to_bytes());
+        if !is_own && matches!(state, KeyState::Unbonding | KeyState::Unregistered) {
+            found.push(departure());
+        }
         let is_foreign = validator
             .owner
             .is_some_and(|owner| owner.to_bytes() != self.owner.hash());
@@ -111,4 +112,15 @@ impl Staking<'_> {
         }
         found
     }
+}
+
+fn has_registration(stake: &Stake, delegate: [u8; 20]) -> bool {
+    let mut coins = stake.entries.iter().map(|entry| &entry.coin);
+    coins.any(|it| it.is_registration() && it.program.delegate.0 == delegate)
+}
+
+fn departure() -> (&'static str, String) {
+    let text =
+        "it has left or never registered, so its stake earns nothing; redelegate or unbond yours";
+    ("validator-inactive", text.to_owned())
 }
