@@ -131,8 +131,9 @@ impl ChainSpec {
             .retain(|old| !named.iter().any(|new| new.replaces(*old)));
         self.amendments.extend(named);
         if !recommended.is_empty() {
-            let known = self.all_amendments();
-            for term in self.consensus.engine.settings().recommended_terms() {
+            let (known, schedule) = (self.all_amendments(), self.terms());
+            let engine = self.consensus.engine.settings();
+            for term in engine.recommended_terms(schedule.at(height)) {
                 if known
                     .iter()
                     .all(|it| discriminant(&it.term) != discriminant(&term))

@@ -195,7 +195,7 @@ impl EngineSettings for Dpos {
         }
     }
 
-    fn recommended_terms(&self) -> Vec<Term> {
+    fn recommended_terms(&self, _terms: &Terms) -> Vec<Term> {
         self.stake.recommended_terms(self.slot_s).collect()
     }
 

@@ -184,7 +184,7 @@ impl EngineSettings for Pos {
         }
     }
 
-    fn recommended_terms(&self) -> Vec<Term> {
+    fn recommended_terms(&self, _terms: &Terms) -> Vec<Term> {
         self.stake
             .recommended_terms(self.slot_s)
             .chain([Term::MissesUseAge])

@@ -54,6 +54,8 @@ pub struct Pow {
     pub half_life_s: Option<u32>,
     /// The hardest target that retargeting may reach.
     pub hardest_bits: Option<CompactTarget>,
+    /// A number that only changes the chain id.
+    pub salt: Option<u32>,
 }
 
 /// The table `[pow]`.
@@ -80,6 +82,9 @@ struct PowFile {
     /// The hardest target, for development networks: blocks stay cheap, and `synod-miner` keeps the block time by waiting.
     #[serde(skip_serializing_if = "Option::is_none")]
     hardest_bits: Option<String>,
+    /// A random number from `create-network`, so that networks with equal settings have different chain ids.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    salt: Option<u32>,
 }
 
 impl TryFrom<PowFile> for Pow {
@@ -100,6 +105,7 @@ impl TryFrom<PowFile> for Pow {
             start_bits: file.start_bits.as_deref().map_or(Ok(limit), bits)?,
             half_life_s: file.half_life_s,
             hardest_bits: file.hardest_bits.as_deref().map(bits).transpose()?,
+            salt: file.salt,
         })
     }
 }
@@ -115,6 +121,7 @@ impl From<&Pow> for PowFile {
             start_bits: Some(pow.start_bits.to_string()),
             half_life_s: pow.half_life_s,
             hardest_bits: pow.hardest_bits.map(|bits| bits.to_string()),
+            salt: pow.salt,
         }
     }
 }
@@ -226,9 +233,10 @@ impl EngineSettings for Pow {
         ];
         // Chains without the later settings keep their ids. Zero is a valid value of neither.
         let later = [self.half_life_s, self.hardest_bits.map(|bits| bits.0)];
-        if later != [None, None] {
+        if later != [None, None] || self.salt.is_some() {
             numbers.extend(later.map(|it| u64::from(it.unwrap_or(0))));
         }
+        numbers.extend(self.salt.map(u64::from));
         numbers
     }
 
@@ -248,8 +256,8 @@ impl EngineSettings for Pow {
         }
     }
 
-    fn recommended_terms(&self) -> Vec<Term> {
-        Vec::from_iter(self.half_life_s.and(Some(Term::MaxGap(self.min_gap_s()))))
+    fn recommended_terms(&self, terms: &Terms) -> Vec<Term> {
+        Vec::from_iter(terms.half_life_s.map(Term::MaxGap))
     }
 
     fn check_terms(&self, amended: &Terms) -> Result<(), SpecError> {

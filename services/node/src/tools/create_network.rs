@@ -5,6 +5,7 @@
 
 mod coin;
 mod mined;
+mod omitted_terms;
 mod staked;
 
 use std::io::Write as _;
@@ -148,6 +149,7 @@ async fn create(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result
     if let Some(terms) = staked::terms(&spec) {
         eprintln!("{terms}");
     }
+    omitted_terms::warn(&spec);
     Ok(format!(
         "{} has the network {} with {summary}; its first {blocks} blocks are in {} and pay {}",
         file.display(),
@@ -180,6 +182,7 @@ fn create_mined(
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
     eprintln!("{}", coin::distribution(&spec, &[]));
+    omitted_terms::warn(&spec);
     Ok(format!(
         "{} has the network {} with the chain id {}; start a node with it, and a miner",
         file.display(),

@@ -55,8 +55,8 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
         Terms::default()
     }
 
-    /// Returns the amendments that a network with these settings should have.
-    fn recommended_terms(&self) -> Vec<Term> {
+    /// Returns the amendments that a network with these settings and these terms should have.
+    fn recommended_terms(&self, _terms: &Terms) -> Vec<Term> {
         Vec::new()
     }
 

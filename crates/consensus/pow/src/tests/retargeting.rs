@@ -100,6 +100,8 @@ fn the_new_settings_are_saved_and_change_the_chain_id() {
         "",
         "half_life_s = 60",
         "half_life_s = 61",
+        "salt = 0",
+        "salt = 60",
         "hardest_bits = \"1e0fffff\"",
     ];
     let ids = settings.map(|settings| {
@@ -187,5 +189,21 @@ fn asert_restores_the_block_time_after_a_tenfold_change_of_hash_power() {
             "{asert:?}"
         );
         assert!(factor > 1.0 || asert[2] > periodic[2], "{periodic:?}");
+    }
+}
+
+/// With `--nocapture` this prints the other rows of that table.
+#[test]
+fn the_recommended_terms_recover_from_a_tenfold_or_hundredfold_change_within_hours() {
+    let spec = parse(ASERT).and_then(|it| it.amended(Height(1), &["recommended".to_owned()]));
+    let engine = ProofOfWork::of_spec(&spec.expect("a spec")).expect("proof of work");
+    for factor in [0.01, 0.1, 10.0] {
+        let (capped, plain) = (
+            blocks_per_hour(&engine, factor),
+            blocks_per_hour(&engine_with(ASERT), factor),
+        );
+        println!("hash power times {factor}: recommended {capped:.0?}, without terms {plain:.0?}");
+        // In the eighth hour, blocks take less than twice their time.
+        assert!((30.0..63.0).contains(&capped[7]), "{capped:?}");
     }
 }

@@ -23,7 +23,7 @@ fn amended(text: &str, terms: &str) -> Result<ChainSpec, SpecError> {
 #[test]
 fn recommended_terms_are_saved_and_keep_the_chain_id() {
     for (text, expected) in [
-        (POW.to_owned(), "max_gap_s=360"),
+        (POW.to_owned(), "max_gap_s=1800"),
         (
             staked("pos", 3),
             "reward_interval_blocks=8640 misses_use_age=true",

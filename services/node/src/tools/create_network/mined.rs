@@ -1,6 +1,6 @@
 //! The chain spec of a long-lived `pow` network. It has no first blocks: the miner of block 1 pays the first balances.
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use clap::Args;
 use synod_chainspec::ChainSpec;
 use synod_primitives::Target;
@@ -37,10 +37,11 @@ pub(super) fn new_spec(network: &NewNetwork, coin: &Coin) -> Result<ChainSpec> {
         hash_rate,
         half_life,
     } = network.mining;
+    let salt = getrandom::u32().map_err(|error| anyhow!("no randomness: {error}"))?;
     let text = format!(
         "base = \"devnet\"\nname = {:?}\n\
          [subsidy]\ninitial_sat = {}\nhalving_interval = {interval}\n\
-         [pow]\nspacing_s = {spacing_s}\nhalf_life_s = {}\nstart_bits = \"{}\"\ntimewarp_rule = false\n\
+         [pow]\nspacing_s = {spacing_s}\nhalf_life_s = {}\nstart_bits = \"{}\"\ntimewarp_rule = false\nsalt = {salt}\n\
          [bootstrap]\ntime = {}\nblocks = 0\n",
         network.name,
         coin.initial_sat(0, interval)?,

@@ -1,0 +1,30 @@
+//! Warns a founder of what a network costs without the recommended terms.
+
+use synod_chainspec::{ChainSpec, Term};
+use synod_primitives::Height;
+
+/// Prints a warning if the spec lacks recommended terms that it could have.
+pub(super) fn warn(spec: &ChainSpec) {
+    let recommended = spec.clone().amended(Height(1), &["recommended".to_owned()]);
+    let mut omitted = recommended.map(|it| it.amendments).unwrap_or_default();
+    omitted.retain(|it| !spec.amendments.contains(it));
+    let costs = Vec::from_iter(omitted.iter().filter_map(|it| cost(it.term)));
+    if !costs.is_empty() {
+        eprintln!(
+            "warning: without --terms recommended, {}. Found the network again with that option, or add the terms \
+             later with `synod-node amend`",
+            costs.join(", and ")
+        );
+    }
+}
+
+fn cost(omitted: Term) -> Option<&'static str> {
+    Some(match omitted {
+        Term::RewardInterval(_) => "every block adds up to 17 small coins to wallets and nodes",
+        Term::MissesUseAge => "an offline quarter of the stake empties 40 % of the slots",
+        Term::MaxGap(_) => {
+            "every block that an outage has cost is made up almost without work, so those confirmations are cheap to replace"
+        }
+        Term::StakeHistory | Term::Seats(_) | Term::HalfLife(_) => return None,
+    })
+}

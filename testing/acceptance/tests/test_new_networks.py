@@ -1,0 +1,29 @@
+"""The defaults and warnings of `create-network` and `amend`."""
+
+import re
+import subprocess
+import tomllib
+
+from network import PATIENCE_S, program
+
+
+def tool(*arguments):
+    return subprocess.run([program("synod-node"), *arguments], capture_output=True, text=True, timeout=PATIENCE_S, check=True)
+
+
+def test_mined_networks_that_are_founded_alike_have_different_chain_ids(tmp_path):
+    # The time in the spec has whole seconds, so some of these share it.
+    printed = [tool("create-network", "--engine=pow", tmp_path / f"{number}.toml").stdout for number in range(5)]
+    assert len({re.search("[0-9a-f]{64}", it)[0] for it in printed}) == 5
+
+
+def test_the_recommended_gap_is_the_half_life(tmp_path):
+    for terms, expected in [("recommended", 1800), ("recommended,half_life_s=900", 900)]:
+        file = tmp_path / f"{expected}.toml"
+        assert "warning" not in tool("create-network", "--engine=pow", "--terms", terms, file).stderr
+        assert tomllib.loads(file.read_text())["amendments"][0]["max_gap_s"] == expected
+
+
+def test_a_founder_without_the_recommended_terms_is_told_the_cost(tmp_path):
+    printed = tool("create-network", "--engine=pow", tmp_path / "network.toml").stderr
+    assert re.search("warning: without --terms recommended, .* outage", printed)
