@@ -30,7 +30,7 @@ class Exchange:
         if row := self.database.execute("SELECT address FROM addresses WHERE customer = ?", [customer]).fetchone():
             return str(row[0])
         with self.database:
-            issued = self._new_address(customer)
+            issued = self.wallet.call("POST", "/addresses", {"label": customer, "min_index": self._next_index()})
             self.database.execute("INSERT INTO addresses VALUES (?, ?, ?)", [issued["address"], customer, issued["index"]])
         return str(issued["address"])
 
@@ -45,8 +45,24 @@ class Exchange:
             if amount_sat <= 0 or self.balance_sat(customer) < 0:
                 raise ValueError(f"{customer} cannot withdraw {amount_sat} sat")
 
-    def sync(self) -> None:
-        """Applies the new events in one transaction with their cursor, and queues the new withdrawals."""
+    def sync(self) -> list[dict[str, Any]] | None:
+        """Applies the new events, and queues the new withdrawals.
+
+        While a restored wallet waits for its operator, it queues none, and returns the outputs that no application has claimed.
+        """
+        self._apply_events()
+        if (queue := self.wallet.call("GET", "/payout-queue")).get("restored"):
+            return list(queue.get("unclaimed_outputs", []))
+        # The wallet may have a submitted withdrawal even if its response is lost, so that one is repeated after a restore.
+        with self.database:
+            self.database.execute("UPDATE withdrawals SET state = 'submitted' WHERE state = 'new'")
+        for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state = 'submitted'").fetchall():
+            with self.database:
+                self.database.execute("UPDATE withdrawals SET state = ? WHERE id = ?", [self._queue(*row), row[0]])
+        return None
+
+    def _apply_events(self) -> None:
+        """Stores the new states in one transaction with their cursor."""
         with self.database:
             for event in self._new_events():
                 if deposit := event.get("deposit"):
@@ -56,13 +72,9 @@ class Exchange:
                 if payout := event.get("payout"):
                     self.database.execute("UPDATE withdrawals SET state = :state WHERE id = :request_id AND state != 'cancelled'", payout)
                 self.database.execute("UPDATE progress SET cursor = :id", event)
-        for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state = 'new'").fetchall():
-            with self.database:
-                self.database.execute("UPDATE withdrawals SET state = ? WHERE id = ?", [self._queue(*row), row[0]])
 
-    def _new_address(self, label: str = "") -> dict[str, Any]:
-        [index] = self.database.execute("SELECT coalesce(max(number) + 1, 0) FROM addresses").fetchone()
-        return dict(self.wallet.call("POST", "/addresses", {"label": label, "min_index": index}))
+    def _next_index(self) -> int:
+        return int(self.database.execute("SELECT coalesce(max(number) + 1, 0) FROM addresses").fetchone()[0])
 
     def _queue(self, request_id: str, address: str, amount_sat: int) -> str:
         try:
@@ -81,18 +93,21 @@ class Exchange:
         except ControlError as error:
             if error.code != "cursor-gone":
                 raise
-        self._reconcile()
+            self.wallet.call("PUT", "/payout-queue?restored=true")
+        self._repeat_requests()
         self.database.execute("DELETE FROM deposits")
         return self.wallet.account_events()
 
-    def _reconcile(self) -> None:
+    def _repeat_requests(self) -> None:
         """Repeats the requests that a restored wallet may have lost. It then watches every address, and finds what was paid."""
-        self.wallet.call("PUT", "/payout-queue?restored=true", SETTINGS)
-        self._new_address()
-        for row in self.database.execute("SELECT id, address, amount_sat FROM withdrawals WHERE state != 'cancelled' ORDER BY rowid"):
+        self.wallet.call("PUT", "/payout-queue", SETTINGS)
+        # The key keeps each further `sync` from using up an address.
+        index = self._next_index()
+        self.wallet.call("POST", "/addresses", {"min_index": index}, f"exchange-restore-{index}")
+        submitted = "SELECT id, address, amount_sat FROM withdrawals WHERE state NOT IN ('new', 'cancelled') ORDER BY rowid"
+        for row in self.database.execute(submitted):
             self._queue(*row)
         refunded = {row[0] for row in self.database.execute("SELECT id FROM withdrawals WHERE state = 'cancelled'")}
         for payout in self.wallet.payouts():
             if payout.get("request_id") in refunded:
                 self.wallet.cancel_payout(payout["id"])
-        self.wallet.call("PUT", "/payout-queue?reconciled=true")

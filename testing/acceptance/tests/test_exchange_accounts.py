@@ -27,7 +27,7 @@ def settle(deployment, customers):
     """Only mines, until each payout has ended and each deposit is settled."""
     for _ in range(MAX_DRAINING_BLOCKS):
         deployment.mine()
-        customers.exchange.sync()
+        customers.sync()
         if not (waiting := [payout for payout in customers.hot.payouts() if payout["state"] not in ("confirmed", "cancelled")]):
             break
         time.sleep(0.5)
@@ -35,7 +35,7 @@ def settle(deployment, customers):
     deployment.settle()
     for _ in range(5):
         deployment.mine()
-    customers.exchange.sync()
+    customers.sync()
 
 
 def restore_an_older_backup(customers):

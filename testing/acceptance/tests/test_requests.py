@@ -12,6 +12,7 @@ from embit.script import Script
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 from synod_client.service import Service
 
+from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import get, wait_for
 
@@ -235,6 +236,31 @@ def test_restored_files_hold_a_payment_until_its_spend_is_claimed_or_dismissed(s
     shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
     assert shop.wallet.flush_payouts()["payouts"] == [june]
     assert shop.paid() == [50_000, 50_000, 4_000_000]
+
+
+def test_the_example_leaves_the_end_of_a_reconciliation_to_the_operator(shop, network):
+    with contextlib.closing(sqlite3.connect(":memory:")) as database:
+        exchange = Exchange(shop.wallet, database)
+        network.faucet(exchange.deposit_address("alice"), 1_000_000)
+        network.mine(6)
+        exchange.sync()
+        with shop.forgotten():
+            exchange.withdraw("first", "alice", shop.payee, 60_000)
+            exchange.sync()
+            shop.wallet.flush_payouts()
+            salary = shop.post("/payments", "salary", 50_000)["txid"]
+        shop.wallet.call("PUT", "/payout-queue?restored=true")
+        # Queued now, this would claim the output of the other application's payment.
+        exchange.withdraw("second", "alice", shop.payee, 50_000)
+        unclaimed = exchange.sync()
+        assert shop.wallet.payout_queue().get("restored")
+        assert unclaimed == [{"txid": salary, "address": shop.payee, "amount_sat": 50_000}]
+        assert shop.post("/payments?restored=true", "salary", 50_000)["txid"] == salary
+        assert exchange.sync() == []
+        shop.wallet.finish_reconciliation()
+        assert exchange.sync() is None
+    shop.wallet.flush_payouts()
+    assert shop.paid() == [50_000, 50_000, 60_000]
 
 
 def test_a_forgotten_batch_from_a_forgotten_address_is_detected(shop, network):

@@ -15,7 +15,8 @@ from synod_client import ControlError, Wallet
 from .checker import read_chain
 from .transports import CONNECTION_ERRORS
 
-Exchange = runpy.run_path(ROOT / "examples/exchange/exchange.py")["Exchange"]
+EXAMPLE = runpy.run_path(ROOT / "examples/exchange/exchange.py")
+Exchange = EXAMPLE["Exchange"]
 # Methods of Customers; each round has all of them, in a random order.
 OPERATIONS = ("deposit", "bump_deposit", "cancel_deposit", "withdraw", "transfer", "cancel_withdrawal", "pin_batch", "cancel_batch")
 
@@ -43,6 +44,12 @@ class Customers:
             self.hot.call("POST", "/restore", {"backup": self.backup, **self.passphrase})
             self.hot.call("POST", "/unlock", self.passphrase)
 
+    def sync(self):
+        """The operator ends a reconciliation as soon as the application has repeated its requests."""
+        if self.exchange.sync() is not None:
+            self.hot.finish_reconciliation()
+            self.exchange.sync()
+
     def run(self, calm):
         while not calm.is_set():
             for operation in self.random.sample(OPERATIONS, len(OPERATIONS)):
@@ -55,7 +62,7 @@ class Customers:
         try:
             with self.running:
                 getattr(self, operation)()
-                self.exchange.sync()
+                self.sync()
         except ControlError as error:
             self.journal.count("outcomes", f"{operation} ({error.code})")
             if error.status == 500:
@@ -80,7 +87,7 @@ class Customers:
         customer = max(self.random.sample(self.names, 2), key=self.exchange.balance_sat)
         self.exchange.withdraw(str(amount_sat), customer, address, amount_sat)
         self.withdrawals[amount_sat] = customer, address
-        self.exchange.sync()
+        self.sync()
         return self.hot.payouts(request_id=str(amount_sat))[0]
 
     def transfer(self):
