@@ -254,7 +254,7 @@ def test_everything_is_restored_on_new_machines(tmp_path):
 
 
 def repeat_requests(shop):
-    """Steps 2 to 4 of docs/wallet-restore.md."""
+    """docs/wallet-restore.md from "Prepare the wallet", for a wallet without tokens."""
     assert shop.call("/payout-queue?restored=true", method="PUT").status == 200
     assert shop.call("/unlock", {"passphrase": shop.lan.run("three", "cat /etc/synod/shop.password")}).status == 200
     assert shop.call("/addresses", {"min_index": 10}).status == 201
