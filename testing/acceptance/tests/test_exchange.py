@@ -119,4 +119,4 @@ def test_an_exchange_keeps_its_money_right(tmp_path):
         checker = Checker(deployment, journal)
         checker.check()
         repeat_requests(deployment, journal, checker)
-    assert not journal.violations, "\n".join(journal.violations[:50])
+    assert not journal.violations, journal.report()

@@ -82,4 +82,4 @@ def test_every_account_matches_the_chain(tmp_path):
         running.result()
         settle(deployment, customers)
         customers.check()
-    assert not journal.violations, "\n".join(journal.violations[:50])
+    assert not journal.violations, journal.report()

@@ -26,12 +26,17 @@ def by_txid(transactions):
     return {b2lx(transaction.GetTxid()): transaction for transaction in transactions}
 
 
-def read_chain(deployment):
+def read_blocks(deployment):
+    """Yields the newest first."""
     block_hash = deployment.read_node("chain")["best_block_hash"]
     while int(block_hash, 16):
         block = CBlock.deserialize(get(f"{deployment.node}/v1/blocks/{block_hash}/raw").body)
-        yield from block.vtx
+        yield block
         block_hash = b2lx(block.hashPrevBlock)
+
+
+def read_chain(deployment):
+    return (transaction for block in read_blocks(deployment) for transaction in block.vtx)
 
 
 def read_stored(deployment):
@@ -65,7 +70,7 @@ class Checker:
         self.contested.update(txid for spend in journal.spends if spend.key in amended for txid in self.attempts(spend))
 
     def attempts(self, spend):
-        return [txid for txid, script in self.outputs_by_amount[spend.amount_sat] if spend.marker in script]
+        return [txid for txid, script in self.outputs_by_amount[spend.amount_sat] if spend.marker and spend.marker in script]
 
     def payments(self, spend):
         return [txid for txid in self.attempts(spend) if txid in self.confirmed]
@@ -91,11 +96,12 @@ class Checker:
                 self.check_payout(spend)
             elif spend.marker:
                 self.check_spend(spend)
-            if spend.marker:
+            if spend.marker and not spend.is_restored:
                 self.check_payment_id(spend)
         for wallet in WALLETS:
-            self.check_states(wallet)
-            self.check_balance(wallet)
+            with self.journal.checking("balance"):
+                self.check_states(wallet)
+                self.check_balance(wallet)
         self.check_explorer()
 
     def check_spend(self, spend):
@@ -137,7 +143,7 @@ class Checker:
             if (payment["state"] == "confirmed") != is_confirmed or payment["state"] in ("unsent", "pending"):
                 self.journal.violation("wrong-state", f"{wallet}, {'in a' if is_confirmed else 'in no'} block: {payment}")
 
-    def check_balance(self, wallet):
+    def holdings_sat(self, wallet):
         unspent_sat = collections.Counter()
         for txid, transaction in self.confirmed.items():
             for index, output in enumerate(transaction.vout):
@@ -151,10 +157,13 @@ class Checker:
                     expected_sat, last_used = expected_sat + unspent_sat[script], index
                 elif index > last_used + GAP_LIMIT:
                     break
-        balance = self.deployment.call(f"wallets/{wallet}/balance")
+        return expected_sat
+
+    def check_balance(self, wallet):
+        expected_sat, balance = self.holdings_sat(wallet), self.deployment.call(f"wallets/{wallet}/balance")
         if not expected_sat == balance["confirmed_sat"] == balance["total_sat"]:
             self.journal.violation("wrong-balance", f"{wallet} has {expected_sat} sat and reports {balance}")
-        if wallet in PAYING_WALLETS:
+        if wallet in self.deployment.books.secrets:
             self.check_books(wallet, expected_sat)
 
     def check_books(self, wallet, expected_sat):

@@ -24,7 +24,7 @@ class RequestFailed(OSError):
 def successful(response):
     if response.status >= 300:
         raise RequestFailed(f"{response.status} {response.text}")
-    return response.json
+    return response.json if response.body else None
 
 
 class Service:
@@ -44,6 +44,10 @@ class Service:
     def is_ready(self):
         assert self.process.child.poll() is None, self.log.read_text()
         return get(f"{self.url}/health/ready").status == 200
+
+    @property
+    def is_running(self):
+        return self.process.child.poll() is None
 
     def kill(self):
         if self.process:
@@ -81,7 +85,7 @@ class Deployment:
 
     def create_wallets(self):
         """Apart from stake each gets a single coin, for which the first concurrent requests compete."""
-        self.call("wallets", {"name": "hot", "passphrase": self.password_file.read_text()})
+        self.seed_words = self.call("wallets", {"name": "hot", "passphrase": self.password_file.read_text()})["seed_words"]
         for wallet in WALLETS[1:]:
             self.call("test-wallets", {"alias": wallet, "load_on_startup": True})
         for wallet in PAYING_WALLETS:
@@ -97,6 +101,10 @@ class Deployment:
         """Calls the wallet service."""
         method = method or ("GET" if body is None else "POST")
         return successful(request(method, f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
+
+    def recover(self, name):
+        """Creates a wallet from the seed words of `hot`."""
+        self.call("wallets", {"name": name, "passphrase": self.password_file.read_text(), "seed_words": self.seed_words, "type": "wpkh"})
 
     def new_address(self, wallet):
         return self.call(f"wallets/{wallet}/addresses", {})["address"]
@@ -123,6 +131,9 @@ class Deployment:
     def mine(self):
         """Mines a block, once the nodes have recovered from the last fault, and waits for the explorer."""
         wait_for("a block", lambda: self.control("POST", "mine", {}))
+        self.wait_for_explorer()
+
+    def wait_for_explorer(self):
         wait_for("the explorer", lambda: self.explorer_tip() == self.read_node("chain")["best_block_hash"])
 
     def settle(self):

@@ -14,6 +14,7 @@ NODES = ("node-1", "node-2", "node-3")
 
 class Faults:
     kinds = FAULTS
+    reorg_depths = (1, 2, 3, 15)
 
     def __init__(self, seed, deployment, journal):
         self.deployment, self.journal = deployment, journal
@@ -41,7 +42,7 @@ class Faults:
     def reorg(self):
         chain = self.deployment.read_node("chain")
         floor = max(self.first_height, (chain.get("finalized") or {"height": 0})["height"])
-        depth = min(self.random.choice([1, 2, 3, 15]), chain["height"] - floor)
+        depth = min(self.random.choice(self.reorg_depths), chain["height"] - floor)
         return self.deployment.control("POST", "reorg", {"depth": depth, "keep_mempool": self.random.random() < 0.8})
 
     def drop(self):
@@ -85,16 +86,6 @@ class Faults:
         self.deployment.rpc.kill()
         self.deployment.rpc.start()
 
-
-class MarketFaults(Faults):
-    """Adds fee spikes, forks that reverse, and restores of an older backup."""
-
-    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork", "back_up", "restore")
-
-    def __init__(self, seed, deployment, journal, customers):
-        super().__init__(seed, deployment, journal)
-        self.back_up, self.restore = customers.back_up, customers.restore
-
     def fee_spike(self):
         return self.deployment.control("PUT", "fees", {"sat_per_vb": self.random.choice([1, 10, 30, 80])})
 
@@ -113,3 +104,13 @@ class MarketFaults(Faults):
             control("POST", "mine", {"node": keeper, "blocks": 3})
         finally:
             wait_for("the partition to end", lambda: control("DELETE", "partition"))
+
+
+class MarketFaults(Faults):
+    """Adds fee spikes, forks that reverse, and restores of an older backup."""
+
+    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork", "back_up", "restore")
+
+    def __init__(self, seed, deployment, journal, customers):
+        super().__init__(seed, deployment, journal)
+        self.back_up, self.restore = customers.back_up, customers.restore

@@ -1,10 +1,12 @@
 """What the clients requested, what the responses were, and which guarantees were violated."""
 
 import collections
+import contextlib
 import dataclasses
 import json
 import threading
 import time
+import traceback
 
 ACCEPTED, REFUSED, UNKNOWN = "accepted", "refused", "unknown"
 
@@ -18,6 +20,7 @@ class Response:
     detail: str = ""
     payout: int | None = None
     payment_id: str | None = None
+    hold: str | None = None
     at: float = dataclasses.field(default_factory=time.time)
 
 
@@ -38,6 +41,13 @@ class Spend:
     amends: str | None = None
     # The outcome of the request to cancel a payout; REFUSED if there was none.
     cancellation: str = REFUSED
+    # The secret of a wallet token; None for the operator's token.
+    token: str | None = None
+    is_approved: bool = False
+    # Whether a restore has come after it.
+    is_restored: bool = False
+    # Whether it has met a case that, according to docs/wallet-restore.md, detection cannot see.
+    is_unprotected: bool = False
     responses: list[Response] = dataclasses.field(default_factory=list)
 
     @property
@@ -47,6 +57,14 @@ class Spend:
     @property
     def txid(self):
         return self.responses[-1].txid
+
+    @property
+    def txids(self):
+        return {response.txid for response in self.responses} - {None}
+
+    def is_paid_by(self, txid, transaction):
+        scripts = [output.scriptPubKey.hex() for output in transaction.vout if output.nValue == self.amount_sat]
+        return txid in self.txids or any(self.marker and self.marker in script for script in scripts)
 
     def __str__(self):
         codes = ", ".join(response.code for response in self.responses[-6:])
@@ -68,14 +86,32 @@ class Journal:
         self.count("violations", kind, str(detail))
         self.violations.append(f"{kind}: {detail}")
 
+    @contextlib.contextmanager
+    def checking(self, name):
+        """Records an error as a violation, so that the remaining checks still run."""
+        try:
+            yield
+        except (AssertionError, OSError):
+            self.violation(f"aborted-{name}", traceback.format_exc(limit=10, chain=False))
+
+    def kinds(self, group):
+        return collections.Counter(event["kind"] for event in self.events if event["group"] == group)
+
+    def report(self):
+        """Returns every violated check, with its first cases."""
+        lines = []
+        for kind, count in self.kinds("violations").items():
+            lines += [f"{count} x {kind}", *[f"    {it}" for it in self.violations if it.startswith(f"{kind}:")][:5]]
+        return "\n".join(lines)
+
     def accepted(self):
         """Returns the spends that were given a transaction."""
         return [spend for spend in list(self.spends) if spend.outcome == ACCEPTED and spend.kind != "payout"]
 
     def summary(self):
         lines = []
-        for group in ("operations", "outcomes", "messages", "faults", "faults not applied", "violations"):
-            counts = collections.Counter(event["kind"] for event in self.events if event["group"] == group)
+        for group in ("operations", "effects", "alerts", "outcomes", "messages", "faults", "faults not applied", "violations"):
+            counts = self.kinds(group)
             lines.append(f"{counts.total()} {group}: " + ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items())))
         return "\n".join(line.removesuffix(": ") for line in lines)
 

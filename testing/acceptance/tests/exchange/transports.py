@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from network import PATIENCE_S, post, program
+from network import PATIENCE_S, bearer, post, program
 
 from .journal import ACCEPTED, REFUSED, UNKNOWN, Response
 
@@ -26,14 +26,21 @@ def send(deployment, spend, timeout_s=PATIENCE_S):
         return Response(UNKNOWN, "unreachable", detail=str(error))
 
 
+def txid_of(body):
+    """Returns None for a flush or a consolidation that had nothing to do."""
+    parts = [body, body.get("payment"), *body.get("transactions", []), *body.get("psbts", [])]
+    return body.get("version") or next((part["txid"] for part in parts if isinstance(part, dict) and "txid" in part), None)
+
+
 def send_rest(deployment, spend, timeout_s):
     url = f"{deployment.wallet.url}/v1/wallets/{spend.wallet}/{spend.route}"
-    response = post(url, spend.body, headers={**deployment.wallet_auth, "Idempotency-Key": spend.key}, timeout=timeout_s)
+    auth = bearer(spend.token) if spend.token else deployment.wallet_auth
+    response = post(url, spend.body, headers={**auth, "Idempotency-Key": spend.key}, timeout=timeout_s)
     body = response.json
     if response.status < 300 and spend.kind == "payout":
-        return Response(ACCEPTED, str(response.status), payout=body["id"])
+        return Response(ACCEPTED, str(response.status), payout=body["id"], hold=(body.get("hold") or {}).get("reason"))
     if response.status < 300:
-        return Response(ACCEPTED, str(response.status), body.get("txid") or body["version"], payment_id=body.get("payment_id"))
+        return Response(ACCEPTED, str(response.status), txid_of(body), payment_id=body.get("payment_id"))
     return Response(REFUSED if response.status < 500 else UNKNOWN, f"{response.status} {body['code']}", detail=body["detail"])
 
 

@@ -1,0 +1,100 @@
+"""What the checker verifies in addition when features are combined. Its exceptions are limits in docs/guarantees.md."""
+
+import collections
+
+from .application import DIRECT
+from .checker import Checker, inputs
+from .journal import ACCEPTED, REFUSED, UNKNOWN
+
+
+class Audit(Checker):
+    def __init__(self, application, accountant):
+        super().__init__(application.deployment, application.journal)
+        self.application, self.accountant = application, accountant
+        self.withdrawals = {it.get("request_id"): it for it in self.deployment.items("hot", "withdrawals")}
+
+    def check(self):
+        for check in super().check, self.check_keys, self.check_limits, self.check_statement, self.check_recovery, self.check_vault:
+            with self.journal.checking(check.__name__):
+                check()
+
+    def payments(self, spend):
+        """A redelegation can have the same output as a delegation, but it spends stake."""
+        return [txid for txid in super().payments(spend) if all(it.scriptPubKey.is_witness_v0_keyhash() for it in self.prevouts(txid))]
+
+    def prevouts(self, txid):
+        return [self.confirmed[parent].vout[index] for parent, index in inputs(self.confirmed[txid])]
+
+    def check_keys(self):
+        for spend in self.journal.spends:
+            effects = {*self.payments(spend), *(spend.txids & self.confirmed.keys())}
+            if len(effects) > 1 and not spend.is_unprotected:
+                self.journal.violation("paid-twice", f"{spend} in {effects}")
+
+    def check_spend(self, spend):
+        """Sweeps and automatic fee bumps cause conflicts too, so an unpaid request is judged by what the wallet reports."""
+        if spend.wallet != "hot":
+            return super().check_spend(spend)
+        if spend.is_unprotected or not self.application.is_known(spend):
+            return
+        payments, state = self.payments(spend), self.withdrawals.get(spend.key, {}).get("state")
+        if spend.outcome == REFUSED and payments and not state:
+            self.journal.violation("refused-but-paid", f"{spend} in {payments}")
+        elif spend.kind in DIRECT and (state or spend.outcome == ACCEPTED) and state != ("confirmed" if payments else "cancelled"):
+            self.journal.violation("wrong-withdrawal", f"{spend} is {state}, and paid in {payments}")
+
+    def check_payout(self, spend):
+        # The quiet phase has reported a payout that is stuck.
+        if spend.is_unprotected or self.payouts.get(spend.key, {}).get("state") in ("queued", "failed") and not self.payments(spend):
+            return
+        if not self.application.is_known(spend):
+            if payments := self.payments(spend):
+                self.journal.violation("refunded-but-paid", f"{spend} in {payments}")
+            return
+        # Its hold may have expired.
+        if spend.token and spend.cancellation == REFUSED and self.application.limits["hold_s"]:
+            spend.cancellation = UNKNOWN
+        super().check_payout(spend)
+
+    def fee_share_sat(self, txid):
+        """Returns at most what each recipient of a batch has cost in fees. A bump by another caller does not count."""
+        if any(spend.kind == "bump" and (txid in spend.txids or spend.outcome == UNKNOWN) for spend in self.journal.spends):
+            return 0
+        batch = self.confirmed[txid]
+        spent_sat = sum(it.nValue for it in self.prevouts(txid))
+        return (spent_sat - sum(it.nValue for it in batch.vout)) // len(batch.vout)
+
+    def check_limits(self):
+        """A run is shorter than a day. An unpaid payout that a restore has lost counts for the token that has repeated it."""
+        costs_sat = collections.Counter()
+        for spend in self.application.spends("payout"):
+            if spend.token and not spend.is_approved and not spend.is_unprotected:
+                for txid in self.payments(spend):
+                    cost_sat = spend.amount_sat + self.fee_share_sat(txid)
+                    costs_sat[spend.token] += cost_sat
+                    if self.application.exceeds_limits(cost_sat) or costs_sat[spend.token] > self.application.limits["per_day_sat"]:
+                        self.journal.violation("over-limit", f"{spend} cost {cost_sat} sat, and its token {costs_sat[spend.token]}")
+
+    def check_statement(self):
+        self.accountant.read_statement()
+        self.accountant.read_till()
+        holdings = {"balance_sat": self.holdings_sat("hot"), "stake_sat": self.application.call("balance").get("stake_sat") or 0}
+        if (closing := self.accountant.statement()["closing"]) != holdings:
+            self.journal.violation("wrong-statement", f"it closes with {closing} instead of {holdings}")
+
+    def check_recovery(self):
+        deployment, public = self.deployment, self.deployment.call("wallets/hot")
+        deployment.recover("recovered")
+        deployment.call("wallets", {"name": "watching"} | {it: public[it] for it in ("external_descriptor", "internal_descriptor")})
+        coins = {wallet: {it["outpoint"] for it in deployment.items(wallet, "coins")} for wallet in ("hot", "recovered", "watching")}
+        for wallet, found in coins.items():
+            if found != coins["hot"]:
+                self.journal.violation("missed-coins", f"{wallet} differs in {found ^ coins['hot']}")
+        stake_sat = [deployment.call(f"wallets/{wallet}/balance").get("stake_sat") or 0 for wallet in ("hot", "recovered")]
+        if len(set(stake_sat)) > 1:
+            self.journal.violation("missed-stake", stake_sat)
+
+    def check_vault(self):
+        self.check_balance("vault")
+        for _ in self.deployment.items("vault", "coins"):
+            self.journal.count("effects", "sweep")

@@ -1,0 +1,246 @@
+"""The operator of the wallet `hot`: settings, tokens, approvals, and the procedure of docs/wallet-restore.md."""
+
+import contextlib
+import pathlib
+import shutil
+import sqlite3
+import tempfile
+import time
+
+from bitcoin.core import CTransaction
+from network import get
+from synod_client import Wallet
+
+from .application import MATCHED, UNMATCHED, is_open
+from .checker import by_txid, read_chain
+from .customers import EXAMPLE, Exchange
+from .deployment import Service
+from .journal import ACCEPTED
+from .plan import QUEUE_SETTINGS, RESTORES, SWEEP_ABOVE_SAT
+
+# The service looks after its queues, sweeps and metrics every 5 seconds.
+PASS_S = 5.5
+SETTLED = 6
+
+
+def copy_wallet(name, source, target):
+    target.mkdir(mode=0o700, exist_ok=True)
+    for file in source.glob(f"{name}.*"):
+        shutil.copy(file, target)
+
+
+class Operator:
+    def __init__(self, plan, application):
+        self.plan, self.application, self.call, self.random = plan, application, application.call, application.random
+        self.deployment, self.journal = application.deployment, application.journal
+        self.files, self.passphrase = self.deployment.folder / "wallets", {"passphrase": self.deployment.password_file.read_text()}
+        self.settings, self.sweep, self.example = dict(plan.settings), None, None
+        self.copy = self.backup = self.old_host = None
+
+    def set_up(self):
+        deployment = self.deployment
+        if "example" in self.plan.features:
+            database = deployment.cleanup.enter_context(contextlib.closing(sqlite3.connect(":memory:")))
+            self.example = Exchange(Wallet(deployment.wallet.url, deployment.wallet_auth["Authorization"].split()[1], "hot"), database)
+        self.apply_settings()
+        self.issue_token()
+        if not RESTORES.keys().isdisjoint(self.plan.features):
+            # A restored wallet reuses the sequence numbers on which the books rely.
+            self.call(f"webhooks/{self.call('webhooks')['items'][0]['id']}", method="DELETE")
+            del deployment.books.secrets["hot"]
+            self.back_up()
+
+    def block(self, count=None):
+        for _ in range(count or self.random.choice([1, 1, 1, SETTLED])):
+            self.deployment.mine()
+        return True
+
+    def idle(self):
+        time.sleep(PASS_S)
+        return True
+
+    def sync_example(self):
+        return self.example and self.example.sync() is None
+
+    def apply_settings(self):
+        self.settings |= EXAMPLE["SETTINGS"] if self.example else {}
+        if "limited_payout" in self.plan.weights:
+            self.settings["max_fee_rate_sat_vb"] = self.settings["max_fee_rate_sat_vb"] or 50
+        self.call("payout-queue", self.settings, "PUT")
+        self.call("payout-queue/sweep", self.sweep, "PUT" if self.sweep else "DELETE")
+        return True
+
+    def configure(self):
+        name = self.random.choice(list(QUEUE_SETTINGS))
+        self.settings[name] = self.random.choice(QUEUE_SETTINGS[name])
+        return self.apply_settings()
+
+    def set_sweep(self):
+        self.sweep = {"to": "vault", "above_sat": self.random.choice(SWEEP_ABOVE_SAT)}
+        return self.apply_settings()
+
+    def stop_sweep(self):
+        self.sweep = None
+        return self.apply_settings()
+
+    def issue_token(self):
+        if "limited_payout" in self.plan.weights:
+            limits = {name: value for name, value in self.plan.limits.items() if value is not None}
+            self.application.token = self.call("tokens", {"scope": "spend", "limits": limits})
+            for spend in self.application.spends("payout"):
+                if spend.token and is_open(spend):
+                    spend.token = self.application.token["token"]
+
+    def revoke(self):
+        self.call(f"tokens/{self.application.token['id']}", method="DELETE")
+        self.application.revoked.append(self.application.token)
+        self.issue_token()
+        return True
+
+    def review_tokens(self):
+        listed = {it["id"] for it in self.call("tokens")["items"]}
+        valid = {self.application.token["id"]} if self.application.token else set()
+        for token in listed - valid:
+            self.call(f"tokens/{token}", method="DELETE")
+        if valid - listed:
+            self.issue_token()
+
+    def held(self):
+        return [it for it in self.application.listed("payouts", "queued") if it.get("hold")]
+
+    def approve(self, payout=None):
+        if payout := payout or self.application.pick(self.held()):
+            self.application.spend_of(payout).is_approved = True
+            return self.call(f"payouts/{payout['id']}/approve", {})
+
+    def reject(self):
+        if payout := self.application.pick(self.held()):
+            return self.application.end_payout(payout, "/reject", "POST")
+
+    def crash(self):
+        self.deployment.wallet.kill()
+        return True
+
+    def restart(self, service=None):
+        (service or self.deployment.wallet).start("--unlock", f"hot={self.deployment.password_file}")
+        return True
+
+    def new_folder(self, prefix):
+        return pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=self.deployment.folder))
+
+    def back_up(self):
+        if "backups" in self.plan.features:
+            self.backup = self.call("backup", self.passphrase)["backup"]
+        self.crash()
+        self.copy = self.new_folder("copy-")
+        copy_wallet("hot", self.files, self.copy)
+        return self.restart()
+
+    def lose_files(self):
+        for file in self.files.glob("hot.*"):
+            file.unlink()
+        for spend in self.journal.spends:
+            spend.is_restored = spend.wallet == "hot"
+
+    def restore_files(self):
+        self.lose_files()
+        copy_wallet("hot", self.copy, self.files)
+        if "late operator" in self.plan.features:
+            self.skip_the_steps()
+        else:
+            self.deployment.wallet.start()
+        return self.reconcile()
+
+    def skip_the_steps(self):
+        """The copy runs unlocked for a while, and the application repeats its last requests as after any outage."""
+        for spend in self.application.spends("payout"):
+            spend.is_unprotected |= spend.cancellation == ACCEPTED
+        self.restart()
+        for spend in self.application.owed(*MATCHED, *UNMATCHED)[-8:]:
+            self.application.send_again(spend)
+        self.idle()
+
+    def restore_backup(self):
+        self.lose_files()
+        self.deployment.wallet.start()
+        self.call("restore", {"backup": self.backup, **self.passphrase})
+        return self.reconcile()
+
+    def restore_seed_words(self):
+        self.lose_files()
+        self.deployment.wallet.start()
+        self.deployment.recover("hot")
+        return self.reconcile()
+
+    def start_standby(self):
+        """The operator does not fence the old host."""
+        self.old_host = self.new_folder("host-"), list(self.journal.spends)
+        for name in "hot", "vault":
+            copy_wallet(name, self.files, self.old_host[0] / "wallets")
+        return self.restore_files()
+
+    def return_old_host(self):
+        if not self.old_host:
+            return False
+        (folder, spends), self.old_host = self.old_host, None
+        visible = self.visible_transactions()
+        for spend in spends:
+            spend.is_unprotected |= not any(spend.is_paid_by(*it) for it in visible.items())
+        service = Service(folder, self.deployment.environment | {"SYNOD_WALLET_DIR": str(folder / "wallets")}, "synod-wallet", "serve")
+        try:
+            self.restart(service)
+            self.idle()
+        finally:
+            service.kill()
+        self.call("balance")
+        if self.call("payout-queue").get("unexplained_spends"):
+            self.reconcile()
+        return True
+
+    def visible_transactions(self):
+        api = f"{self.deployment.explorer.url}/api"
+        pending = [get(f"{api}/tx/{txid}/raw") for txid in get(f"{api}/mempool/txids").json]
+        return by_txid([*read_chain(self.deployment), *(CTransaction.deserialize(it.body) for it in pending if it.status == 200)])
+
+    def reconcile(self):
+        """The sections "Prepare the wallet" and "Reconcile"."""
+        application = self.application
+        self.call("payout-queue?restored=true", method="PUT")
+        self.apply_settings()
+        self.review_tokens()
+        address = application.new_address()
+        self.call("unlock", self.passphrase)
+        if self.random.random() < 0.2:
+            self.send_all(address)
+        if application.repeat_payments():
+            self.block(SETTLED)
+            for spend in application.repeat_payments():
+                self.journal.violation("leftover-hold", spend)
+        self.sync_example()
+        if not self.call("payout-queue").get("restored"):
+            self.journal.violation("reconciled-early", "the example has ended the reconciliation of another application")
+        application.repeat_payouts()
+        application.repeat_refunds()
+        self.dismiss_unmatched()
+        self.call("payout-queue?reconciled=true", method="PUT")
+        application.use_revoked_token()
+        return True
+
+    def send_all(self, address):
+        body = {"recipients": [{"address": address, "amount_sat": self.call("balance")["spendable_sat"]}], "fee_from_amount": True}
+        transfer = self.application.submit("transfer", "hot", "payments", body)
+        if is_open(transfer):
+            self.application.send_again(transfer)
+        self.block(SETTLED)
+
+    def dismiss_unmatched(self):
+        """Dismisses only what the manual says cannot be matched. Any other unexplained spend keeps its alert on."""
+        spends = [it for it in self.journal.spends if it.kind in (*UNMATCHED, "transfer") or it.is_unprotected]
+        swept = {it["txid"] for it in self.deployment.items("vault", "payments")}
+        for txid in self.call("payout-queue").get("unexplained_spends", []):
+            transaction = CTransaction.deserialize(bytes.fromhex(self.call(f"transactions/{txid}")["raw"]))
+            # Only records, stamps and stake have scripts other than P2WPKH.
+            is_special = not all(it.scriptPubKey.is_witness_v0_keyhash() for it in transaction.vout)
+            is_former_sweep = not self.sweep and txid in swept
+            if is_special or is_former_sweep or any(it.is_paid_by(txid, transaction) for it in spends):
+                self.call(f"payout-queue?dismiss={txid}", method="PUT")

@@ -1,0 +1,65 @@
+"""Every payment ends or alerts, whichever features of the wallet a seed combines.
+
+    SYNOD_FEATURE_RUNS="pos:7 raft:8" testing/acceptance/run.sh tests/test_exchange_features.py -s -k ends_or_alerts
+    SYNOD_FEATURE_MINUTES=60 SYNOD_EXCHANGE_SEED=100 testing/acceptance/run.sh tests/test_exchange_features.py -s -k search
+
+A run is ENGINE:SEED, or ENGINE:SEED:STEPS. The seed fixes the features, settings and actions, but not the wallet's keys or the timing
+of its background work. A failed run keeps its directory, with the logs, the wallets and journal.jsonl.
+"""
+
+import collections
+import itertools
+import json
+import os
+import random
+import shutil
+import time
+
+import pytest
+from exchange import scenario
+from exchange.plan import ALWAYS, FEATURES, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
+from network import ROOT
+
+# Sweeps with failed batches, restores with limits, and a standby whose old host returns.
+RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20 pos:301:60 raft:49581:4").split()
+MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
+STEPS = 80
+ENGINES = ("pow", "pos", "raft")
+ACTIONS = {*ALWAYS, *itertools.chain(*FEATURES.values()), *RECOVERIES.values()}
+# A shorter search can miss a rare action by chance.
+RUNS_FOR_ALL_ACTIONS = 40
+
+
+def test_each_route_that_can_move_money_is_an_action_or_has_a_reason():
+    paths = json.loads((ROOT / "openapi/wallet.json").read_text())["paths"]
+    routes = [f"{method.upper()} {path.replace('/v1/wallets/{name}', '~')}" for path in paths for method in paths[path] if method != "get"]
+    assert sorted(itertools.chain(*ROUTES.values(), *OMITTED_ROUTES.values())) == sorted(routes)
+    assert ROUTES.keys() <= ACTIONS
+
+
+@pytest.mark.parametrize("run", RUNS)
+def test_every_payment_ends_or_alerts(tmp_path, run):
+    engine, seed, steps, *_ = *run.split(":"), STEPS
+    journal = scenario.run(Plan(engine, int(seed)), int(steps), tmp_path)
+    assert not journal.violations, journal.report()
+
+
+@pytest.mark.skipif(not MINUTES, reason="SYNOD_FEATURE_MINUTES is not set")
+def test_a_search_of_further_seeds_finds_no_violation(tmp_path):
+    first = seed = int(os.environ.get("SYNOD_EXCHANGE_SEED", random.randrange(10**6)))
+    deadline, effects, requests, failures = time.monotonic() + 60 * MINUTES, collections.Counter(), 0, []
+    while time.monotonic() < deadline:
+        plan, folder = Plan(ENGINES[seed % len(ENGINES)], seed), tmp_path / str(seed)
+        folder.mkdir()
+        journal = scenario.run(plan, STEPS, folder)
+        effects += journal.kinds("effects")
+        requests += sum(len(spend.responses) for spend in journal.spends)
+        if journal.violations:
+            failures.append(f"SYNOD_FEATURE_RUNS={plan.engine}:{seed}, in {folder}\n{journal.report()}")
+        else:
+            shutil.rmtree(folder)
+        seed += 1
+    idle = sorted({*ACTIONS, "sweep"} - effects.keys())
+    print(f"\nseeds {first} to {seed - 1}: {requests} requests with a key, {len(failures)} failed runs; without effect: {idle}\n{effects}")
+    assert not failures, "\n".join(failures)
+    assert not idle or seed - first < RUNS_FOR_ALL_ACTIONS
