@@ -36,7 +36,10 @@ use axum::Router;
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
-use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork};
+use synod_wallet_hot::{
+    clock::Clock,
+    explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork},
+};
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
@@ -74,6 +77,8 @@ pub struct Config {
     pub access: AccessPolicy,
     /// Limits of the listener.
     pub limits: Limits,
+    /// The clock of the wallets.
+    pub clock: Clock,
 }
 
 impl Config {
@@ -94,6 +99,7 @@ impl Config {
                 ..AccessPolicy::default()
             },
             limits: Limits::default(),
+            clock: Clock::system(),
         }
     }
 }
@@ -177,7 +183,12 @@ pub fn open_wallets(config: &Config) -> ServiceFuture<'_, Result<Arc<Wallets>, S
 async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> {
     let explorer = Explorer::new(&config.explorer, config.explorer_timeout)?
         .expecting(config.expected_network.clone());
-    let mut wallets = Wallets::new(config.wallet_dir.clone(), explorer, config.keep_open);
+    let mut wallets = Wallets::new(
+        config.wallet_dir.clone(),
+        explorer,
+        config.keep_open,
+        config.clock.clone(),
+    );
     wallets.follows_network = config.follows_network;
     let wallets = Arc::new(wallets);
     wallets.finish_moves();

@@ -29,6 +29,8 @@ pub struct Settings {
     pub unlock: BTreeMap<String, PathBuf>,
     /// The number of wallets to keep open.
     pub keep_open: Option<usize>,
+    /// For tests of expiries and daily limits: a file with seconds that are added to the system's time at each reading.
+    pub clock_offset_file: Option<PathBuf>,
     /// The settings that all services have.
     #[serde(skip)]
     pub http: HttpSettings,

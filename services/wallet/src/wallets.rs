@@ -37,6 +37,7 @@ use synod_wallet_core::{
     contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
 };
 use synod_wallet_hot::{
+    clock::Clock,
     explorer::Explorer,
     holdings::Holdings,
     hot::{HotError, HotWallet, NetworkSource},
@@ -76,6 +77,7 @@ pub struct Wallets {
     home: Home,
     explorer: Explorer,
     keep_open: usize,
+    pub(crate) clock: Clock,
     /// See [`crate::Config::follows_network`].
     pub(crate) follows_network: bool,
     /// Held while a wallet is opened, inspected, renamed or deleted. Locked before `loading` and `registry`.
@@ -95,12 +97,13 @@ pub struct Wallets {
 }
 
 impl Wallets {
-    /// Takes the wallet directory, the explorer, and the number of wallets to keep open.
-    pub fn new(wallet_dir: PathBuf, explorer: Explorer, keep_open: usize) -> Self {
+    /// Takes the wallet directory, the explorer, the number of wallets to keep open, and their clock.
+    pub fn new(wallet_dir: PathBuf, explorer: Explorer, keep_open: usize, clock: Clock) -> Self {
         Self {
             home: Home::new(wallet_dir),
             explorer,
             keep_open,
+            clock,
             follows_network: false,
             name_locks: NameLocks::default(),
             loading: Semaphore::new(MAX_LOADING.into()),
@@ -283,14 +286,29 @@ impl Wallets {
     ) -> Result<HotWallet, HotError> {
         let (directory, descriptors) = (self.home.dir(), &access.descriptors);
         if !self.follows_network || access.is_seeded() {
-            return HotWallet::open(directory, name, descriptors, access.birthday).await;
+            return HotWallet::open(
+                directory,
+                name,
+                descriptors,
+                access.birthday,
+                self.clock.clone(),
+            )
+            .await;
         }
         let source = NetworkSource {
             explorer: &self.explorer,
             is_offline: false,
             local: None,
         };
-        HotWallet::open_on(directory, name, descriptors, access.birthday, source).await
+        HotWallet::open_on(
+            directory,
+            name,
+            descriptors,
+            access.birthday,
+            source,
+            self.clock.clone(),
+        )
+        .await
     }
 
     /// Opens a wallet, or gives an open one new keys. The caller has locked its name.

@@ -39,6 +39,7 @@ use synod_wallet_core::{
     descriptors::Descriptors,
 };
 use synod_wallet_hot::{
+    clock::Clock,
     explorer::Explorer,
     failure::{explorer_failure, failure},
     hot::{HotWallet, NetworkSource},
@@ -163,9 +164,17 @@ impl HotSession {
         };
         // The database of a network's wallet is reverted and deleted with it.
         let opened = if self.is_network_wallet() {
-            HotWallet::open(directory, name, descriptors, birthday).await
+            HotWallet::open(directory, name, descriptors, birthday, Clock::system()).await
         } else {
-            HotWallet::open_on(directory, name, descriptors, birthday, source).await
+            HotWallet::open_on(
+                directory,
+                name,
+                descriptors,
+                birthday,
+                source,
+                Clock::system(),
+            )
+            .await
         };
         let wallet = opened.map_err(failure)?;
         Ticker::select(wallet.ticker().or_else(|| {

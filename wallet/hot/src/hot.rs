@@ -49,7 +49,7 @@ mod tracking;
 
 use std::{
     path::{Path, PathBuf},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::Duration,
 };
 
 use synod_wallet_core::{
@@ -82,6 +82,7 @@ pub use self::{
 };
 pub use crate::request::Amendment;
 use crate::{
+    clock::Clock,
     explorer::ExplorerError,
     history::Selection,
     store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError, WebhookStore},
@@ -215,11 +216,12 @@ impl HotWallet {
         name: &str,
         descriptors: &Descriptors,
         birthday: u32,
+        clock: Clock,
     ) -> Result<Self, HotError> {
         let path = Store::path(directory, name);
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
         let _lock = lock_file(&lock_path).await?;
-        let store = Store::open(&path, descriptors, birthday).await?;
+        let store = Store::open(&path, descriptors, birthday, clock).await?;
         Self::with_store(name, descriptors, store, lock_path).await
     }
 
@@ -245,6 +247,11 @@ impl HotWallet {
             payouts: payouts::Shared::default(),
             confirmed_at: Mutex::default(),
         })
+    }
+
+    /// Returns the time of its clock, in Unix seconds.
+    pub fn now(&self) -> u64 {
+        self.store.clock.now()
     }
 
     /// Returns the name.
@@ -409,11 +416,4 @@ impl HotWallet {
         }
         Ok(locked.edit().take_changes())
     }
-}
-
-/// Returns the time in Unix seconds.
-pub fn now_unix() -> u64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_secs())
 }

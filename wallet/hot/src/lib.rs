@@ -31,6 +31,7 @@
 //! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
 //! Must never depend on the ledger crates: each payment is a test of two independent implementations.
 
+pub mod clock;
 pub mod contract;
 pub mod explorer;
 pub mod failure;

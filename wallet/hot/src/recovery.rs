@@ -12,7 +12,7 @@ use synod_wallet_core::{
 
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet, STOP_GAP, SyncScope, now_unix, stake_sat},
+    hot::{HotError, HotWallet, STOP_GAP, SyncScope, stake_sat},
 };
 
 /// How far a search looks.
@@ -201,16 +201,18 @@ async fn look(
     account: &Account,
     gap: u32,
 ) -> Result<Option<FoundAccount>, HotError> {
+    // The wallet is discarded, so it does not matter when it saw its transactions.
+    const SEEN_AT: u64 = 1;
     let mut wallet = Wallet::create(&account.descriptors)?;
     let mut run = SyncRun::new().from_the_first(gap);
     while let Some(query) = wallet.next_query(&mut run) {
         let Some((news, _)) = explorer.script_update(&query).await? else {
-            let request = wallet.full_scan_request(now_unix());
+            let request = wallet.full_scan_request(SEEN_AT);
             let update = explorer.full_scan(request, gap as usize).await?;
-            wallet.apply(update, now_unix())?;
+            wallet.apply(update, SEEN_AT)?;
             break;
         };
-        wallet.apply_script_update(&mut run, news, now_unix())?;
+        wallet.apply_script_update(&mut run, news, SEEN_AT)?;
     }
     let transactions = wallet.history().len();
     let stake_sat = match account.descriptors.stake_owner() {

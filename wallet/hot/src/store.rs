@@ -76,6 +76,7 @@ pub(crate) use self::{
     payouts::{Admission, PayoutRow},
     status::Status,
 };
+use crate::clock::Clock;
 
 /// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
 const SYNC_TIME_INTERVAL: u32 = 60;
@@ -180,6 +181,7 @@ pub struct Store {
     checked_at: Arc<AtomicU64>,
     /// `None` in the main database.
     link: Option<Arc<networks::Link>>,
+    pub(crate) clock: Clock,
 }
 
 impl Store {
@@ -196,15 +198,22 @@ impl Store {
         path: &Path,
         descriptors: &Descriptors,
         birthday: u32,
+        clock: Clock,
     ) -> Result<Self, StoreError> {
         let connection = Box::pin(connect::connect(path)).await?;
         let store = Self {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),
             link: None,
+            clock,
         };
         store.claim(descriptors, birthday).await?;
         Ok(store)
+    }
+
+    /// Returns the time as a parameter of a statement, in Unix seconds.
+    fn now(&self) -> i64 {
+        self.clock.now().cast_signed()
     }
 
     /// Waits for exclusive use of the connection.

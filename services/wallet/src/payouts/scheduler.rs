@@ -7,7 +7,6 @@ use std::{
 
 use futures_util::{StreamExt, stream};
 use synod_service::ApiError;
-use synod_wallet_hot::hot::now_unix;
 use tokio::{
     sync::{Mutex, Notify},
     time::{Instant, sleep, sleep_until},
@@ -124,7 +123,7 @@ async fn pay_if_due(state: &AppState, wallet: &OpenWallet) -> Result<Option<Dura
     let Some(due_at) = queue.due_at.filter(|_| !wallet.is_watch_only()) else {
         return Ok(None);
     };
-    let delay = Duration::from_secs(due_at.saturating_sub(now_unix()));
+    let delay = Duration::from_secs(due_at.saturating_sub(wallet.hot().now()));
     if delay.is_zero() {
         wallet.keys()?;
         pay_batch(state, wallet, Selection::Queued, None).await?;

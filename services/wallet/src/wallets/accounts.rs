@@ -3,11 +3,7 @@
 use futures_util::future::BoxFuture;
 use serde_json::json;
 use synod_service::ApiError;
-use synod_wallet_hot::{
-    explorer::Explorer,
-    hot::{Accounts, now_unix},
-    store::Webhook,
-};
+use synod_wallet_hot::{explorer::Explorer, hot::Accounts, store::Webhook};
 use synod_webhooks::{Batch, MAX_PENDING};
 
 use super::OpenWallet;
@@ -67,7 +63,7 @@ impl OpenWallet {
             if events.is_empty() {
                 break;
             }
-            let mut batch = Batch::new(webhook.id, webhook.queued, now_unix().cast_signed());
+            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
             for (sequence, event) in events {
                 webhook.account_sequence = sequence;
                 if event

@@ -12,7 +12,6 @@ use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, sha256},
     keystore::replace_private_file,
 };
-use synod_wallet_hot::hot::now_unix;
 use tokio::{sync::OwnedMutexGuard, task::spawn_blocking};
 
 use super::Wallets;
@@ -42,9 +41,10 @@ impl Wallets {
         let name = sha256::Hash::hash(key.as_bytes()).to_string();
         let running = self.name_locks.lock(&format!("/{name}")).await;
         let directory = self.home.dir().join(".finalized");
+        let now = self.clock.now();
         let begun = spawn_blocking(move || {
             let (path, stored) =
-                find_or_insert(&directory, &name, &request).map_err(ApiError::internal)?;
+                find_or_insert(&directory, &name, &request, now).map_err(ApiError::internal)?;
             if stored.trim_end_matches(DONE) != request {
                 return Err(key_taken());
             }
@@ -72,9 +72,15 @@ impl Finalization {
 }
 
 /// Returns the file of a key with its content. A new key deletes the expired ones.
-fn find_or_insert(directory: &Path, name: &str, request: &str) -> io::Result<(PathBuf, String)> {
-    let now = now_unix() / PERIOD;
-    let periods = [now, now.saturating_sub(1)].map(|period| directory.join(period.to_string()));
+fn find_or_insert(
+    directory: &Path,
+    name: &str,
+    request: &str,
+    now: u64,
+) -> io::Result<(PathBuf, String)> {
+    let current = now / PERIOD;
+    let periods =
+        [current, current.saturating_sub(1)].map(|period| directory.join(period.to_string()));
     for path in periods.iter().map(|period| period.join(name)) {
         match fs::read_to_string(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

@@ -10,7 +10,7 @@ use synod_service::ApiError;
 use synod_wallet_core::wallet::{Location, Observation, Wallet};
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{Interest, now_unix},
+    hot::Interest,
     store::{Reported, StoredResponse, Webhook},
 };
 use synod_webhooks::{Batch, MAX_PENDING, NewMessage, not_found};
@@ -155,7 +155,7 @@ impl OpenWallet {
                 .collect();
             let txids: Vec<_> = states.iter().map(|(txid, _)| *txid).collect();
             let payments = self.event_payments(&txids, explorer).await?;
-            let mut batch = Batch::new(webhook.id, webhook.queued, now_unix().cast_signed());
+            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
             add_events(&mut batch, self.hot.name(), &transitions, &payments)
                 .map_err(ApiError::internal)?;
             let messages = self.use_sequences(webhook, batch);
@@ -185,7 +185,7 @@ impl OpenWallet {
             webhook.queued = webhook
                 .queued
                 .max(used.get(&webhook.id).copied().unwrap_or(0));
-            let mut batch = Batch::new(webhook.id, webhook.queued, now_unix().cast_signed());
+            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
             batch
                 .add_event("network.reverted", &data)
                 .map_err(ApiError::internal)?;

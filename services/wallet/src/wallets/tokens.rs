@@ -15,7 +15,7 @@ use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
-use synod_wallet_hot::{hot::now_unix, request::Caller};
+use synod_wallet_hot::request::Caller;
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
@@ -138,7 +138,7 @@ impl Wallets {
             scope: wanted.scope,
             label: wanted.label,
             limits: wanted.limits,
-            created_at: now_unix(),
+            created_at: self.clock.now(),
             salt: request_id.is_some().then_some(salt),
             request_id,
             reissued: Vec::new(),

@@ -7,7 +7,7 @@ use std::{
 };
 
 use synod_service::{ApiError, Shutdown};
-use synod_wallet_hot::{hot::now_unix, store::Work};
+use synod_wallet_hot::store::Work;
 use synod_webhooks::{
     Attempt, Credential, Outbox, OutboxState, Outcome, Retry, Sender, WebhookMessage,
 };
@@ -124,7 +124,7 @@ impl Outbox for WalletOutbox {
     }
 
     fn now(&self) -> i64 {
-        now_unix().cast_signed()
+        self.wallet.hot().now().cast_signed()
     }
 
     async fn state(&self) -> Result<Option<OutboxState>, ApiError> {

@@ -99,7 +99,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         order: &order,
         is_stdin_taken: args.file == "-",
     };
-    for warning in early_warnings(&contract) {
+    for warning in early_warnings(&contract, wallet.now()) {
         eprintln!("warning: {warning}");
     }
     if args.dry_run {

@@ -7,7 +7,10 @@ use synod_wallet_core::{
     labels::{LabelKind, MAX_LABEL_CHARS, clean, normal_reference},
     text::{counted, displayable},
 };
-use synod_wallet_hot::hot::{HotError, HotWallet};
+use synod_wallet_hot::{
+    clock::Clock,
+    hot::{HotError, HotWallet},
+};
 use synod_wallet_offline::{
     commands::{Session, label as offline},
     exit::Failure,
@@ -170,7 +173,14 @@ async fn take(
         return Ok(0);
     };
     let directory = session.home.dir();
-    let wallet = HotWallet::open(directory, name.as_str(), &descriptors, birthday).await?;
+    let wallet = HotWallet::open(
+        directory,
+        name.as_str(),
+        &descriptors,
+        birthday,
+        Clock::system(),
+    )
+    .await?;
     wallet
         .skip_addresses(keystore.payload().revealed().external)
         .await?;

@@ -5,6 +5,7 @@ use std::{net::SocketAddr, path::PathBuf};
 use clap::Args;
 use serde_json::json;
 use synod_service::{Shutdown, bind, config::HttpArguments};
+use synod_wallet_hot::clock::Clock;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -87,6 +88,9 @@ pub(crate) async fn run(
         expected_network: network.expected,
         explorer_timeout: hot.explorer.timeout(),
         follows_network: true,
+        clock: settings
+            .clock_offset_file
+            .map_or_else(Clock::system, Clock::with_offset_file),
         keep_open: settings.keep_open.unwrap_or(service::KEEP_OPEN),
         unlock: settings.unlock.into_iter().collect(),
         ..Config::new(wallet_dir, data_dir)

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     bitcoin::Address,
     payment_text::{AddressError, parse_address},
 };
-use synod_wallet_hot::{failure::failure, hot::HotWallet, store::Store};
+use synod_wallet_hot::{clock::Clock, failure::failure, hot::HotWallet, store::Store};
 use synod_wallet_offline::{
     commands::{Session, seeded::FAUCET},
     exit::{Exit, Failure},
@@ -83,9 +83,15 @@ impl HotSession {
         let address = public.descriptors.address_at(KeychainKind::External, 0)?;
         let mut warnings = Vec::from_iter(self.name_clash(name));
         if Store::path(directory, name).exists() {
-            let wallet = HotWallet::open(directory, name, &public.descriptors, public.birthday)
-                .await
-                .map_err(failure)?;
+            let wallet = HotWallet::open(
+                directory,
+                name,
+                &public.descriptors,
+                public.birthday,
+                Clock::system(),
+            )
+            .await
+            .map_err(failure)?;
             // Earlier versions issued the first address with a label, perhaps to a customer, who would be credited.
             if let Some(label) = wallet.label(&address.to_string()).await.map_err(failure)? {
                 let message = format!(

@@ -6,6 +6,7 @@ use synod_wallet_core::{
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
+    clock::Clock,
     hot::{AmendRequest, Amendment, HotError, HotWallet, Paid, PayRequest},
     store::PaymentState,
 };
@@ -138,7 +139,14 @@ async fn a_payment_spends_exactly_the_coins_that_it_names() {
 #[tokio::test(flavor = "multi_thread")]
 async fn frozen_coins_stay_out_of_payments_in_every_process() {
     let test = TestWallet::new(&[100_000, 200_000]).await;
-    let other = HotWallet::open(test.directory.path(), "shop", &keys(1).descriptors(), 0).await;
+    let other = HotWallet::open(
+        test.directory.path(),
+        "shop",
+        &keys(1).descriptors(),
+        0,
+        Clock::system(),
+    )
+    .await;
     let other = other.expect("opens");
     let coins = test.coins().await;
     test.wallet

@@ -9,6 +9,7 @@ use synod_wallet_core::{
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
+    clock::Clock,
     hot::{AmendRequest, Amendment, HotWallet, PayRequest, SyncScope},
     store::PaymentState,
 };
@@ -106,7 +107,14 @@ async fn balance_history_and_address_index_persist_after_reopening() {
 async fn the_database_of_another_wallet_is_refused() {
     let directory = tempfile::tempdir().expect("directory");
     drop(open(directory.path()).await);
-    let other = HotWallet::open(directory.path(), "shop", &keys(2).descriptors(), 0).await;
+    let other = HotWallet::open(
+        directory.path(),
+        "shop",
+        &keys(2).descriptors(),
+        0,
+        Clock::system(),
+    )
+    .await;
     assert_eq!(
         other.map(|_| ()).map_err(|e| e.code()),
         Err("wallet-database-mismatch")

@@ -10,7 +10,7 @@ use synod_wallet_core::{
     keystore::Keystore,
     mnemonic::SeedWords,
 };
-use synod_wallet_hot::hot::HotWallet;
+use synod_wallet_hot::{clock::Clock, hot::HotWallet};
 
 use crate::{hot_program::HotProgram, mock_explorer::MockExplorer};
 
@@ -312,9 +312,15 @@ async fn a_wallet_that_another_program_has_open_is_not_moved() {
     program.ok(&["create", "shop"]);
     let header = Keystore::read_header(&program.path("wallets/shop.wallet")).expect("a keystore");
     let descriptors = header.descriptors().expect("descriptors");
-    let open = HotWallet::open(&program.path("wallets"), "shop", &descriptors, 0)
-        .await
-        .expect("opened");
+    let open = HotWallet::open(
+        &program.path("wallets"),
+        "shop",
+        &descriptors,
+        0,
+        Clock::system(),
+    )
+    .await
+    .expect("opened");
     assert_eq!(
         program.fails(&["rename", "shop", "till"], 5),
         "wallet-in-use"

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     bitcoin::{Address, address::NetworkUnchecked},
     keys::{AccountKeys, ScriptKind},
 };
-use synod_wallet_hot::{explorer::Explorer, hot::HotWallet, store::PaymentState};
+use synod_wallet_hot::{clock::Clock, explorer::Explorer, hot::HotWallet, store::PaymentState};
 
 use crate::mock_explorer::MockExplorer;
 
@@ -32,7 +32,14 @@ pub(crate) fn foreign(seed: u8) -> Address {
 }
 
 pub(crate) async fn open(directory: &Path) -> HotWallet {
-    let wallet = HotWallet::open(directory, "shop", &keys(1).descriptors(), 0).await;
+    let wallet = HotWallet::open(
+        directory,
+        "shop",
+        &keys(1).descriptors(),
+        0,
+        Clock::system(),
+    )
+    .await;
     wallet.expect("opens")
 }
 

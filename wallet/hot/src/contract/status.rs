@@ -10,7 +10,6 @@ use utoipa::ToSchema;
 
 use crate::{
     explorer::{ContractSpend, ContractState},
-    hot::now_unix,
     responses::{amount, txid_hex},
 };
 
@@ -31,11 +30,11 @@ pub struct FullContractStatus {
 }
 
 /// Returns why branches of a contract that is funded now can open earlier than their terms suggest.
-pub fn early_warnings(contract: &Contract) -> Vec<String> {
+pub fn early_warnings(contract: &Contract, now: u64) -> Vec<String> {
     contract
         .branches()
         .iter()
-        .filter_map(|it| it.early_warning(now_unix()))
+        .filter_map(|it| it.early_warning(now))
         .collect()
 }
 
@@ -44,6 +43,7 @@ pub fn status_body(
     file: &ContractFile,
     state: &ContractState,
     final_height: Option<u32>,
+    now: u64,
 ) -> Result<FullContractStatus, Failure> {
     let mut body = FullContractStatus {
         status: status(file, state)?,
@@ -61,7 +61,7 @@ pub fn status_body(
         *part += coin.amount().to_sat();
     }
     if state.coins.is_empty() && state.spent.is_empty() {
-        body.warnings = early_warnings(&file.contract);
+        body.warnings = early_warnings(&file.contract, now);
     }
     Ok(body)
 }

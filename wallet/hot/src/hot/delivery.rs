@@ -11,7 +11,7 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Paid, Turn, now_unix, tracking::ConfirmedAt};
+use super::{HotError, HotWallet, LockedWallet, Paid, Turn, tracking::ConfirmedAt};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::Settlement,
@@ -145,7 +145,7 @@ impl Deliveries<'_> {
             }
             locked
                 .edit()
-                .apply_unconfirmed(transaction.clone(), now_unix());
+                .apply_unconfirmed(transaction.clone(), self.hot.now());
             self.hot.save(&mut locked).await
         };
         if let Err(error) = stored.await {
@@ -394,7 +394,7 @@ impl Deliveries<'_> {
             };
             settlements.extend(descendants.into_iter().map(|child| (child, inherited)));
             for (txid, _) in &settlements {
-                wallet.mark_evicted(*txid, now_unix());
+                wallet.mark_evicted(*txid, self.hot.now());
             }
         } else if matches!(wallet.obstacle(transaction), Some(Obstacle::Conflict(_)))
             || !wallet.is_undelivered(txid)
@@ -402,7 +402,7 @@ impl Deliveries<'_> {
             // A sync has found a later state while the response was in flight.
             return self.hot.save(locked).await;
         } else {
-            wallet.apply_unconfirmed(transaction.clone(), now_unix());
+            wallet.apply_unconfirmed(transaction.clone(), self.hot.now());
         }
         let changes = self.hot.take_changes(locked).await?;
         let revision = self
@@ -424,7 +424,7 @@ impl Deliveries<'_> {
         if locked.state.wallet.is_unsent(txid) {
             return Ok(());
         }
-        locked.edit().mark_evicted(txid, now_unix());
+        locked.edit().mark_evicted(txid, self.hot.now());
         locked.edit().apply_unsent(transaction.clone());
         let changes = self.hot.take_changes(locked).await?;
         let revision = self

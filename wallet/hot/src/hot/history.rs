@@ -9,7 +9,7 @@ use synod_wallet_core::{
     wallet::HistoryEntry,
 };
 
-use super::{HotError, HotWallet, now_unix};
+use super::{HotError, HotWallet};
 use crate::{explorer::Explorer, history::Order, store::summaries::Summaries};
 
 impl HotWallet {
@@ -21,7 +21,7 @@ impl HotWallet {
         limit: usize,
     ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
         let locked = self.lock_recent().await?;
-        let (wallet, now) = (&locked.state.wallet, now_unix());
+        let (wallet, now) = (&locked.state.wallet, self.now());
         let (settled, settled_count) = match wallet.checkpoint_height() {
             Some(_) => {
                 Summaries(&self.store)

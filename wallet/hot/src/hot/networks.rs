@@ -7,6 +7,7 @@ use synod_wallet_core::{amount::Ticker, descriptors::Descriptors};
 
 use super::{HotError, HotWallet, SyncScope, lock_file};
 use crate::{
+    clock::Clock,
     explorer::{Explorer, identity::NetworkIdentity},
     store::{
         Store,
@@ -55,13 +56,14 @@ impl HotWallet {
         descriptors: &'a Descriptors,
         birthday: u32,
         source: NetworkSource<'a>,
+        clock: Clock,
     ) -> BoxFuture<'a, Result<Self, HotError>> {
         Box::pin(async move {
             let reported = source.reported().await;
             let path = Store::path(directory, name);
             let lock_path = directory.join(format!(".{name}.sqlite.lock"));
             let lock = lock_file(&lock_path).await?;
-            let main = Store::open(&path, descriptors, birthday).await?;
+            let main = Store::open(&path, descriptors, birthday, clock).await?;
             let is_online = matches!(reported, Reported::Identity(_));
             let key = match reported {
                 Reported::Identity(identity) => source.select(&main, Some(&identity)).await?,

@@ -15,7 +15,6 @@ use super::{
     ancestors::has_full_chain,
     attempts::{Attempt, RequestOutcome, newest},
     delivery::{StoredPayment, is_unobstructed},
-    now_unix,
     replay::{batch_response, draft_response},
     restored::check_unpaid,
 };
@@ -349,7 +348,7 @@ impl HotWallet {
         let coins = review.inputs.iter().map(|input| input.outpoint);
         // What is stake, or spent by the payment that this one replaces, is no coin that another could take.
         let coins = coins.filter(|coin| wallet.has_coin(*coin)).collect();
-        let now = now_unix();
+        let now = self.now();
         let draft = NewPayment {
             response: draft_response(order, review),
             request: Request {
@@ -452,7 +451,7 @@ impl HotWallet {
         wallet.review_ancestors(&mut review);
         review.set_chain_state(ChainState {
             height: Some(wallet.height()),
-            now_unix: now_unix(),
+            now_unix: self.now(),
             revealed: wallet.revealed(),
         });
         let continued = order
@@ -502,7 +501,7 @@ impl HotWallet {
                 .iter()
                 .map(|input| input.previous_output)
                 .collect(),
-            created_at: now_unix(),
+            created_at: self.now(),
             expires_at: None,
         };
         wallet.reveal_outputs(&transaction);

@@ -13,7 +13,6 @@ use synod_wallet_core::{
 
 use super::{
     HotError, HotWallet, Order, PaymentFilter, Prepared, Preview, attempts::RequestOutcome,
-    now_unix,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
@@ -209,7 +208,7 @@ impl HotWallet {
         }
         Ok(ChainState {
             height,
-            now_unix: now_unix(),
+            now_unix: self.now(),
             revealed,
         })
     }

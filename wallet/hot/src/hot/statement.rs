@@ -10,7 +10,7 @@ use synod_wallet_core::{
     wallet::{TransactionState, Wallet, own_scripts},
 };
 
-use super::{Amendment, HotError, HotWallet, now_unix, stake::SLASH_TAG};
+use super::{Amendment, HotError, HotWallet, stake::SLASH_TAG};
 use crate::{
     explorer::{Explorer, ExplorerError},
     history::{
@@ -44,17 +44,17 @@ impl HotWallet {
         explorer: Option<&'a Explorer>,
     ) -> BoxFuture<'a, Result<Statement, HotError>> {
         Box::pin(async move {
-            let mut sources = Sources::default();
+            let (mut sources, now) = (Sources::default(), self.now());
             sources.add_stake(self, explorer).await?;
             sources.add_payments(self).await?;
-            let (mut rows, others) = self.read(|wallet| sources.rows(wallet)).await?;
+            let (mut rows, others) = self.read(|wallet| sources.rows(wallet, now)).await?;
             for txid in others {
                 for payment in self.describe_with_recipients(&[txid], explorer).await? {
                     let blank = StatementEntry::new(
                         txid,
                         payment.state,
                         payment.height,
-                        payment.created_at.unwrap_or_else(now_unix),
+                        payment.created_at.unwrap_or(now),
                     );
                     rows.extend(
                         payment
@@ -120,7 +120,8 @@ impl Sources {
                     None => explorer.status(txid).await?.and_then(|it| it.block_time),
                 };
                 let state = height.map_or(State::Pending, |_| State::Confirmed);
-                let blank = StatementEntry::new(txid, state, height, time.unwrap_or_else(now_unix));
+                let blank =
+                    StatementEntry::new(txid, state, height, time.unwrap_or_else(|| hot.now()));
                 self.stake.insert(txid, (transaction, blank));
             }
         }
@@ -150,7 +151,7 @@ impl Sources {
     }
 
     /// Returns the rows of all changes, and the signed transactions that have none.
-    fn rows(&self, wallet: &Wallet) -> (Vec<StatementEntry>, BTreeSet<Txid>) {
+    fn rows(&self, wallet: &Wallet, now: u64) -> (Vec<StatementEntry>, BTreeSet<Txid>) {
         let mut txids = BTreeSet::from_iter(self.stake.keys().copied());
         // Syncs do not follow the others, so the history cannot tell what became of them.
         txids.extend(
@@ -172,12 +173,7 @@ impl Sources {
                 };
                 Some((
                     wallet.transaction(txid)?,
-                    StatementEntry::new(
-                        txid,
-                        state,
-                        entry.height,
-                        entry.time.unwrap_or_else(now_unix),
-                    ),
+                    StatementEntry::new(txid, state, entry.height, entry.time.unwrap_or(now)),
                 ))
             });
             if let Some((transaction, blank)) = found {

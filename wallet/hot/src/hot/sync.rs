@@ -13,7 +13,7 @@ use synod_wallet_core::{
 };
 
 pub use self::feed::FeedStatus;
-use super::{Extent, HotError, HotWallet, LockedWallet, now_unix};
+use super::{Extent, HotError, HotWallet, LockedWallet};
 use crate::{
     explorer::Explorer,
     store::{Findings, PaymentState},
@@ -136,7 +136,7 @@ impl<'w> Syncer<'w> {
                 }
                 locked
                     .edit()
-                    .apply_script_update(&mut run, news, now_unix())?;
+                    .apply_script_update(&mut run, news, self.hot.now())?;
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
@@ -181,7 +181,7 @@ impl<'w> Syncer<'w> {
 
     /// Syncs with an explorer that has only the Esplora API, address by address.
     async fn sync_by_address(self, explorer: &Explorer, scope: SyncScope) -> Result<(), HotError> {
-        let now = now_unix();
+        let now = self.hot.now();
         let gap = match scope {
             SyncScope::Everything(gap) | SyncScope::NewNetwork(gap) => Some(gap),
             SyncScope::Incremental if self.hot.store.synced_at().await?.is_none() => {
@@ -228,7 +228,7 @@ impl<'w> Syncer<'w> {
         let revision = self
             .hot
             .store
-            .save_sync(changes.as_ref(), new, position, &findings, now_unix())
+            .save_sync(changes.as_ref(), new, position, &findings, self.hot.now())
             .await?;
         locked.committed(revision);
         Ok(())
@@ -303,7 +303,7 @@ impl<'w> Syncer<'w> {
             return Ok(());
         }
         let mut locked = self.hot.lock_recent().await?;
-        let now = now_unix();
+        let now = self.hot.now();
         let reserved = self.hot.store.reserved().await?;
         for draft in drafts {
             let wallet = &locked.state.wallet;

@@ -329,11 +329,13 @@ async fn revise(
 pub(super) async fn close_withdrawal(
     connection: &mut SqliteConnection,
     txid: Txid,
+    now: i64,
 ) -> Result<(), StoreError> {
-    let statements = "UPDATE account_events SET superseded_at = unixepoch() WHERE superseded_at IS NULL \
+    let statements = "UPDATE account_events SET superseded_at = ? WHERE superseded_at IS NULL \
          AND entry IN (SELECT position FROM account_entries WHERE kind = 'withdrawal' AND txid = ?); \
          UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE kind = 'withdrawal' AND txid = ?";
     sqlx::query(statements)
+        .bind(now)
         .bind(txid.to_string())
         .bind(txid.to_string())
         .execute(connection)

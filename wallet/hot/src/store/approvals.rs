@@ -34,9 +34,9 @@ impl Store {
     ) -> Result<Option<(i64, String)>, StoreError> {
         let query = "SELECT *, limited_by IN revoked_tokens AS is_revoked FROM payouts WHERE id IN (SELECT value FROM json_each(?)) \
             AND limited_by IS NOT NULL AND decision IS NULL ORDER BY id";
-        let update = "UPDATE payouts SET charged_sat = value ->> 1, allowance_sat = value ->> 2, charged_at = unixepoch(), refusal = NULL \
+        let update = "UPDATE payouts SET charged_sat = value ->> 1, allowance_sat = value ->> 2, charged_at = ?, refusal = NULL \
             FROM json_each(?) WHERE payouts.id = value ->> 0";
-        let ids = Vec::from_iter(charges.keys().copied());
+        let (ids, now) = (Vec::from_iter(charges.keys().copied()), self.now());
         self.write_unversioned(async |connection| {
             let rows = sqlx::query(query)
                 .bind(json!(ids).to_string())
@@ -69,13 +69,13 @@ impl Store {
                 let counted = fee.max(allowance);
                 let mut total = match used.get(&token) {
                     Some(total) => *total,
-                    None => signed_today(connection, &token, &ids).await?,
+                    None => signed_today(connection, &token, &ids, now).await?,
                 };
                 let cost = row.try_get::<u64, _>("amount_sat")? + counted;
                 let exceeded = excess(&limits, cost, total)
                     .map(|it| format!("with up to {counted} sat of fees {it}"));
                 if let Some(reason) = obstacle.map(str::to_owned).or(exceeded) {
-                    hold(connection, id, &reason).await?;
+                    hold(connection, id, &reason, now).await?;
                     sqlx::query(
                         "UPDATE payouts SET refusal = ? WHERE id = ? AND stage = 'batched'",
                     )
@@ -92,6 +92,7 @@ impl Store {
             }
             if refusal.is_none() && !fees.is_empty() {
                 sqlx::query(update)
+                    .bind(now)
                     .bind(json!(fees).to_string())
                     .execute(connection)
                     .await?;
@@ -130,7 +131,7 @@ impl Store {
                 .fetch_all(&mut *connection)
                 .await?;
             for id in ids {
-                hold(connection, id, REVOKED).await?;
+                hold(connection, id, REVOKED, self.now()).await?;
             }
             Ok(())
         })
@@ -145,12 +146,13 @@ impl Store {
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET decision = ?2, hold = iif(?3, NULL, hold) \
             WHERE id = ?1 AND limited_by IS NOT NULL AND decision IS NULL \
-            AND iif(hold IS NULL OR stage = 'batched', ?3, hold ->> 'expires_at' > unixepoch()) \
+            AND iif(hold IS NULL OR stage = 'batched', ?3, hold ->> 'expires_at' > ?4) \
             AND (SELECT instruction FROM requests WHERE request = payouts.request) != 'cancel'";
         sqlx::query(update)
             .bind(id)
             .bind(json!(decision).to_string())
             .bind(decision.approved)
+            .bind(self.now())
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
@@ -159,8 +161,9 @@ impl Store {
     /// Returns the held payouts that have expired or were rejected, and are yet to be cancelled.
     pub(crate) async fn ended_holds(&self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT id FROM payouts CROSS JOIN requests USING (request) WHERE stage = 'queued' AND hold IS NOT NULL \
-            AND instruction != 'cancel' AND (decision IS NOT NULL OR hold ->> 'expires_at' <= unixepoch())";
+            AND instruction != 'cancel' AND (decision IS NOT NULL OR hold ->> 'expires_at' <= ?)";
         Ok(sqlx::query_scalar(query)
+            .bind(self.now())
             .fetch_all(&mut *self.connection().await?)
             .await?)
     }
@@ -218,6 +221,7 @@ pub(super) async fn is_full(
 pub(super) async fn apply_limits(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
+    now: i64,
 ) -> Result<Option<PayoutHold>, StoreError> {
     let (Some(mut limits), Some(token)) = (payout.limits.clone(), &payout.request.token) else {
         return Ok(None);
@@ -228,7 +232,7 @@ pub(super) async fn apply_limits(
         .bind(&token.id)
         .fetch_one(&mut *connection)
         .await?;
-    let used = queued + signed_today(connection, &token.id, &[]).await?;
+    let used = queued + signed_today(connection, &token.id, &[], now).await?;
     let reason = match limits.addresses.take() {
         _ if is_revoked => Some(REVOKED.to_owned()),
         Some(allowed) if !allowed.contains(&payout.address.to_string()) => {
@@ -236,16 +240,15 @@ pub(super) async fn apply_limits(
         }
         _ => excess(&limits, payout.amount.to_sat(), used),
     };
-    sqlx::query(
-        "UPDATE payouts SET limited_by = ?, limits = ?, charged_at = unixepoch() WHERE id = ?",
-    )
-    .bind(&token.id)
-    .bind(json!(limits).to_string())
-    .bind(payout.id)
-    .execute(&mut *connection)
-    .await?;
+    sqlx::query("UPDATE payouts SET limited_by = ?, limits = ?, charged_at = ? WHERE id = ?")
+        .bind(&token.id)
+        .bind(json!(limits).to_string())
+        .bind(now)
+        .bind(payout.id)
+        .execute(&mut *connection)
+        .await?;
     match reason {
-        Some(reason) => hold(connection, payout.id, &reason).await,
+        Some(reason) => hold(connection, payout.id, &reason, now).await,
         None => Ok(None),
     }
 }
@@ -255,12 +258,13 @@ async fn signed_today(
     connection: &mut SqliteConnection,
     token: &str,
     except: &[i64],
+    now: i64,
 ) -> Result<u64, StoreError> {
     let query = "SELECT CAST(total(amount_sat + max(charged_sat, allowance_sat)) AS INTEGER) FROM payouts WHERE limited_by = ? AND stage = 'batched' \
-        AND charged_at >= unixepoch() - ? AND decision IS NULL AND id NOT IN (SELECT value FROM json_each(?))";
+        AND charged_at >= ? AND decision IS NULL AND id NOT IN (SELECT value FROM json_each(?))";
     Ok(sqlx::query_scalar(query)
         .bind(token)
-        .bind(DAY)
+        .bind(now - i64::from(DAY))
         .bind(json!(except).to_string())
         .fetch_one(connection)
         .await?)
@@ -286,12 +290,14 @@ async fn hold(
     connection: &mut SqliteConnection,
     id: i64,
     reason: &str,
+    now: i64,
 ) -> Result<Option<PayoutHold>, StoreError> {
     let update = "UPDATE payouts SET decision = iif(hold IS NULL, NULL, decision), hold = json_object('reason', ?, \
-        'expires_at', coalesce(hold ->> 'expires_at', unixepoch() + coalesce(limits ->> 'hold_s', ?))) \
+        'expires_at', coalesce(hold ->> 'expires_at', ? + coalesce(limits ->> 'hold_s', ?))) \
         WHERE id = ? AND stage = 'queued' RETURNING hold";
     let rows = sqlx::query(update)
         .bind(reason)
+        .bind(now)
         .bind(DAY)
         .bind(id)
         .fetch_all(connection)

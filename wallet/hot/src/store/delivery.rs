@@ -68,7 +68,16 @@ impl Store {
             save_changes(connection, changes).await?;
             let payment = match stored {
                 Some(payment) => payment,
-                None => adopt(connection, &Request::default(), txid, PaymentState::Signed).await?,
+                None => {
+                    adopt(
+                        connection,
+                        &Request::default(),
+                        txid,
+                        PaymentState::Signed,
+                        self.now(),
+                    )
+                    .await?
+                }
             };
             sqlx::query(update)
                 .bind(serialize(transaction))

@@ -138,7 +138,7 @@ impl Store {
             delete.bind(key).execute(&mut *connection).await?;
         }
         drop(connection);
-        Self::open(&path, descriptors, 0).await
+        Self::open(&path, descriptors, 0, self.clock.clone()).await
     }
 
     /// As [`Self::copy`] for the main database at `path`, with those of the other networks packed into it.

@@ -155,7 +155,7 @@ impl Store {
             .write(async |connection| {
                 id = insert(connection, draft).await?;
                 super::payouts::assign(connection, id, draft).await?;
-                super::responses::save(connection, draft.response.as_ref()).await?;
+                super::responses::save(connection, draft.response.as_ref(), self.now()).await?;
                 if let Some(psbt) = &draft.unsigned {
                     super::responses::insert_psbt(connection, id, &encode_base64(psbt)).await?;
                 }
@@ -286,6 +286,7 @@ async fn begin_attempt<'b>(
     connection: &mut SqliteConnection,
     batch: &'b mut Batch,
     request: &Request,
+    now: i64,
 ) -> Result<&'b mut sqlx::QueryBuilder<Sqlite>, StoreError> {
     let stored = requests::find(connection, request).await?;
     if let Some(stored) = stored.as_ref().filter(|it| !it.purpose.is_prebuilt()) {
@@ -297,7 +298,7 @@ async fn begin_attempt<'b>(
         }
     }
     let number = stored.and_then(|it| it.number);
-    requests::put(batch, number, request);
+    requests::put(batch, number, request, now);
     let insert = "INSERT INTO payments (request, state, txid, raw, created_at, expires_at, is_tracked) SELECT coalesce(";
     Ok(batch
         .add(insert)
@@ -308,13 +309,14 @@ async fn begin_attempt<'b>(
 async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result<i64, StoreError> {
     let state = draft.raw.as_ref().map_or("draft", |_| "signed");
     let mut batch = Batch::default();
-    begin_attempt(connection, &mut batch, &draft.request)
+    let now = signed("payments", "created_at", draft.created_at)?;
+    begin_attempt(connection, &mut batch, &draft.request, now)
         .await?
         .separated(", ")
         .push_bind(state)
         .push_bind(&draft.txid[..])
         .push_bind(draft.raw.as_deref())
-        .push_bind(signed("payments", "created_at", draft.created_at)?)
+        .push_bind(now)
         .push_bind(draft.expires_at.map(u64::cast_signed))
         .push_bind(draft.is_tracked)
         .push_unseparated(" RETURNING id");
@@ -327,12 +329,15 @@ pub(super) async fn adopt(
     request: &Request,
     txid: Txid,
     state: PaymentState,
+    now: i64,
 ) -> Result<i64, StoreError> {
     let mut batch = Batch::default();
-    begin_attempt(connection, &mut batch, request)
+    begin_attempt(connection, &mut batch, request, now)
         .await?
         .push_bind(name(state))
-        .push(", txid, raw, unixepoch(), NULL, 0 FROM transactions WHERE txid = ")
+        .push(", txid, raw, ")
+        .push_bind(now)
+        .push(", NULL, 0 FROM transactions WHERE txid = ")
         .push_bind(&txid[..])
         .push(" RETURNING id");
     Ok(batch.fetch_number(connection).await?)

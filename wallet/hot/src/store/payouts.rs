@@ -1,6 +1,6 @@
 //! Payouts, and their assignment to batches.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{collections::BTreeMap, ops::RangeInclusive, time::Duration};
 
 use sqlx::{
     QueryBuilder, Row, Sqlite, SqliteConnection,
@@ -134,13 +134,15 @@ impl Store {
                 sqlx::query_as(status).fetch_one(&mut *connection).await?;
             let mut admissions = Vec::new();
             for payout in payouts {
-                admissions.push(match admit(connection, payout, &mut queued).await {
-                    Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
-                    Ok(Some(row)) => Admission::Stored(Box::new(row)),
-                    Ok(None) => Admission::QueueFull,
-                    Err(StoreError::RequestIdTaken) => Admission::RequestIdTaken,
-                    Err(error) => return Err(error),
-                });
+                admissions.push(
+                    match admit(connection, payout, &mut queued, self.clock.since_epoch()).await {
+                        Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
+                        Ok(Some(row)) => Admission::Stored(Box::new(row)),
+                        Ok(None) => Admission::QueueFull,
+                        Err(StoreError::RequestIdTaken) => Admission::RequestIdTaken,
+                        Err(error) => return Err(error),
+                    },
+                );
             }
             Ok(admissions)
         })
@@ -296,6 +298,7 @@ async fn admit(
     connection: &mut SqliteConnection,
     mut payout: PayoutRow,
     queued: &mut u32,
+    time: Duration,
 ) -> Result<Option<PayoutRow>, StoreError> {
     let (request, mut batch) = (&payout.request, Batch::default());
     if let Some(stored) = requests::find(connection, request).await? {
@@ -308,19 +311,22 @@ async fn admit(
     if *queued >= MAX_QUEUED_PAYOUTS || approvals::is_full(connection, &payout).await? {
         return Ok(None);
     }
-    let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), \
-         (SELECT max(CAST(unixepoch('subsec') * 1e6 AS INTEGER), coalesce((SELECT max(id) FROM payouts), 0) + 1) \
+    let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), (SELECT max(";
+    let rest_of_id = ", coalesce((SELECT max(id) FROM payouts), 0) + 1) \
          FROM restore WHERE backup_position IS NOT NULL OR EXISTS (SELECT 1 FROM unexplained_spends WHERE status = 'open')), ";
-    requests::put(&mut batch, None, request);
+    let now = time.as_secs().cast_signed();
+    requests::put(&mut batch, None, request, now);
     batch
         .add(insert)
+        .push_bind(i64::try_from(time.as_micros()).unwrap_or(0))
+        .push(rest_of_id)
         .separated(", ")
         .push_bind(payout.address.to_string())
         .push_bind(signed(TABLE, "amount_sat", payout.amount.to_sat())?)
         .push_bind(signed(TABLE, "created_at", payout.created_at)?)
         .push_unseparated(" RETURNING id");
     payout.id = batch.fetch_number(connection).await?;
-    payout.hold = approvals::apply_limits(connection, &payout).await?;
+    payout.hold = approvals::apply_limits(connection, &payout, now).await?;
     *queued += u32::from(payout.hold.is_none());
     Ok(Some(payout))
 }

@@ -55,9 +55,9 @@ pub(super) async fn find(
 }
 
 /// Adds the statement that inserts a request, or gives the one with this number the options of its retry.
-pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request) {
+pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request, now: i64) {
     let purpose = json!(request.purpose);
-    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single) VALUES (";
+    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single, requested_at) VALUES (";
     let update = ") ON CONFLICT DO UPDATE SET fingerprint = excluded.fingerprint, fee_rate = excluded.fee_rate, \
          label = coalesce(excluded.label, label), metadata = coalesce(nullif(excluded.metadata, '{}'), metadata), \
          is_psbt = is_psbt AND excluded.is_psbt, is_single = excluded.is_single, raises_fee = excluded.raises_fee";
@@ -77,6 +77,7 @@ pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request) {
         .push_bind(request.raises_fee)
         .push_bind(request.is_psbt)
         .push_bind(request.is_single)
+        .push_bind(now)
         .push_unseparated(update);
 }
 

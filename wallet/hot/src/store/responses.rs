@@ -136,7 +136,12 @@ impl ResponseStore<'_> {
 
     /// Stores the response of a request that has created nothing, or updates the one that was stored with its effect.
     pub async fn save(self, response: &StoredResponse) -> Result<(), StoreError> {
-        save(&mut *self.0.connection().await?, Some(response)).await
+        save(
+            &mut *self.0.connection().await?,
+            Some(response),
+            self.0.now(),
+        )
+        .await
     }
 
     /// Deletes the response of a request whose effect was undone.
@@ -176,7 +181,7 @@ impl Store {
             if let Some(label) = label {
                 label_address(connection, address, label).await?;
             }
-            save(connection, response).await
+            save(connection, response, self.now()).await
         })
         .await
     }
@@ -186,6 +191,7 @@ impl Store {
 pub(super) async fn save(
     connection: &mut SqliteConnection,
     response: Option<&StoredResponse>,
+    now: i64,
 ) -> Result<(), StoreError> {
     let Some(StoredResponse { key, status, body }) = response else {
         return Ok(());
@@ -198,16 +204,17 @@ pub(super) async fn save(
         envelope.fill(&json!({"payment": payment}));
         body = envelope.body.to_string().into_bytes();
     }
-    let statements = "DELETE FROM responses WHERE created_at < unixepoch() - ?; \
-         INSERT INTO responses (route, request_id, fingerprint, status, body, created_at) VALUES (?, ?, ?, ?, ?, unixepoch()) \
+    let statements = "DELETE FROM responses WHERE created_at < ?; \
+         INSERT INTO responses (route, request_id, fingerprint, status, body, created_at) VALUES (?, ?, ?, ?, ?, ?) \
          ON CONFLICT DO UPDATE SET status = excluded.status, body = excluded.body WHERE (status, body) != (excluded.status, excluded.body)";
     sqlx::query(statements)
-        .bind(RETENTION)
+        .bind(now - RETENTION)
         .bind(&key.route)
         .bind(&key.id)
         .bind(&key.fingerprint)
         .bind(*status)
         .bind(body)
+        .bind(now)
         .execute(connection)
         .await?;
     Ok(())

@@ -174,9 +174,9 @@ impl Store {
         is_retry: bool,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
-            adopt(connection, request, txid, state).await?;
+            adopt(connection, request, txid, state, self.now()).await?;
             if is_retry {
-                close_withdrawal(connection, txid).await?;
+                close_withdrawal(connection, txid, self.now()).await?;
             }
             Ok(())
         })
@@ -204,13 +204,13 @@ impl Store {
         self.write(async |connection| {
             let number = match number {
                 Some(number) => number,
-                None => adopt(connection, &request, txid, PaymentState::Broadcast).await?,
+                None => adopt(connection, &request, txid, PaymentState::Broadcast, self.now()).await?,
             };
             let assign = sqlx::query(ASSIGN).bind(number).bind(payout.id).bind(payout.attempt);
             if assign.execute(&mut *connection).await?.rows_affected() != 1 {
                 return Err(StoreError::PayoutsChanged);
             }
-            close_withdrawal(connection, txid).await?;
+            close_withdrawal(connection, txid, self.now()).await?;
             let mut batch = Batch::default();
             batch.add("UPDATE requests SET instruction = 'pay' WHERE instruction = 'hold' AND request = ").push_bind(payout.request.number);
             Ok(batch)

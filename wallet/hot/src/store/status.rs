@@ -21,10 +21,11 @@ impl Store {
              OR EXISTS (SELECT 1 FROM payments WHERE state = 'signed') \
              OR EXISTS (SELECT 1 FROM payments INDEXED BY tracked_payments WHERE is_tracked = 1 AND state = 'broadcast') \
              OR EXISTS (SELECT 1 FROM payments WHERE end_reason = 'conflicted'), \
-             (SELECT expires_at <= unixepoch() FROM payments WHERE state = 'draft' ORDER BY id LIMIT 1) IS TRUE \
+             (SELECT expires_at <= ? FROM payments WHERE state = 'draft' ORDER BY id LIMIT 1) IS TRUE \
              FROM wallet WHERE id = 1";
         let (revision, checkpoint_height, has_reservations, has_open_payments, has_expired_draft) =
             sqlx::query_as(query)
+                .bind(self.now())
                 .fetch_one(&mut *self.connection().await?)
                 .await?;
         Ok(Status {

@@ -12,7 +12,10 @@ use synod_wallet_core::{
 };
 
 use super::*;
-use crate::request::{Purpose, Request};
+use crate::{
+    clock::Clock,
+    request::{Purpose, Request},
+};
 
 fn descriptors(n: u8) -> Descriptors {
     AccountKeys::from_seed(&[n; 32], ScriptKind::Tr, 0)
@@ -22,9 +25,14 @@ fn descriptors(n: u8) -> Descriptors {
 
 async fn store() -> (tempfile::TempDir, Store) {
     let directory = tempfile::tempdir().expect("temporary directory");
-    let store = Store::open(&directory.path().join("a.sqlite"), &descriptors(1), 0)
-        .await
-        .expect("opens");
+    let store = Store::open(
+        &directory.path().join("a.sqlite"),
+        &descriptors(1),
+        0,
+        Clock::system(),
+    )
+    .await
+    .expect("opens");
     (directory, store)
 }
 
@@ -414,7 +422,7 @@ async fn a_new_database_takes_nothing_from_files_that_a_crash_left() {
     std::fs::copy(file("a.sqlite-wal"), file("b.sqlite-wal")).expect("copied");
     std::fs::write(file("c.sqlite.empty"), "cut off").expect("written");
     for name in ["b.sqlite", "c.sqlite"] {
-        let opened = Store::open(&file(name), &descriptors(2), 0).await;
+        let opened = Store::open(&file(name), &descriptors(2), 0, Clock::system()).await;
         opened.expect("it is not the first wallet's");
     }
     assert!(!file("c.sqlite.empty").exists());

@@ -39,6 +39,7 @@ pub(crate) async fn status(
     let final_height = state.wallets.explorer().final_height().await;
     let found = state.wallets.explorer().contract(&file.contract).await;
     let found = found.map_err(|e| refusal(&explorer_failure(&e)))?;
-    let status = status_body(&file, &found, final_height).map_err(|e| refusal(&e))?;
+    let status = status_body(&file, &found, final_height, state.wallets.clock.now())
+        .map_err(|e| refusal(&e))?;
     Ok(Json(status))
 }

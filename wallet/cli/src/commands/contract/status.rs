@@ -9,6 +9,7 @@ use synod_wallet_core::{
     text::counted,
 };
 use synod_wallet_hot::{
+    clock::Clock,
     contract::{FullContractStatus, status_body},
     explorer::ContractState,
 };
@@ -32,7 +33,7 @@ pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure>
     let keys = file.contract.keys().iter();
     let own = keys.filter(|(_, key)| account.as_ref().is_some_and(|it| it.has(key)));
     let own: Vec<&String> = own.map(|(name, _)| name).collect();
-    let body = status_body(&file, &state, final_height)?;
+    let body = status_body(&file, &state, final_height, Clock::system().now())?;
     let mut data = json!(body);
     data["own_keys"] = json!(own);
     Ok(Output::new(data, text(&file, &state, &body, &own)).warn_all(body.warnings))

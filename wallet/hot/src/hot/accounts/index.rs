@@ -16,7 +16,7 @@ use synod_wallet_core::bitcoin::{OutPoint, Txid, hashes::Hash as _};
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, exposure::CONFLICT_CONFIRMATIONS, now_unix},
+    hot::{HotError, exposure::CONFLICT_CONFIRMATIONS},
     responses::{count, txid_hex},
     store::{
         accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
@@ -210,7 +210,7 @@ impl Update<'_> {
                 });
             }
             if !revisions.is_empty() {
-                store.revise(&revisions, now_unix()).await?;
+                store.revise(&revisions, hot.now()).await?;
             }
         }
     }
@@ -228,9 +228,15 @@ impl Update<'_> {
             Some(deposit.address.clone()),
         );
         snapshot.is_waiting = deposit.immature;
-        Ok(revision(entry, snapshot, is_closed, |event| {
-            event.deposit = Some(deposit);
-        }))
+        Ok(revision(
+            entry,
+            snapshot,
+            is_closed,
+            self.accounts.hot.now(),
+            |event| {
+                event.deposit = Some(deposit);
+            },
+        ))
     }
 
     async fn revise_withdrawal(&mut self, entry: &Entry) -> Result<Option<Revision>, HotError> {
@@ -241,9 +247,15 @@ impl Update<'_> {
         let is_closed = state == WithdrawalState::Cancelled
             || (state == WithdrawalState::Confirmed && self.is_in_block(txid).await?);
         let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
-        Ok(revision(entry, snapshot, is_closed, |event| {
-            event.withdrawal = Some(withdrawal);
-        }))
+        Ok(revision(
+            entry,
+            snapshot,
+            is_closed,
+            self.accounts.hot.now(),
+            |event| {
+                event.withdrawal = Some(withdrawal);
+            },
+        ))
     }
 
     async fn revise_payout(
@@ -256,9 +268,15 @@ impl Update<'_> {
             || (state == PayoutState::Confirmed && self.is_in_block(txid).await?);
         let mut snapshot = snapshot(state, txid, payout.request_id.clone());
         snapshot.is_waiting = payout.hold.is_some();
-        Ok(revision(entry, snapshot, is_closed, |event| {
-            event.payout = Some(payout);
-        }))
+        Ok(revision(
+            entry,
+            snapshot,
+            is_closed,
+            self.accounts.hot.now(),
+            |event| {
+                event.payout = Some(payout);
+            },
+        ))
     }
 
     fn stage(&self, txid: Txid) -> Option<Stage> {
@@ -287,6 +305,7 @@ fn revision(
     entry: &Entry,
     snapshot: Snapshot,
     is_closed: bool,
+    now: u64,
     attach: impl FnOnce(&mut AccountEvent),
 ) -> Option<Revision> {
     let new_state = snapshot
@@ -296,7 +315,7 @@ fn revision(
     let event = new_state.map(|state| {
         let mut event = AccountEvent::default();
         event.kind = format!("{}.{state}", name(entry.kind));
-        event.created_at = now_unix();
+        event.created_at = now;
         attach(&mut event);
         event
     });

@@ -5,7 +5,7 @@ use synod_api::wallet::{Payout, PayoutDecision};
 use super::{PayoutError, Payouts};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, now_unix},
+    hot::HotError,
     request::{Instruction, TOKEN},
 };
 
@@ -21,7 +21,7 @@ impl Payouts<'_> {
         explorer: &Explorer,
     ) -> Result<Payout, HotError> {
         let mut decision = PayoutDecision::default();
-        (decision.approved, decision.decided_at) = (approved, now_unix());
+        (decision.approved, decision.decided_at) = (approved, self.hot.now());
         decision.decided_by = TOKEN.try_with(|it| it.name.clone()).ok();
         self.hot.store.decide(id, &decision).await?;
         let row = self.row(id).await?;

@@ -6,7 +6,7 @@ use tokio::sync::{Mutex, oneshot};
 
 use super::{MAX_METADATA_BYTES, PayoutError};
 use crate::{
-    hot::{HotError, Payouts, now_unix},
+    hot::{HotError, Payouts},
     store::{Admission, NewPayout, PayoutRow},
 };
 
@@ -25,7 +25,7 @@ impl Payouts<'_> {
     /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
     pub async fn enqueue(self, payout: NewPayout) -> Result<Payout, HotError> {
         check_payout(&payout)?;
-        let payout = PayoutRow::new(payout, now_unix());
+        let payout = PayoutRow::new(payout, self.hot.now());
         let intake = &self.shared.intake;
         let (sender, mut receiver) = oneshot::channel();
         intake.waiting.lock().await.push((payout, sender));

@@ -10,7 +10,7 @@ use synod_wallet_core::{
 use super::Syncer;
 use crate::{
     explorer::Explorer,
-    hot::{HotError, LockedWallet, now_unix},
+    hot::{HotError, LockedWallet},
 };
 
 /// What a follower of the feed has left to do for a wallet, as read under one lock.
@@ -58,7 +58,7 @@ impl<'w> Syncer<'w> {
         let mut locked = self.lock_for_changes(changes).await?;
         let (mut count, mut new, mut is_relevant) = (0, Vec::new(), false);
         for change in changes {
-            let Some(applied) = locked.edit().apply_change(change, now_unix()) else {
+            let Some(applied) = locked.edit().apply_change(change, self.hot.now()) else {
                 break;
             };
             count += 1;
@@ -81,7 +81,11 @@ impl<'w> Syncer<'w> {
         let mut locked = self.lock_for_changes(changes).await?;
         let mut new = Vec::new();
         for change in changes {
-            new.extend(locked.edit().record_past(change.transactions(), now_unix()));
+            new.extend(
+                locked
+                    .edit()
+                    .record_past(change.transactions(), self.hot.now()),
+            );
         }
         self.save_sync_in_order(&mut locked, &new).await
     }

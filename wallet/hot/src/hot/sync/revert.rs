@@ -7,7 +7,7 @@ use synod_wallet_core::{bitcoin::Txid, text::counted, wallet::WalletError};
 use super::{SyncScope, Syncer};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, STOP_GAP, attempts::current, now_unix},
+    hot::{HotError, STOP_GAP, attempts::current},
     request::Request,
     store::networks::NetworkRow,
 };
@@ -75,7 +75,7 @@ impl Syncer<'_> {
         }
         let mut locked = self.hot.lock().await?;
         for txid in undone {
-            locked.edit().mark_evicted(*txid, now_unix());
+            locked.edit().mark_evicted(*txid, self.hot.now());
         }
         let changes = self.hot.take_changes(&mut locked).await?;
         let revision = self
