@@ -18,12 +18,12 @@ use synod_service::{
     ApiError, Shutdown, Token,
     auth::{bearer, log_refusal},
 };
-use synod_wallet_hot::request::TOKEN;
+use synod_wallet_hot::request::Caller;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::{Wallets, wallets::tokens::PREFIX};
 
-/// Lets only authorized requests through to some routes.
+/// Lets only authorized requests through to some routes, each with its [`Caller`] as an extension.
 pub(crate) fn protect(
     routes: OpenApiRouter,
     operator: &Token,
@@ -42,6 +42,7 @@ async fn authorize(
     // The middleware of single routes has no state.
     request.extensions_mut().insert(Arc::clone(&wallets));
     let Err(refusal) = operator.check(request.headers()) else {
+        request.extensions_mut().insert(Caller::Operator);
         return Ok(next.run(request).await);
     };
     let secret = bearer(request.headers()).to_vec();
@@ -65,9 +66,8 @@ async fn authorize(
     };
     scopes::check(&grant, request.method(), route.as_str())?;
 
-    TOKEN
-        .scope(grant.caller, run_until(&grant.ended, request, next))
-        .await
+    request.extensions_mut().insert(grant.caller);
+    run_until(&grant.ended, request, next).await
 }
 
 /// Returns the wallet in the path, decoded as the handler will see it.

@@ -11,6 +11,7 @@ use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{Batch, HotError},
+    request::Caller,
     responses::payment_body,
 };
 use tokio::time::{Duration, sleep_until, timeout, timeout_at};
@@ -81,6 +82,7 @@ pub(crate) fn pay_batch<'a>(
     state: &'a AppState,
     wallet: &'a OpenWallet,
     selection: Selection,
+    caller: &'a Caller,
     key: Key,
 ) -> BoxFuture<'a, Result<PayoutBatch, ApiError>> {
     Box::pin(async move {
@@ -109,6 +111,7 @@ pub(crate) fn pay_batch<'a>(
         else {
             return Ok(body);
         };
+        batch.order.request.token = caller.token();
         batch.order.response_key = key.map(|key| key.0);
         if wallet.is_watch_only() {
             let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;

@@ -15,18 +15,37 @@ use synod_wallet_core::{
     wallet::{Funding, Recipient},
 };
 
-tokio::task_local! {
-    /// The wallet token on whose behalf the current task makes requests.
-    pub static TOKEN: Caller;
+/// Who makes a request. There is no default, so that no code path is unlimited by omission.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub enum Caller {
+    /// The operator's token, the command line, or a task of the service.
+    Operator,
+    /// A wallet token.
+    Token {
+        /// What is recorded of it.
+        name: TokenName,
+        /// What it may pay without approval.
+        limits: Option<TokenLimits>,
+    },
 }
 
-/// A wallet token that makes a request.
-#[derive(Debug, Clone)]
-pub struct Caller {
-    /// What is recorded of it.
-    pub name: TokenName,
-    /// What it may pay without approval.
-    pub limits: Option<TokenLimits>,
+impl Caller {
+    /// Returns what requests and decisions record of the caller.
+    pub fn token(&self) -> Option<TokenName> {
+        match self {
+            Self::Operator => None,
+            Self::Token { name, .. } => Some(name.clone()),
+        }
+    }
+
+    /// Returns what the caller may pay without approval; `None` if that is unlimited.
+    pub fn limits(&self) -> Option<&TokenLimits> {
+        match self {
+            Self::Operator => None,
+            Self::Token { limits, .. } => limits.as_ref(),
+        }
+    }
 }
 
 /// An address and its amount in satoshis; `None` is everything.
@@ -127,7 +146,7 @@ pub struct Request {
     pub label: Option<String>,
     /// The caller's metadata.
     pub metadata: BTreeMap<String, String>,
-    /// See [`TOKEN`].
+    /// The wallet token that made it.
     pub token: Option<TokenName>,
     /// Whether its fee is raised like that of a batch.
     pub raises_fee: bool,
@@ -150,7 +169,6 @@ impl Request {
             key,
             purpose,
             fingerprint: Some(String::new()),
-            token: TOKEN.try_with(|it| it.name.clone()).ok(),
             ..Self::default()
         }
     }
@@ -183,6 +201,15 @@ impl Request {
             fingerprint: Some(options.to_string()),
             label: label.map(str::to_owned),
             ..Self::new(key, purpose)
+        }
+    }
+
+    /// Records who has made the request.
+    #[must_use]
+    pub fn by(self, caller: &Caller) -> Self {
+        Self {
+            token: caller.token(),
+            ..self
         }
     }
 

@@ -86,7 +86,7 @@ fn required(method: &str, route: &str) -> Option<TokenScope> {
 pub(super) fn check(grant: &Grant, method: &Method, route: &str) -> Result<(), ApiError> {
     let scope = grant.scope;
     let detail = match required(method.as_str(), route) {
-        _ if grant.caller.limits.is_some() && excludes_limited(method.as_str(), route) => {
+        _ if grant.caller.limits().is_some() && excludes_limited(method.as_str(), route) => {
             "A token with limits pays only through POST /v1/wallets/{name}/payouts.".to_owned()
         }
         Some(needed) if includes(scope, needed) => return Ok(()),

@@ -7,6 +7,7 @@ use std::{
 
 use futures_util::{StreamExt, stream};
 use synod_service::ApiError;
+use synod_wallet_hot::request::Caller;
 use tokio::{
     sync::{Mutex, Notify},
     time::{Instant, sleep, sleep_until},
@@ -126,7 +127,7 @@ async fn pay_if_due(state: &AppState, wallet: &OpenWallet) -> Result<Option<Dura
     let delay = Duration::from_secs(due_at.saturating_sub(wallet.hot().now()));
     if delay.is_zero() {
         wallet.keys()?;
-        pay_batch(state, wallet, Selection::Queued, None).await?;
+        pay_batch(state, wallet, Selection::Queued, &Caller::Operator, None).await?;
     }
     Ok(Some(delay))
 }

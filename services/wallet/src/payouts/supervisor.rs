@@ -15,6 +15,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     hot::{Amendment, Remedy, Rescue},
+    request::Caller,
     responses::count,
     store::Work,
 };
@@ -244,7 +245,14 @@ async fn apply(
         Remedy::Retry => {}
     }
     if let Some(payout) = payout {
-        pay_batch(state, wallet, Selection::Retry(payout), None).await?;
+        pay_batch(
+            state,
+            wallet,
+            Selection::Retry(payout),
+            &Caller::Operator,
+            None,
+        )
+        .await?;
     }
     Ok(())
 }
@@ -257,7 +265,10 @@ async fn end_holds(state: &AppState, wallet: &OpenWallet) -> Result<(), ApiError
         wallet.refresh(explorer).await?;
     }
     for id in ended {
-        payouts.cancel(id, Some(explorer)).await.map_err(of_hot)?;
+        payouts
+            .cancel(id, &Caller::Operator, Some(explorer))
+            .await
+            .map_err(of_hot)?;
     }
     Ok(())
 }

@@ -208,7 +208,7 @@ impl Wallets {
         }
         let grants = registry.grants.entry(name.to_owned()).or_default();
         Ok(Some(Grant {
-            caller: Caller {
+            caller: Caller::Token {
                 name: TokenName::new(token.id(), token.label.clone()),
                 limits: token.limits.clone(),
             },

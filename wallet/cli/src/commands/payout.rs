@@ -7,6 +7,7 @@ use synod_wallet_core::{dates::utc, labels::clean, text::displayable, wallet::Fu
 use synod_wallet_hot::{
     failure::failure,
     hot::{Batch, HotWallet},
+    request::Caller,
     store::{NewPayout, PayoutFilter},
 };
 use synod_wallet_offline::{
@@ -155,7 +156,10 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
                 }
                 hot.show_notices(&wallet).await;
             }
-            let cancelled = wallet.payouts().cancel(id, explorer).await;
+            let cancelled = wallet
+                .payouts()
+                .cancel(id, &Caller::Operator, explorer)
+                .await;
             cancelled.map(show).map_err(failure)
         }
         PayoutCommand::Flush(args) => match wallet
@@ -196,7 +200,11 @@ async fn add(hot: &HotSession, wallet: &HotWallet, args: AddArgs) -> Result<Outp
         label: (!label.is_empty()).then_some(label),
         metadata: args.metadata.into_iter().collect(),
     };
-    let payout = wallet.payouts().enqueue(request).await.map_err(failure)?;
+    let payout = wallet
+        .payouts()
+        .enqueue(request, &Caller::Operator)
+        .await
+        .map_err(failure)?;
     Ok(Output::new(&payout, payout.id.to_string()).of_payment())
 }
 

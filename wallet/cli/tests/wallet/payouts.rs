@@ -14,7 +14,7 @@ use synod_wallet_core::{
     psbt,
     wallet::Funding,
 };
-use synod_wallet_hot::request::{Purpose, Request};
+use synod_wallet_hot::request::{Caller, Purpose, Request};
 use synod_wallet_hot::store::{MAX_QUEUED_PAYOUTS, NewPayout};
 
 use crate::{
@@ -440,7 +440,7 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
     for key in 0..2 {
         wallet
             .payouts()
-            .enqueue(new_payout(key))
+            .enqueue(new_payout(key), &Caller::Operator)
             .await
             .expect("queued");
     }
@@ -453,7 +453,7 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
     open(test.directory.path())
         .await
         .payouts()
-        .cancel(2, None)
+        .cancel(2, &Caller::Operator, None)
         .await
         .expect("cancelled");
     let posted: Vec<Txid> = test.mock.chain().posted.clone();
@@ -477,7 +477,11 @@ async fn a_batch_is_not_sent_after_another_process_has_cancelled_one_of_its_payo
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_queue_refuses_new_payouts_but_not_repeated_ones() {
     let test = TestWallet::new(&[900_000]).await;
-    let add = |key| test.wallet.payouts().enqueue(new_payout(key));
+    let add = |key| {
+        test.wallet
+            .payouts()
+            .enqueue(new_payout(key), &Caller::Operator)
+    };
     for first in (0..MAX_QUEUED_PAYOUTS).step_by(100) {
         assert!(
             join_all((first..first + 100).map(add))

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use serde_json::json;
-use synod_api::wallet::{ConsolidationReport, ConsolidationTransaction};
+use synod_api::wallet::{ConsolidationReport, ConsolidationTransaction, TokenName};
 use synod_wallet_core::{
     bitcoin::{FeeRate, Transaction},
     psbt::{
@@ -32,6 +32,8 @@ pub struct ConsolidationRun<'w> {
     report: ConsolidationReport,
     /// The key under which the report so far is stored with each transaction.
     pub response_key: Option<RequestKey>,
+    /// The wallet token that is recorded with each transaction.
+    pub token: Option<TokenName>,
 }
 
 /// # Errors
@@ -60,6 +62,7 @@ impl<'w> ConsolidationRun<'w> {
             remaining: merges.into(),
             report,
             response_key: None,
+            token: None,
         })
     }
 
@@ -158,6 +161,7 @@ impl<'w> ConsolidationRun<'w> {
             wallet.build_merge(&coins, fee_rate)
         });
         order.request.label = Some("consolidation".to_owned());
+        order.request.token.clone_from(&self.token);
         order.response_key = self
             .response_key
             .as_ref()

@@ -28,7 +28,7 @@ pub use self::{
 use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    request::TOKEN,
+    request::Caller,
     responses::txid_hex,
     store::{MAX_QUEUED_PAYOUTS, PayoutRow, approvals::MAX_TOKEN_PAYOUTS},
 };
@@ -256,15 +256,18 @@ impl Payouts<'_> {
 
     /// Cancels a payout that is queued, or whose batch can no longer confirm. Any other gets no further attempt, but this
     /// fails until it is safe to refund.
-    pub async fn cancel(self, id: i64, explorer: Option<&Explorer>) -> Result<Payout, HotError> {
+    pub async fn cancel(
+        self,
+        id: i64,
+        caller: &Caller,
+        explorer: Option<&Explorer>,
+    ) -> Result<Payout, HotError> {
         let _batching = self.shared.batching.lock().await;
         if explorer.is_none() && self.hot.store.restore().await?.is_reconciling {
             return Err(ExplorerError::Offline.into());
         }
         let row = self.recovered_row(id).await?;
-        let is_foreign = TOKEN
-            .try_with(|it| it.limits.is_some() && row.request.token.as_ref() != Some(&it.name));
-        if is_foreign.unwrap_or(false) {
+        if caller.limits().is_some() && row.request.token != caller.token() {
             return Err(PayoutError::Foreign(id).into());
         }
         self.hot

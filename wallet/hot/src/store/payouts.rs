@@ -14,7 +14,7 @@ use super::{
     Batch, NewPayment, PaymentRow, Store, StoreError, approvals, payments, requests,
     row::{json, signed, unsigned},
 };
-use crate::request::{Purpose, Request, TOKEN, lost_spend::Wanted};
+use crate::request::{Caller, Purpose, Request, lost_spend::Wanted};
 
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
@@ -95,14 +95,14 @@ pub(crate) enum Admission {
 
 impl PayoutRow {
     /// Returns the row of a payout that is yet to get its id.
-    pub(crate) fn new(payout: NewPayout, now: u64) -> Self {
+    pub(crate) fn new(payout: NewPayout, caller: &Caller, now: u64) -> Self {
         let payee = (payout.address.to_string(), Some(payout.amount.to_sat()));
         Self {
             id: 0,
             request: Request {
                 label: payout.label,
                 metadata: payout.metadata,
-                ..Request::new(payout.request_id, Purpose::Payout([payee]))
+                ..Request::new(payout.request_id, Purpose::Payout([payee])).by(caller)
             },
             address: payout.address,
             amount: payout.amount,
@@ -111,7 +111,7 @@ impl PayoutRow {
             error: None,
             attempt: None,
             duplicates: 0,
-            limits: TOKEN.try_with(|it| it.limits.clone()).ok().flatten(),
+            limits: caller.limits().cloned(),
             hold: None,
             decision: None,
         }

@@ -1,6 +1,6 @@
 //! `POST /v1/wallets/{name}/coins/consolidate`.
 
-use axum::{extract::State, http::StatusCode};
+use axum::{Extension, extract::State, http::StatusCode};
 use synod_api::wallet::{ConsolidateCoins, ConsolidationReport};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::{
@@ -8,7 +8,7 @@ use synod_wallet_core::{
     psbt::Overrides,
     wallet::{Consolidation, MAX_NAMED_COINS},
 };
-use synod_wallet_hot::hot::ConsolidationRun;
+use synod_wallet_hot::{hot::ConsolidationRun, request::Caller};
 use tokio::time::{Instant, sleep_until};
 
 use crate::{
@@ -44,6 +44,7 @@ const MAX_PSBTS: usize = 10;
 )]
 pub(crate) async fn consolidate(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     key: Key,
     Path(name): Path<String>,
     Json(body): Json<ConsolidateCoins>,
@@ -64,6 +65,7 @@ pub(crate) async fn consolidate(
     let mut run = ConsolidationRun::plan(wallet.hot(), &wanted, Overrides::default())
         .await
         .map_err(of_hot)?;
+    run.token = caller.token();
     run.response_key = key.map(|key| key.0);
     let mut status = StatusCode::OK;
     if !body.dry_run {

@@ -1,12 +1,12 @@
 //! `POST /v1/wallets/{name}/payments/{txid}/{mending}`.
 
-use axum::{extract::State, http::HeaderMap, response::Response};
+use axum::{Extension, extract::State, http::HeaderMap, response::Response};
 use synod_api::{
     HashHex,
     wallet::{FeeBumpKind, FullPaymentBody, MendPayment},
 };
 use synod_service::{ApiError, Path};
-use synod_wallet_hot::request::Request;
+use synod_wallet_hot::request::{Caller, Request};
 
 use crate::{
     AppState,
@@ -46,6 +46,7 @@ use crate::{
 )]
 pub(crate) async fn amend(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<MendPayment>,
@@ -53,7 +54,7 @@ pub(crate) async fn amend(
     let (wallet, request) = amend_request(&state, payment, &body).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     let purpose = hot.amendment_purpose(&request).await.map_err(of_hot)?;
-    let stored = Request::new(idempotency_key(&headers)?, purpose);
+    let stored = Request::new(idempotency_key(&headers)?, purpose).by(&caller);
     let order = Box::pin(async { hot.amendment(explorer, &request).await.map_err(of_hot) });
     Spend::new(&state, &wallet, stored)
         .respond(order, is_dry_run)

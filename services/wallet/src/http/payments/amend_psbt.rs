@@ -1,6 +1,7 @@
 //! `POST /v1/wallets/{name}/payments/{txid}/{mending}/psbt`.
 
 use axum::{
+    Extension,
     extract::State,
     response::{IntoResponse, Response},
 };
@@ -9,6 +10,7 @@ use synod_api::{
     wallet::{FeeBumpKind, MendPayment, PsbtBody},
 };
 use synod_service::{ApiError, Path};
+use synod_wallet_hot::request::Caller;
 
 use crate::{
     AppState,
@@ -43,6 +45,7 @@ use crate::{
 )]
 pub(crate) async fn amend_psbt(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     key: Key,
     Path(payment): Path<(String, HashHex, FeeBumpKind)>,
     SpendBody(body, is_dry_run): SpendBody<MendPayment>,
@@ -58,6 +61,7 @@ pub(crate) async fn amend_psbt(
     if is_dry_run {
         return preview(&wallet, &order).await;
     }
+    order.request.token = caller.token();
     order.response_key = key.map(|key| key.0);
     let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
     Ok(draft_body(&draft.review)?.into_response())

@@ -1,11 +1,15 @@
 //! `POST /v1/wallets/{name}/payments`.
 
-use axum::{extract::State, http::HeaderMap, response::Response};
+use axum::{Extension, extract::State, http::HeaderMap, response::Response};
 use serde::Deserialize;
 use serde_json::json;
 use synod_api::wallet::{FullPaymentBody, PaymentRequest};
 use synod_service::{ApiError, Path, Query};
-use synod_wallet_hot::{explorer::Explorer, hot::PayRequest, request::Request};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::PayRequest,
+    request::{Caller, Request},
+};
 
 use crate::{
     AppState, OpenWallet,
@@ -104,6 +108,7 @@ pub(crate) struct PaymentQuery {
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
     Query(query): Query<PaymentQuery>,
     headers: HeaderMap,
@@ -111,7 +116,7 @@ pub(crate) async fn create(
 ) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
-    let request = stored_request(&body, idempotency_key(&headers)?)?;
+    let request = stored_request(&body, idempotency_key(&headers)?)?.by(&caller);
     if query.restored == Some(true) && !is_dry_run {
         if request.key.is_none() {
             return Err(ApiError::bad_request(

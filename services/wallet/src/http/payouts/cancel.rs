@@ -1,8 +1,9 @@
 //! `DELETE /v1/wallets/{name}/payouts/{payout}`.
 
-use axum::extract::State;
+use axum::{Extension, extract::State};
 use synod_api::wallet::Payout;
 use synod_service::{ApiError, Json};
+use synod_wallet_hot::request::Caller;
 use tokio::time::timeout_at;
 
 use super::path::PayoutPath;
@@ -29,6 +30,7 @@ use crate::{AppState, bodies::broadcast_deadline, error::of_hot, problems::Walle
 )]
 pub(crate) async fn cancel(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     PayoutPath { name, id }: PayoutPath,
 ) -> Result<Json<Payout>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
@@ -52,7 +54,7 @@ pub(crate) async fn cancel(
     wallet
         .hot()
         .payouts()
-        .cancel(id, Some(explorer))
+        .cancel(id, &caller, Some(explorer))
         .await
         .map(Json)
         .map_err(of_hot)

@@ -1,6 +1,7 @@
 //! `POST /v1/wallets/{name}/payouts`.
 
 use axum::{
+    Extension,
     extract::State,
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
@@ -8,7 +9,7 @@ use axum::{
 use synod_api::wallet::{CreatePayout, Payout};
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::bitcoin::Amount;
-use synod_wallet_hot::store::NewPayout;
+use synod_wallet_hot::{request::Caller, store::NewPayout};
 use synod_wallet_offline::commands::address::parse_address;
 
 use crate::{
@@ -45,6 +46,7 @@ use crate::{
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<CreatePayout>,
@@ -70,7 +72,7 @@ pub(crate) async fn create(
     let payout = wallet
         .hot()
         .payouts()
-        .enqueue(request)
+        .enqueue(request, &caller)
         .await
         .map_err(of_hot)?;
     state.payouts.wake(name).await;

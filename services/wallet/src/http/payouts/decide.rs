@@ -1,8 +1,9 @@
 //! `POST /v1/wallets/{name}/payouts/{payout}/approve` and `.../reject`.
 
-use axum::extract::State;
+use axum::{Extension, extract::State};
 use synod_api::wallet::Payout;
 use synod_service::{ApiError, Json};
+use synod_wallet_hot::request::Caller;
 
 use super::path::PayoutPath;
 use crate::{AppState, error::of_hot, problems::WalletProblem};
@@ -28,9 +29,10 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 )]
 pub(crate) async fn approve(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     path: PayoutPath,
 ) -> Result<Json<Payout>, ApiError> {
-    decide(&state, path, true).await
+    decide(&state, &caller, path, true).await
 }
 
 /// Reject a held payout
@@ -53,21 +55,28 @@ pub(crate) async fn approve(
 )]
 pub(crate) async fn reject(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     path: PayoutPath,
 ) -> Result<Json<Payout>, ApiError> {
-    decide(&state, path, false).await
+    decide(&state, &caller, path, false).await
 }
 
 async fn decide(
     state: &AppState,
+    caller: &Caller,
     PayoutPath { name, id }: PayoutPath,
     approved: bool,
 ) -> Result<Json<Payout>, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
-    let payout = Box::pin(wallet.hot().payouts().decide(id, approved, explorer))
-        .await
-        .map_err(of_hot)?;
+    let payout = Box::pin(
+        wallet
+            .hot()
+            .payouts()
+            .decide(id, approved, caller, explorer),
+    )
+    .await
+    .map_err(of_hot)?;
     state.payouts.wake(name).await;
     Ok(Json(payout))
 }

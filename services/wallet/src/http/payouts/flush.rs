@@ -1,8 +1,9 @@
 //! `POST /v1/wallets/{name}/payout-queue/flush`.
 
-use axum::extract::State;
+use axum::{Extension, extract::State};
 use synod_api::wallet::PayoutBatch;
 use synod_service::{ApiError, Json, Path};
+use synod_wallet_hot::request::Caller;
 
 use crate::{
     AppState,
@@ -33,6 +34,7 @@ use crate::{
 )]
 pub(crate) async fn flush(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     key: Key,
     Path(name): Path<String>,
     options: SpendOptions,
@@ -46,7 +48,7 @@ pub(crate) async fn flush(
             .trial_batch(None, explorer, wallet.funding());
         return preview_batch(&state, &wallet, batch).await.map(Json);
     }
-    pay_batch(&state, &wallet, Selection::Queued, key)
+    pay_batch(&state, &wallet, Selection::Queued, &caller, key)
         .await
         .map(Json)
 }

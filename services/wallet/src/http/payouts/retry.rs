@@ -1,8 +1,9 @@
 //! `POST /v1/wallets/{name}/payouts/{payout}/retry`.
 
-use axum::extract::State;
+use axum::{Extension, extract::State};
 use synod_api::wallet::PayoutBatch;
 use synod_service::{ApiError, Json};
+use synod_wallet_hot::request::Caller;
 
 use super::path::PayoutPath;
 use crate::{
@@ -35,6 +36,7 @@ use crate::{
 )]
 pub(crate) async fn retry(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     key: Key,
     PayoutPath { name, id }: PayoutPath,
     options: SpendOptions,
@@ -50,7 +52,7 @@ pub(crate) async fn retry(
             .await
             .map(Json);
     }
-    pay_batch(&state, &wallet, Selection::Retry(id), key)
+    pay_batch(&state, &wallet, Selection::Retry(id), &caller, key)
         .await
         .map(Json)
 }

@@ -1,11 +1,13 @@
 //! `POST /v1/wallets/{name}/psbts`.
 
 use axum::{
+    Extension,
     extract::State,
     response::{IntoResponse, Response},
 };
 use synod_api::wallet::{PaymentRequest, PsbtBody};
 use synod_service::{ApiError, Path};
+use synod_wallet_hot::request::Caller;
 use utoipa::{
     PartialSchema, ToSchema,
     openapi::{RefOr, Schema},
@@ -64,12 +66,13 @@ impl ToSchema for CreatePsbt {
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     key: Key,
     Path(name): Path<String>,
     SpendBody(CreatePsbt(body), is_dry_run): SpendBody<CreatePsbt>,
 ) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
-    let request = stored_request(&body, key.as_ref().map(|key| key.id.clone()))?;
+    let request = stored_request(&body, key.as_ref().map(|key| key.id.clone()))?.by(&caller);
     wallet.refresh(explorer).await?;
     let mut order = terms(&body, &wallet, explorer)
         .await?

@@ -1,6 +1,7 @@
 //! `POST /v1/wallets/{name}/stamps`.
 
 use axum::{
+    Extension,
     extract::State,
     http::HeaderMap,
     response::{IntoResponse, Response},
@@ -18,7 +19,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     hot::Order,
-    request::{Purpose, Request},
+    request::{Caller, Purpose, Request},
 };
 
 use super::parse_digest;
@@ -54,6 +55,7 @@ use crate::{
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<CreateStamp>,
@@ -66,6 +68,7 @@ pub(crate) async fn create(
     }
     .map_err(ApiError::internal)?;
     let request = Request::new(key, Purpose::Stamp(format!("stamp {}", batch.root())))
+        .by(&caller)
         .with_fee_rate(given_fee_rate(body.fee_rate_sat_vb)?);
     let spend = Spend::new(&state, &wallet, request);
     // Nothing is awaited after the payment, where a timeout would lose the receipts.

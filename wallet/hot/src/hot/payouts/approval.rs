@@ -6,7 +6,7 @@ use super::{PayoutError, Payouts};
 use crate::{
     explorer::Explorer,
     hot::HotError,
-    request::{Instruction, TOKEN},
+    request::{Caller, Instruction},
 };
 
 /// # Errors
@@ -18,18 +18,19 @@ impl Payouts<'_> {
         self,
         id: i64,
         approved: bool,
+        caller: &Caller,
         explorer: &Explorer,
     ) -> Result<Payout, HotError> {
         let mut decision = PayoutDecision::default();
         (decision.approved, decision.decided_at) = (approved, self.hot.now());
-        decision.decided_by = TOKEN.try_with(|it| it.name.clone()).ok();
+        decision.decided_by = caller.token();
         self.hot.store.decide(id, &decision).await?;
         let row = self.row(id).await?;
         let is_ending = row.request.instruction == Instruction::Cancel
             || row.decision.is_some_and(|it| !it.approved);
         match (approved, is_ending) {
             (true, false) if row.hold.is_none() => self.find(id, Some(explorer)).await,
-            (false, true) => self.cancel(id, Some(explorer)).await,
+            (false, true) => self.cancel(id, caller, Some(explorer)).await,
             _ => Err(PayoutError::NotHeld(id).into()),
         }
     }

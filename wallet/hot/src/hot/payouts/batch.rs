@@ -20,7 +20,7 @@ use crate::{
         HotError, Order, Payouts,
         attempts::{Attempt, current},
     },
-    request::{BatchRequest, Purpose, lost_spend::match_payout, state::State},
+    request::{BatchRequest, Caller, Purpose, lost_spend::match_payout, state::State},
     store::{NewPayout, PayoutRow},
 };
 
@@ -103,7 +103,8 @@ impl<'w> Payouts<'w> {
             let mut terms = self.batch_terms(Some(explorer), settings, funding).await?;
             let payouts = if let Some(payout) = payout {
                 check_payout(&payout)?;
-                vec![PayoutRow::new(payout, 0)]
+                // A dry run shows the transaction, which does not depend on limits.
+                vec![PayoutRow::new(payout, &Caller::Operator, 0)]
             } else {
                 let _turn = self.hot.turn().await?;
                 let mut selector = Selector::new(self.hot, terms, settings.batch_size).await?;

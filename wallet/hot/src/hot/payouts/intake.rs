@@ -7,6 +7,7 @@ use tokio::sync::{Mutex, oneshot};
 use super::{MAX_METADATA_BYTES, PayoutError};
 use crate::{
     hot::{HotError, Payouts},
+    request::Caller,
     store::{Admission, NewPayout, PayoutRow},
 };
 
@@ -23,9 +24,9 @@ impl Payouts<'_> {
     ///
     /// # Errors
     /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
-    pub async fn enqueue(self, payout: NewPayout) -> Result<Payout, HotError> {
+    pub async fn enqueue(self, payout: NewPayout, caller: &Caller) -> Result<Payout, HotError> {
         check_payout(&payout)?;
-        let payout = PayoutRow::new(payout, self.hot.now());
+        let payout = PayoutRow::new(payout, caller, self.hot.now());
         let intake = &self.shared.intake;
         let (sender, mut receiver) = oneshot::channel();
         intake.waiting.lock().await.push((payout, sender));
