@@ -61,7 +61,7 @@ use synod_wallet_core::{
 use tokio::sync::Mutex;
 
 use self::loading::{Extent, load};
-use self::locks::{LockedWallet, State, Turn, lock_file};
+use self::locks::{LockedWallet, State, Turn, View, lock_file};
 pub(crate) use self::records::RecordOrder;
 pub use self::{
     accounts::{AccountIndex, Accounts},
@@ -70,6 +70,7 @@ pub use self::{
     consolidation::ConsolidationRun,
     delivery::Deliveries,
     labels::Labels,
+    locks::RecentWallet,
     networks::NetworkSource,
     observer::Interest,
     order::{DRAFT_HOLD_SECONDS, Order, Prepared, Preview, Ready},
@@ -291,7 +292,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn addresses(&self) -> Result<Vec<IndexedAddress>, HotError> {
-        Ok(self.lock_recent().await?.state.wallet.addresses())
+        Ok(self.lock_recent().await?.wallet().addresses())
     }
 
     /// Returns the balance.
@@ -299,7 +300,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn balance(&self) -> Result<Balance, HotError> {
-        Ok(self.lock_recent().await?.state.wallet.balance())
+        Ok(self.lock_recent().await?.wallet().balance())
     }
 
     /// Returns the balance that the next spend would find. During a broadcast the change is held, which may be all funds.
@@ -325,7 +326,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn height(&self) -> Result<u32, HotError> {
-        Ok(self.lock_recent().await?.state.wallet.height())
+        Ok(self.lock_recent().await?.wallet().height())
     }
 
     /// Lists payments older than `before`, newest first.
@@ -346,7 +347,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn restore(&self, psbt: &mut Psbt) -> Result<(), HotError> {
         let locked = self.lock().await?;
-        locked.state.wallet.restore(psbt);
+        locked.wallet().restore(psbt);
         Ok(())
     }
 
@@ -390,7 +391,7 @@ impl HotWallet {
         self.store.close_with_main().await;
     }
 
-    async fn save(&self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
+    async fn save(&self, locked: &mut LockedWallet<'_, impl View>) -> Result<(), HotError> {
         let revision = match self.take_changes(locked).await? {
             Some(changes) => Some(self.store.save(Some(&changes)).await?),
             None => None,
@@ -404,9 +405,9 @@ impl HotWallet {
     /// Correctness: the replacements are stored first, because they would not be detected again after the changes.
     async fn take_changes(
         &self,
-        locked: &mut LockedWallet<'_>,
+        locked: &mut LockedWallet<'_, impl View>,
     ) -> Result<Option<ChangeSet>, HotError> {
-        let conflicts = locked.edit().take_conflicts();
+        let (changes, conflicts) = locked.take_changes();
         if !conflicts.replaced.is_empty() {
             let revision = self.store.record_conflicts(&conflicts).await?;
             locked.committed(Some(revision));
@@ -414,6 +415,8 @@ impl HotWallet {
         for txid in conflicts.orphaned {
             tracing::warn!(wallet = self.name, %txid, "payment lost with a replaced transaction");
         }
-        Ok(locked.edit().take_changes())
+        // The changes themselves are yet to be committed.
+        locked.edit();
+        Ok(changes)
     }
 }

@@ -140,7 +140,10 @@ impl<'a> Writing<'a> {
                     .await;
                 if matches!(sent, Err(HotError::Build(_) | HotError::Held(..)))
                     && wallet
-                        .read_recent(|state| self.order.is_outdated(state))
+                        .read_recent(|state| {
+                            self.order
+                                .is_outdated(|store, since| state.has_changed_writers(store, since))
+                        })
                         .await
                         .map_err(failure)?
                 {

@@ -12,7 +12,7 @@ use synod_wallet_core::{
 
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet, STOP_GAP, SyncScope, stake_sat},
+    hot::{HotError, HotWallet, RecentWallet, STOP_GAP, SyncScope, stake_sat},
 };
 
 /// How far a search looks.
@@ -232,7 +232,7 @@ async fn look(
 const OTHERS_GAP: usize = 20;
 
 /// Reports when the last addresses that were given out are so many without a payment that they may not be found again.
-pub fn gap_warning(wallet: &Wallet) -> Option<String> {
+pub fn gap_warning(wallet: &RecentWallet) -> Option<String> {
     let unused = wallet.address_gap();
     (unused > OTHERS_GAP).then(|| {
         format!(

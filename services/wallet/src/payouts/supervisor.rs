@@ -9,12 +9,9 @@ use std::{
 use prometheus_client::metrics::gauge::Gauge;
 use synod_api::wallet::{PayoutQueue, PayoutSettings};
 use synod_service::{ApiError, Metrics};
-use synod_wallet_core::{
-    bitcoin::{BlockHash, FeeRate, Txid},
-    wallet::Wallet,
-};
+use synod_wallet_core::bitcoin::{BlockHash, FeeRate, Txid};
 use synod_wallet_hot::{
-    hot::{Amendment, Remedy, Rescue},
+    hot::{Amendment, RecentWallet, Remedy, Rescue},
     request::Caller,
     responses::count,
     store::Work,
@@ -163,7 +160,7 @@ impl Tried {
         let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
         wallet.accounts(explorer).await?;
         let rescue = Rescue::new(hot, explorer, settings).await.map_err(of_hot)?;
-        let tip = hot.read_recent(Wallet::tip).await.map_err(of_hot)?;
+        let tip = hot.read_recent(RecentWallet::tip).await.map_err(of_hot)?;
         let conditions = Some((tip.hash, rescue.fee_rate()));
         if self.conditions != conditions {
             *self = Self {

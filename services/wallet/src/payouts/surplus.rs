@@ -1,10 +1,8 @@
 //! Moving a wallet's surplus to a watch-only wallet.
 
 use synod_service::ApiError;
-use synod_wallet_core::{
-    bitcoin::{Address, BlockHash, FeeRate},
-    wallet::Wallet,
-};
+use synod_wallet_core::bitcoin::{Address, BlockHash, FeeRate};
+use synod_wallet_hot::hot::RecentWallet;
 
 use crate::{
     AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot, problems::SurplusProblem,
@@ -51,7 +49,7 @@ impl Sweeper {
     async fn sweep(&mut self, state: &AppState, wallet: &OpenWallet) -> Result<(), ApiError> {
         let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
         wallet.refresh(explorer).await?;
-        let tip = hot.read_recent(Wallet::tip).await.map_err(of_hot)?;
+        let tip = hot.read_recent(RecentWallet::tip).await.map_err(of_hot)?;
         for _ in 0..MAX_TRANSACTIONS {
             let Some((sweep, surplus)) = hot.payouts().surplus(explorer).await.map_err(of_hot)?
             else {

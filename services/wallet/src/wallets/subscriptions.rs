@@ -7,10 +7,10 @@ use std::{
 
 use serde_json::json;
 use synod_service::ApiError;
-use synod_wallet_core::wallet::{Location, Observation, Wallet};
+use synod_wallet_core::wallet::{Location, Observation};
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::Interest,
+    hot::{Interest, RecentWallet},
     store::{Reported, StoredResponse, Webhook},
 };
 use synod_webhooks::{Batch, MAX_PENDING, NewMessage, not_found};
@@ -174,7 +174,11 @@ impl OpenWallet {
     /// After a revert to a snapshot, queues `network.reverted` and what was pending, after the numbers that were used.
     pub(super) async fn announce_revert(&self) -> Result<(), ApiError> {
         let (store, used) = (self.hot.webhooks(), self.webhooks.sequences.to_map());
-        let tip = self.hot.read_recent(Wallet::tip).await.map_err(of_hot)?;
+        let tip = self
+            .hot
+            .read_recent(RecentWallet::tip)
+            .await
+            .map_err(of_hot)?;
         let data = json!({ "wallet": self.hot.name(), "block_height": tip.height, "block_hash": tip.hash.to_string() });
         for mut webhook in store.list().await.map_err(store_error)? {
             let count = u32::try_from(webhook.pending()).map_err(ApiError::internal)?;

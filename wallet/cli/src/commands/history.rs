@@ -18,11 +18,11 @@ use synod_wallet_core::{
     bitcoin::Txid,
     dates::utc,
     text::counted,
-    wallet::{HistoryEntry, TransactionState, Wallet},
+    wallet::{HistoryEntry, TransactionState},
 };
 use synod_wallet_hot::{
     history::{Order, Selection, csv, parse_date, statement},
-    hot::{HotError, HotWallet, Labels},
+    hot::{HotError, HotWallet, Labels, RecentWallet},
     responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{
@@ -140,7 +140,7 @@ struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    fn by_recipient(&self, wallet: &Wallet, as_csv: bool) -> String {
+    fn by_recipient(&self, wallet: &RecentWallet, as_csv: bool) -> String {
         let rows = self.entries.iter().filter_map(|entry| {
             Some(statement::rows(
                 wallet,

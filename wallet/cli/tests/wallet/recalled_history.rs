@@ -133,7 +133,7 @@ async fn recalled_transactions_leave_memory_again() {
         );
         assert_eq!(
             wallet
-                .read_recent(|it| it.is_canonical(paid.txid))
+                .read_recent(|it| it.is_loaded(paid.txid))
                 .await
                 .unwrap(),
             is_in_memory

@@ -12,14 +12,14 @@ use synod_wallet_core::{
     },
     psbt::Overrides,
     stake::{Delegate, StakeKind, StakeProgram},
-    wallet::{ChainChange, Funding, Recipient, Wallet},
+    wallet::{ChainChange, Funding, Recipient},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
     history::{Order, Selection, csv},
     hot::{
         AccountIndex, Accounts, AmendRequest, Amendment, HotWallet, PageRange, PayRequest,
-        PaymentFilter, SyncScope,
+        PaymentFilter, RecentWallet, SyncScope,
     },
     store::{AccountFilter, Store},
 };
@@ -64,7 +64,7 @@ pub(crate) fn settle(mock: &MockExplorer, address: &Address) {
 
 pub(crate) async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
     wallet
-        .read_recent(Wallet::checkpoint_height)
+        .read_recent(RecentWallet::checkpoint_height)
         .await
         .expect("loaded")
 }
@@ -290,7 +290,7 @@ async fn the_change_feed_reorganizes_below_the_checkpoint() {
     settle(&test.mock, &own(1));
     test.sync().await;
     assert_eq!(checkpoint(&test.wallet).await, Some(2));
-    let previous_tip = test.wallet.read_recent(Wallet::tip).await.unwrap();
+    let previous_tip = test.wallet.read_recent(RecentWallet::tip).await.unwrap();
     let change = ChainChange {
         previous_tip,
         tip: BlockId {
@@ -341,12 +341,11 @@ async fn a_settled_request_is_not_paid_again() {
     settle(&test.mock, &own(1));
     test.sync().await;
     let wallet = open(test.directory.path()).await;
-    assert_eq!(
-        wallet
-            .read_recent(|it| it.transaction(first.txid))
+    assert!(
+        !wallet
+            .read_recent(|it| it.is_loaded(first.txid))
             .await
-            .unwrap(),
-        None
+            .unwrap()
     );
     let again = wallet.pay(&keys(1), explorer, &payment).await.unwrap();
     assert_eq!(

@@ -27,6 +27,14 @@ impl Wallet {
         spent.count() + index.txouts_in_tx(txid).count()
     }
 
+    /// As [`Self::location`], as others see it: a transaction that waits to be sent again is gone.
+    pub fn network_location(&self, txid: Txid) -> Option<Location> {
+        Some(match self.location(txid)? {
+            Location::Unsent if self.was_accepted(txid) => Location::Gone,
+            location => location,
+        })
+    }
+
     /// Returns the outputs of a transaction that are deposits.
     pub fn deposits(&self, txid: Txid) -> impl Iterator<Item = OutPoint> {
         let outputs = self.graph.index.txouts_in_tx(txid);

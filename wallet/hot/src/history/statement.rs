@@ -1,10 +1,9 @@
 //! The history with one row per recipient. The amounts less the fees add up to the change of the balance.
 
 use synod_api::wallet::{PaymentDirection, WalletPayment};
-use synod_wallet_core::{
-    payment_text::parse_address,
-    wallet::{HistoryEntry, Wallet},
-};
+use synod_wallet_core::{payment_text::parse_address, wallet::HistoryEntry};
+
+use crate::hot::RecentWallet;
 
 /// A deposit, or one recipient of a withdrawal.
 #[derive(Debug, Clone)]
@@ -26,7 +25,7 @@ pub struct StatementRow<'a> {
 
 /// Splits a transaction into rows. A payment to the wallet's own address is both a withdrawal and a deposit.
 pub fn rows<'a>(
-    wallet: &Wallet,
+    wallet: &RecentWallet,
     entry: &'a HistoryEntry,
     payment: &'a WalletPayment,
 ) -> Vec<StatementRow<'a>> {

@@ -11,8 +11,8 @@ use synod_api::wallet::{
 };
 use synod_wallet_core::{
     NETWORK,
-    bitcoin::{Address, OutPoint, Txid},
-    wallet::{Location, Wallet},
+    bitcoin::{Address, OutPoint},
+    wallet::Location,
 };
 
 pub use self::index::AccountIndex;
@@ -110,13 +110,13 @@ impl<'a> Accounts<'a> {
             let output = wallet.deposit(outpoint)?;
             let mut deposit = Deposit::default();
             deposit.id = outpoint.to_string();
-            deposit.state = self.stage(wallet, outpoint.txid)?;
+            deposit.state = self.stage(wallet.height(), wallet.network_location(outpoint.txid)?)?;
             deposit.address = Address::from_script(&output.script_pubkey, NETWORK)
                 .ok()?
                 .to_string();
             deposit.amount_sat = amount(output.value.to_sat()).ok()?;
             if let Location::Block(height) = wallet.location(outpoint.txid)? {
-                deposit.confirmations = confirmations(wallet, height);
+                deposit.confirmations = confirmations(wallet.height(), height);
                 deposit.is_final = Some(height) <= self.final_height;
             }
             deposit.immature = wallet.is_immature(outpoint);
@@ -129,7 +129,7 @@ impl<'a> Accounts<'a> {
         deposit.payment_id = Some(txid_hex(outpoint.txid));
         if !progress.conflicts.is_empty() {
             let locked = self.hot.lock_about(&txids).await?;
-            let wallet = &locked.state.wallet;
+            let wallet = locked.wallet();
             let first = self.hot.payment_id(wallet, outpoint.txid).await?;
             deposit.payment_id = Some(txid_hex(first));
             deposit.first_seen_at = wallet
@@ -142,17 +142,10 @@ impl<'a> Accounts<'a> {
     }
 
     /// Returns the state that deposits in a transaction have; `None` if it has not reached the network.
-    fn stage(self, wallet: &Wallet, txid: Txid) -> Option<DepositState> {
-        match wallet.location(txid)? {
-            Location::Unsent if wallet.was_accepted(txid) => Some(DepositState::Dropped),
-            location => self.stage_at(wallet, location),
-        }
-    }
-
-    fn stage_at(self, wallet: &Wallet, location: Location) -> Option<DepositState> {
+    fn stage(self, tip: u32, location: Location) -> Option<DepositState> {
         let is_settled = |height| {
             Some(height) <= self.final_height
-                || confirmations(wallet, height) >= CONFLICT_CONFIRMATIONS
+                || confirmations(tip, height) >= CONFLICT_CONFIRMATIONS
         };
         Some(match location {
             Location::Block(height) if is_settled(height) => DepositState::Settled,
@@ -168,6 +161,6 @@ impl<'a> Accounts<'a> {
     }
 }
 
-fn confirmations(wallet: &Wallet, height: u32) -> u32 {
-    wallet.height().saturating_sub(height) + 1
+fn confirmations(tip: u32, height: u32) -> u32 {
+    tip.saturating_sub(height) + 1
 }

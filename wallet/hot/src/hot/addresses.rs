@@ -1,12 +1,8 @@
 //! Hands out receiving addresses, skipping those that may have been handed out before.
 
-use synod_wallet_core::{
-    bdk_wallet::KeychainKind,
-    labels::LabelKind,
-    wallet::{IndexedAddress, Wallet},
-};
+use synod_wallet_core::{bdk_wallet::KeychainKind, labels::LabelKind, wallet::IndexedAddress};
 
-use super::{HotError, HotWallet, LockedWallet, PayoutError};
+use super::{HotError, HotWallet, LockedWallet, PayoutError, RecentWallet};
 
 /// How many addresses past the revealed ones are searched for labels; an import accepts as many.
 const LABEL_SEARCH: u32 = 1000;
@@ -28,7 +24,7 @@ impl HotWallet {
     /// Reveals such an address without saving it.
     pub(super) async fn reveal_address(
         &self,
-        locked: &mut LockedWallet<'_>,
+        locked: &mut LockedWallet<'_, RecentWallet>,
     ) -> Result<IndexedAddress, HotError> {
         if self.store.restore().await?.lacks_addresses {
             return Err(PayoutError::AddressesRestored.into());
@@ -69,7 +65,7 @@ impl HotWallet {
     /// # Errors
     /// When the index is too far ahead, or the database fails.
     pub async fn resume_addresses(&self, index: u32) -> Result<(), HotError> {
-        let limit = self.read_recent(Wallet::revealed).await?.external + MAX_SKIPPED;
+        let limit = self.read_recent(RecentWallet::revealed).await?.external + MAX_SKIPPED;
         if index > limit {
             return Err(PayoutError::AddressIndex(limit).into());
         }
@@ -83,7 +79,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn skip_addresses(&self, count: u32) -> Result<(), HotError> {
         let mut locked = self.lock_recent().await?;
-        for _ in locked.state.wallet.revealed().external..count {
+        for _ in locked.wallet().revealed().external..count {
             locked.edit().new_address();
         }
         self.save(&mut locked).await
@@ -99,7 +95,7 @@ impl HotWallet {
         for revealed in self.addresses().await? {
             labels.remove(&revealed.address.to_string());
         }
-        let next = self.read_recent(Wallet::revealed).await?.external;
+        let next = self.read_recent(RecentWallet::revealed).await?.external;
         let mut count = next;
         for index in next..next.saturating_add(LABEL_SEARCH) {
             if labels.is_empty() {

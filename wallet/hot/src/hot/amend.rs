@@ -201,7 +201,7 @@ impl HotWallet {
                 return Err(BuildError::Other(message).into());
             }
         }
-        self.lock().await?.state.wallet.add_foreign_costs(&package);
+        self.lock().await?.in_memory().add_foreign_costs(&package);
         Ok(package)
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::Txid,
-    wallet::{ChainSize, Funding, Wallet},
+    wallet::{ChainSize, Funding},
 };
 
-use super::{HotError, HotWallet};
+use super::{HotError, HotWallet, RecentWallet};
 use crate::explorer::Explorer;
 
 /// Most unconfirmed transactions whose ancestors are fetched for one payment; the fees of the others stay unknown.
@@ -39,11 +39,11 @@ impl HotWallet {
                 return Ok(());
             }
             if with_incoming {
-                txids.extend(self.read_recent(Wallet::incoming_parents).await?);
+                txids.extend(self.read_recent(RecentWallet::incoming_parents).await?);
             }
             let mut seen = BTreeSet::new();
             self.read_recent(|wallet| {
-                txids.retain(|txid| !wallet.is_in_block(*txid) && seen.insert(*txid));
+                txids.retain(|txid| wallet.may_be_unconfirmed(*txid) && seen.insert(*txid));
             })
             .await?;
             for txid in txids.into_iter().take(MAX_PARENTS) {

@@ -172,7 +172,7 @@ impl HotWallet {
             .sync_scripts(explorer, SyncScope::Incremental)
             .await?;
         let locked = self.lock().await?;
-        match self.find_earlier(&locked.state.wallet, request).await {
+        match self.find_earlier(locked.wallet(), request).await {
             Ok(RequestOutcome::Paid(paid)) => Ok(Some(*paid)),
             Ok(RequestOutcome::Unpaid(_)) | Err(HotError::RequestFailed(_)) => Ok(None),
             Err(error) => Err(error),
@@ -185,7 +185,7 @@ impl HotWallet {
         transaction: &Transaction,
     ) -> Result<Option<Paid>, HotError> {
         let locked = self.lock().await?;
-        let (wallet, txid) = (&locked.state.wallet, transaction.compute_txid());
+        let (wallet, txid) = (locked.wallet(), transaction.compute_txid());
         let signed = wallet
             .transaction(txid)
             .unwrap_or_else(|| transaction.clone());

@@ -59,7 +59,7 @@ impl HotWallet {
         if !matches!(error.code(), "insufficient-funds" | "nothing-to-spend") {
             return Ok(error.into());
         }
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let balance = wallet.balance();
         // The record marker counts as frozen too, but cannot be unfrozen.
         let has_frozen = self
@@ -92,7 +92,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn coins(&self) -> Result<Vec<HeldCoin>, HotError> {
         let locked = self.lock_recent().await?;
-        let coins = locked.state.wallet.coins();
+        let coins = locked.wallet().coins();
         let reserved = self.store.reserved().await?;
         let reserved: BTreeMap<OutPoint, i64> = reserved.into_iter().collect();
         let unsent = self.store.payments_in(PaymentState::Signed).await?;
@@ -116,7 +116,7 @@ impl HotWallet {
         }
         let mut locked = self.lock_recent().await?;
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         // A frozen coin that was spent since can still be freed.
         let is_known = |coin: &OutPoint| wallet.has_coin(*coin) || known.contains(coin);
         if let Some(unknown) = coins.iter().find(|coin| !is_known(coin)) {

@@ -19,7 +19,7 @@ impl HotWallet {
         contract: &Contract,
         branch: &Branch,
     ) -> Result<(), HotError> {
-        self.lock().await?.state.wallet.describe_own_outputs(psbt)?;
+        self.lock().await?.wallet().describe_own_outputs(psbt)?;
         let txid = psbt.unsigned_tx.compute_txid();
         Ok(self
             .store

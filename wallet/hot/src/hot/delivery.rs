@@ -11,7 +11,7 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Paid, Turn, tracking::ConfirmedAt};
+use super::{HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, tracking::ConfirmedAt};
 use crate::{
     explorer::{Explorer, ExplorerError},
     store::Settlement,
@@ -127,8 +127,8 @@ impl Deliveries<'_> {
     pub async fn record_broadcast(self, transaction: &Transaction) {
         let txid = transaction.compute_txid();
         let stored = async {
-            let mut locked = self.hot.lock_recent().await?;
-            let wallet = &locked.state.wallet;
+            let mut locked = self.hot.lock_about(&[txid]).await?;
+            let wallet = locked.wallet();
             if wallet.transaction(txid).is_some() || wallet.obstacle(transaction).is_some() {
                 return Ok::<(), HotError>(());
             }
@@ -174,7 +174,7 @@ impl Deliveries<'_> {
         _turn: &Turn<'_>,
         explorer: &Explorer,
     ) -> Result<(), HotError> {
-        for transaction in self.hot.read_recent(Wallet::undelivered).await? {
+        for transaction in self.hot.read_recent(RecentWallet::undelivered).await? {
             let txid = transaction.compute_txid();
             // An earlier step may have replaced it, or failed it with its parent.
             if self
@@ -208,6 +208,7 @@ impl Deliveries<'_> {
         submission: Submission,
     ) -> BoxFuture<'a, Result<Delivery, HotError>> {
         Box::pin(async move {
+            let txid = transaction.compute_txid();
             let obstructed = match submission {
                 Submission::First {
                     is_unobstructed: true,
@@ -218,7 +219,7 @@ impl Deliveries<'_> {
             let delivery = match obstructed {
                 Some(delivery) => delivery,
                 None if !is_first && self.is_late_claim(explorer, transaction).await? => {
-                    let mut locked = self.hot.lock_recent().await?;
+                    let mut locked = self.hot.lock_undelivered(txid).await?;
                     self.settle(&mut locked, transaction, Settlement::Late)
                         .await?;
                     Delivery::Failed(String::new())
@@ -230,12 +231,10 @@ impl Deliveries<'_> {
                 Delivery::Waiting(parent) => waits_for(*parent),
                 Delivery::Accepted | Delivery::Failed(_) => return Ok(delivery),
             };
-            let txid = transaction.compute_txid();
             self.hot
                 .lock_recent()
                 .await?
-                .state
-                .wallet
+                .in_memory()
                 .set_refusal(txid, &reason);
             self.hot.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
@@ -248,8 +247,9 @@ impl Deliveries<'_> {
         explorer: &Explorer,
         transaction: &Transaction,
     ) -> Result<Option<Delivery>, HotError> {
-        let mut locked = self.hot.lock_recent().await?;
-        let wallet = &locked.state.wallet;
+        let txid = transaction.compute_txid();
+        let mut locked = self.hot.lock_undelivered(txid).await?;
+        let wallet = locked.wallet();
         let parent = undelivered_parent(wallet, transaction);
         let ancestor = match wallet.obstacle(transaction) {
             None => return Ok(parent.map(Delivery::Waiting)),
@@ -270,7 +270,7 @@ impl Deliveries<'_> {
         Ok(Some(match parent {
             Some(parent) => Delivery::Waiting(parent),
             None if self.foreign_conflict(explorer, &ancestor).await?.is_some() => {
-                self.exclude(self.hot.lock_recent().await?, transaction, None)
+                self.exclude(self.hot.lock_undelivered(txid).await?, transaction, None)
                     .await?
             }
             None => Delivery::Deferred(waits_for(ancestor.compute_txid())),
@@ -283,11 +283,12 @@ impl Deliveries<'_> {
         transaction: &Transaction,
         is_first: bool,
     ) -> Result<Delivery, HotError> {
+        let txid = transaction.compute_txid();
         let reason = match explorer.deliver(transaction, pending()).await {
             Ok(()) => {
                 let stored = async {
                     self.settle(
-                        &mut self.hot.lock_recent().await?,
+                        &mut self.hot.lock_undelivered(txid).await?,
                         transaction,
                         Settlement::Accepted,
                     )
@@ -308,16 +309,12 @@ impl Deliveries<'_> {
             && !shows_lag(
                 &reason,
                 transaction,
-                self.hot.read_recent(Wallet::height).await?,
+                self.hot.read_recent(RecentWallet::height).await?,
             )
-            && !self
-                .hot
-                .payouts()
-                .is_batch(transaction.compute_txid())
-                .await?
+            && !self.hot.payouts().is_batch(txid).await?
         {
             self.settle(
-                &mut self.hot.lock_recent().await?,
+                &mut self.hot.lock_undelivered(txid).await?,
                 transaction,
                 Settlement::Rejected(&reason),
             )
@@ -326,8 +323,12 @@ impl Deliveries<'_> {
         }
         match self.foreign_conflict(explorer, transaction).await? {
             Some(winner) => {
-                self.exclude(self.hot.lock_recent().await?, transaction, Some(winner))
-                    .await
+                self.exclude(
+                    self.hot.lock_undelivered(txid).await?,
+                    transaction,
+                    Some(winner),
+                )
+                .await
             }
             None => Ok(Delivery::Deferred(reason)),
         }
@@ -357,7 +358,7 @@ impl Deliveries<'_> {
         transaction: &Transaction,
         winner: Option<Txid>,
     ) -> Result<Delivery, HotError> {
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let is_attempt = |winner| {
             wallet.conflicts(transaction).contains(&winner) && wallet.pays_same(transaction, winner)
         };
@@ -421,7 +422,7 @@ impl Deliveries<'_> {
         transaction: &Transaction,
     ) -> Result<(), HotError> {
         let txid = transaction.compute_txid();
-        if locked.state.wallet.is_unsent(txid) {
+        if locked.wallet().is_unsent(txid) {
             return Ok(());
         }
         locked.edit().mark_evicted(txid, self.hot.now());
@@ -433,7 +434,7 @@ impl Deliveries<'_> {
             .requeue(
                 transaction,
                 changes.as_ref(),
-                !locked.state.wallet.spends_own_coins(transaction),
+                !locked.wallet().spends_own_coins(transaction),
             )
             .await?;
         locked.committed(Some(revision));
@@ -445,8 +446,8 @@ impl Deliveries<'_> {
         let _turn = self.hot.turn().await?;
         self.hot.store.forget_chain().await?;
         let mut locked = self.hot.lock().await?;
-        for transaction in locked.state.wallet.undelivered() {
-            let wallet = &locked.state.wallet;
+        for transaction in locked.wallet().undelivered() {
+            let wallet = locked.wallet();
             if wallet.is_undelivered(transaction.compute_txid())
                 && (wallet.obstacle(&transaction).is_some()
                     || !wallet.spends_own_coins(&transaction))
@@ -486,7 +487,7 @@ impl Deliveries<'_> {
             None => false,
         };
         let mut locked = self.hot.lock().await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         if !was_unsent && (is_known || !wallet.is_unconfirmed(txid)) {
             return Err(not_found());
         }

@@ -13,7 +13,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn funds(&self, transaction: &Transaction) -> Result<bool, HotError> {
-        Ok(self.lock().await?.state.wallet.funds(transaction))
+        Ok(self.lock().await?.wallet().funds(transaction))
     }
 
     /// Signs a transaction that spends the same coins to a script, by default to a new address of the wallet. It is
@@ -30,7 +30,7 @@ impl HotWallet {
             None => self.new_address().await?.address.script_pubkey(),
         };
         let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let context = Context {
             descriptors: Some(&self.descriptors),
             signed: &[],

@@ -25,7 +25,7 @@ impl HotWallet {
     ) -> Result<Option<Txid>, HotError> {
         let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
         let locked = self.lock_about(&txids).await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         for attempt in attempts
             .iter()
             .filter(|it| it.facts.was_accepted || !it.facts.is_rejected)

@@ -21,7 +21,7 @@ impl HotWallet {
         limit: usize,
     ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
         let locked = self.lock_recent().await?;
-        let (wallet, now) = (&locked.state.wallet, self.now());
+        let (wallet, now) = (locked.wallet(), self.now());
         let (settled, settled_count) = match wallet.checkpoint_height() {
             Some(_) => {
                 Summaries(&self.store)
@@ -53,7 +53,7 @@ impl HotWallet {
         txids: &[Txid],
     ) -> Result<HashMap<Txid, HistoryEntry>, HotError> {
         let locked = self.lock_recent().await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let mut entries = Vec::from_iter(
             txids
                 .iter()

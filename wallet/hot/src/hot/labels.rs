@@ -126,14 +126,10 @@ impl HotWallet {
         transactions: &[HistoryEntry],
     ) -> Result<Vec<(Txid, String)>, HotError> {
         let locked = self.lock_recent().await?;
-        let (wallet, mut paid, mut settled) = (&locked.state.wallet, Vec::new(), Vec::new());
+        let (wallet, mut paid, mut settled) = (locked.wallet(), Vec::new(), Vec::new());
         for entry in transactions {
-            if wallet.location(entry.txid).is_some() {
-                paid.extend(
-                    wallet
-                        .paid_addresses(entry.txid)
-                        .map(|it| (entry.txid, it.to_string())),
-                );
+            if let Some(addresses) = wallet.paid_addresses(entry.txid) {
+                paid.extend(addresses.map(|it| (entry.txid, it.to_string())));
             } else {
                 settled.push(entry.txid);
             }
@@ -161,7 +157,7 @@ impl HotWallet {
         let kind = LabelKind::of(reference.trim());
         let reference = normal_reference(kind, reference);
         let locked = self.lock().await?;
-        Ok(locked.state.wallet.has_reference(kind, &reference))
+        Ok(locked.wallet().has_reference(kind, &reference))
     }
 
     /// Atomically imports the labels of a file that belong to this wallet, and applies their `spendable` flags.
@@ -269,14 +265,14 @@ impl HotWallet {
         let (mut ours, mut others) = (Vec::new(), Vec::new());
         let locked = self.lock().await?;
         for label in labels {
-            let wallet = &locked.state.wallet;
+            let wallet = locked.wallet();
             if !is_of_another(label) && wallet.has_reference(label.kind, &label.reference) {
                 ours.push(label.clone());
             } else {
                 others.push(label);
             }
         }
-        let derived = locked.state.wallet.revealed().external;
+        let derived = locked.wallet().revealed().external;
         drop(locked);
         if others.iter().any(|label| label.kind == LabelKind::Addr) {
             let mut known = self.addresses_past_gap(derived).await?;

@@ -2,7 +2,7 @@
 
 use synod_wallet_core::{bitcoin::Transaction, descriptors::Descriptors, wallet::Wallet};
 
-use super::{HotError, HotWallet, LockedWallet};
+use super::{HotError, HotWallet, LockedWallet, RecentWallet};
 use crate::store::{PaymentState, Store};
 
 /// How much of the history an operation needs.
@@ -19,8 +19,11 @@ impl HotWallet {
     ///
     /// # Errors
     /// When the database fails.
-    pub async fn read_recent<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
-        Ok(read(&self.lock_recent().await?.state.wallet))
+    pub async fn read_recent<T>(
+        &self,
+        read: impl FnOnce(&RecentWallet) -> T,
+    ) -> Result<T, HotError> {
+        Ok(read(self.lock_recent().await?.wallet()))
     }
 
     /// Discards the checkpoint before a transaction is queued that may be settled, or conflict with one that is.
@@ -29,7 +32,7 @@ impl HotWallet {
         locked: &LockedWallet<'_>,
         transaction: &Transaction,
     ) -> Result<(), HotError> {
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         if locked.checkpoint_height.is_some()
             && (wallet.is_in_block(transaction.compute_txid())
                 || wallet.obstacle(transaction).is_some())

@@ -3,9 +3,12 @@
 //! The *turn* is held from coin selection to the result of the broadcast. The *state lock* is held while the wallet is read or
 //! changed, and never during a request to the explorer. An operation that needs both takes the turn first.
 
+mod recent;
+
 use std::{
     fs::File,
     io,
+    marker::PhantomData,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -13,9 +16,13 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use synod_service::atomic_file::private;
-use synod_wallet_core::{bitcoin::OutPoint, wallet::Wallet};
+use synod_wallet_core::{
+    bitcoin::OutPoint,
+    wallet::{ChangeSet, Conflicts, Wallet},
+};
 use tokio::sync::MutexGuard;
 
+pub use self::recent::RecentWallet;
 use super::{Extent, HotError, HotWallet, load};
 use crate::store::Status;
 
@@ -26,7 +33,7 @@ const KEEP_HISTORY: Duration = Duration::from_secs(600);
 #[derive(Debug)]
 pub(super) struct State {
     /// Changes that must be stored go through [`LockedWallet::edit`].
-    pub(super) wallet: Wallet,
+    wallet: RecentWallet,
     /// The revision of the database that the wallet reflects.
     pub(super) revision: i64,
     /// Set from a change in memory until its commit. If the operation fails, panics or is dropped in between, the next one
@@ -43,7 +50,7 @@ pub(super) struct State {
 impl State {
     pub(super) fn new(wallet: Wallet, revision: i64) -> Self {
         Self {
-            wallet,
+            wallet: RecentWallet(wallet),
             revision,
             is_dirty: false,
             held_revision: None,
@@ -53,9 +60,36 @@ impl State {
     }
 }
 
+/// What a lock shows of the wallet in memory: a [`Wallet`] or a [`RecentWallet`].
+pub(super) trait View: Send + Sync {
+    fn of(state: &State) -> &Self;
+    fn of_mut(state: &mut State) -> &mut Self;
+}
+
+impl View for Wallet {
+    fn of(state: &State) -> &Self {
+        &state.wallet.0
+    }
+
+    fn of_mut(state: &mut State) -> &mut Self {
+        &mut state.wallet.0
+    }
+}
+
+impl View for RecentWallet {
+    fn of(state: &State) -> &Self {
+        &state.wallet
+    }
+
+    fn of_mut(state: &mut State) -> &mut Self {
+        &mut state.wallet
+    }
+}
+
 /// A wallet that no other operation can use meanwhile.
-pub(super) struct LockedWallet<'a> {
+pub(super) struct LockedWallet<'a, V = Wallet> {
     _file: File,
+    view: PhantomData<V>,
     pub(super) state: MutexGuard<'a, State>,
     /// Whether a payment was a draft, unsent or tracked when the lock was taken.
     pub(super) has_open_payments: bool,
@@ -65,11 +99,31 @@ pub(super) struct LockedWallet<'a> {
     pub(super) checkpoint_height: Option<u32>,
 }
 
-impl LockedWallet<'_> {
-    /// Returns the wallet for a change, which is discarded unless [`Self::committed`] follows.
-    pub(super) fn edit(&mut self) -> &mut Wallet {
+impl<V: View> LockedWallet<'_, V> {
+    pub(super) fn wallet(&self) -> &V {
+        V::of(&self.state)
+    }
+
+    pub(super) fn recent(&self) -> &RecentWallet {
+        &self.state.wallet
+    }
+
+    /// Returns the wallet for a change that is not stored.
+    pub(super) fn in_memory(&mut self) -> &mut V {
+        V::of_mut(&mut self.state)
+    }
+
+    /// Takes the changes to be committed, with the payments that they replace.
+    pub(super) fn take_changes(&mut self) -> (Option<ChangeSet>, Conflicts) {
         self.state.is_dirty = true;
-        &mut self.state.wallet
+        let wallet = &mut self.state.wallet.0;
+        (wallet.take_changes(), wallet.take_conflicts())
+    }
+
+    /// Returns the wallet for a change, which is discarded unless [`Self::committed`] follows.
+    pub(super) fn edit(&mut self) -> &mut V {
+        self.state.is_dirty = true;
+        self.in_memory()
     }
 
     /// Returns whether a payment may have to be released, looked up or delivered.
@@ -80,14 +134,14 @@ impl LockedWallet<'_> {
     /// Records that the last commit has reserved coins and released none, so that the others are not read again.
     pub(super) fn reserved(&mut self, coins: &[OutPoint]) {
         if self.state.held_revision == Some(self.state.revision - 1) {
-            self.state.wallet.hold(coins);
+            self.state.wallet.0.hold(coins);
             self.state.held_revision = Some(self.state.revision);
         }
     }
 
     /// Keeps unconfirmed coins from being selected while this lock is held.
     pub(super) fn hold_unconfirmed(&mut self) {
-        self.state.wallet.hold_unconfirmed();
+        self.state.wallet.0.hold_unconfirmed();
         self.state.held_revision = None;
     }
 
@@ -114,14 +168,24 @@ impl HotWallet {
     }
 
     /// Locks the wallet for an operation that needs no settled transactions.
-    pub(super) fn lock_recent(&self) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
-        self.lock_with(Extent::Recent)
+    pub(super) fn lock_recent(
+        &self,
+    ) -> BoxFuture<'_, Result<LockedWallet<'_, RecentWallet>, HotError>> {
+        self.lock_as(Extent::Recent)
     }
 
+    /// Locks the wallet for an operation that checks by itself whether it needs more history: a sync, an order or a recall.
     pub(super) fn lock_with(
         &self,
         needed: Extent,
     ) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
+        self.lock_as(needed)
+    }
+
+    fn lock_as<V: View + 'static>(
+        &self,
+        needed: Extent,
+    ) -> BoxFuture<'_, Result<LockedWallet<'_, V>, HotError>> {
         Box::pin(async move {
             let mut state = self.state.lock().await;
             let file = lock_file(&self.lock_path).await?;
@@ -147,9 +211,9 @@ impl HotWallet {
                 || base != state.wallet.checkpoint_height()
             {
                 let mut wallet = load(&self.store, &self.descriptors, extent).await?;
-                wallet.inherit_mempool(&state.wallet);
-                wallet.inherit_foreign_costs(&state.wallet);
-                wallet.inherit_used_change(&state.wallet);
+                wallet.inherit_mempool(&state.wallet.0);
+                wallet.inherit_foreign_costs(&state.wallet.0);
+                wallet.inherit_used_change(&state.wallet.0);
                 *state = State::new(wallet, revision);
             }
             state.history_used_at = used_at;
@@ -161,12 +225,14 @@ impl HotWallet {
                 };
                 state
                     .wallet
+                    .0
                     .set_held(reserved.into_iter().map(|(coin, _)| coin));
                 state.held_revision = Some(revision);
             }
             Ok(LockedWallet {
                 _file: file,
                 state,
+                view: PhantomData,
                 has_open_payments,
                 has_expired_draft,
                 checkpoint_height,

@@ -33,7 +33,7 @@ impl HotWallet {
         let mut locked = self.lock_recent().await?;
         let (mut settled, mut end) = (Vec::new(), 0);
         if locked.checkpoint_height.is_some() {
-            let (summaries, wallet) = (Summaries(&self.store), &locked.state.wallet);
+            let (summaries, wallet) = (Summaries(&self.store), locked.wallet());
             end = summaries.end().await?;
             if let Some(cursor) = interest.settled_after.filter(|cursor| *cursor < end) {
                 settled = summaries.after(cursor).await?;
@@ -41,13 +41,13 @@ impl HotWallet {
             settled.extend(match &interest.watched {
                 Some(watched) => {
                     let mut missing = Vec::from_iter(watched.iter().copied());
-                    missing.retain(|txid| wallet.location(*txid).is_none());
+                    missing.retain(|txid| !wallet.is_loaded(*txid));
                     summaries.find(&missing).await?
                 }
                 None => summaries.unreported(interest.has_finality).await?,
             });
         }
-        let mut observation = locked.state.wallet.observe(interest.watched);
+        let mut observation = locked.in_memory().observe(interest.watched);
         if !settled.is_empty() {
             let all = &mut observation.transactions;
             let mut included: HashSet<Txid> = all.iter().map(|it| it.txid).collect();

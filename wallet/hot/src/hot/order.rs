@@ -168,10 +168,7 @@ impl Ready<'_> {
             turn,
         } = self;
         let fee_sat = preview.review.fee_sat;
-        let shares = wallet
-            .payouts()
-            .charge(&locked.state.wallet, &preview)
-            .await?;
+        let shares = wallet.payouts().charge(&locked, &preview).await?;
         let (_, transaction) = psbt::finalize(keys.sign(preview.review.permit(overrides)?)?.psbt)?;
         wallet
             .store
@@ -244,7 +241,7 @@ impl HotWallet {
                 },
             );
             let mut locked = self.lock_for_request(extent, request).await?;
-            if explorer.is_some() && !locked.state.wallet.undelivered().is_empty() {
+            if explorer.is_some() && !locked.wallet().undelivered().is_empty() {
                 drop(locked);
                 self.deliveries().deliver_earlier(&turn, explorer).await?;
                 locked = self.lock_for_request(extent, request).await?;
@@ -254,7 +251,7 @@ impl HotWallet {
             });
             let mut is_crowded = false;
             loop {
-                let wallet = &locked.state.wallet;
+                let wallet = locked.wallet();
                 let earlier = match self.find_earlier(wallet, request).await? {
                     RequestOutcome::Paid(paid) => {
                         drop((locked, turn));
@@ -301,13 +298,12 @@ impl HotWallet {
         let locked = self
             .lock_for_request(preview.extent, &preview.request)
             .await?;
-        let RequestOutcome::Unpaid(earlier) = self
-            .find_earlier(&locked.state.wallet, &preview.request)
-            .await?
+        let RequestOutcome::Unpaid(earlier) =
+            self.find_earlier(locked.wallet(), &preview.request).await?
         else {
             return Ok(None);
         };
-        let (wallet, unsigned) = (&locked.state.wallet, &preview.review.psbt().unsigned_tx);
+        let (wallet, unsigned) = (locked.wallet(), &preview.review.psbt().unsigned_tx);
         let is_valid = newest(&earlier).map(|row| row.id) == preview.retried
             && wallet.preconditions(unsigned, preview.instead_of) == preview.preconditions;
         Ok(is_valid.then_some(Ready {
@@ -337,11 +333,8 @@ impl HotWallet {
         if !refused.is_empty() {
             return Err(psbt::PsbtError::Refused(refused).into());
         }
-        locked.state.wallet.check_psbt_size(review.psbt())?;
-        let shares = self
-            .payouts()
-            .charge(&locked.state.wallet, &preview)
-            .await?;
+        locked.wallet().check_psbt_size(review.psbt())?;
+        let shares = self.payouts().charge(&locked, &preview).await?;
         self.store.link_child(review.txid, &shares).await?;
         let wallet = locked.edit();
         wallet.reveal_outputs(&review.psbt().unsigned_tx);
@@ -377,7 +370,7 @@ impl HotWallet {
         request: &Request,
     ) -> Result<LockedWallet<'_>, HotError> {
         let locked = self.lock_with(extent).await?;
-        if locked.state.wallet.checkpoint_height().is_some()
+        if locked.wallet().checkpoint_height().is_some()
             && self.find_request(request).await?.is_some()
         {
             drop(locked);
@@ -393,7 +386,7 @@ impl HotWallet {
         order: &Order,
         earlier: &[Attempt],
     ) -> Result<Psbt, HotError> {
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let exposed = earlier.iter().rev().filter(|it| it.is_exposed(wallet));
         let mut exposed = Vec::from_iter(exposed.map(|it| &it.transaction));
         exposed.extend(&order.exposed);
@@ -429,7 +422,7 @@ impl HotWallet {
         order: &Order,
         earlier: &[Attempt],
     ) -> Result<Preview, HotError> {
-        let (wallet, instead_of) = (&locked.state.wallet, order.instead_of);
+        let (wallet, instead_of) = (locked.wallet(), order.instead_of);
         let mut psbt = self.build_attempt(locked, order, earlier).await?;
         self.make_distinct(wallet, order, &mut psbt.unsigned_tx)
             .await?;
@@ -527,7 +520,7 @@ impl HotWallet {
             unsent: Some(ExplorerError::Offline),
         };
         Ok(StoredPayment {
-            is_unobstructed: is_unobstructed(&locked.state.wallet, &paid.transaction),
+            is_unobstructed: is_unobstructed(locked.wallet(), &paid.transaction),
             paid,
         })
     }

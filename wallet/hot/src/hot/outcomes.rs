@@ -106,7 +106,7 @@ impl HotWallet {
         let lost = lost.into_iter().filter(|(txid, _)| {
             !locked
                 .as_ref()
-                .is_ok_and(|it| it.state.wallet.is_canonical(*txid))
+                .is_ok_and(|it| it.wallet().is_canonical(*txid))
         });
         lost.map(|(txid, reason)| {
             format!("payment {txid} is lost and its recipients were not paid: {reason}; it can still confirm until a conflict is final or has 6 confirmations; `synod-wallet tx list` shows all payments")

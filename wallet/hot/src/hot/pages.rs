@@ -82,7 +82,7 @@ impl HotWallet {
                     self.lock_about(&portion).await?
                 };
                 for listed in batch.drain(..portion.len()) {
-                    pager.push(listed.position, select(&locked.state.wallet, listed));
+                    pager.push(listed.position, select(locked.wallet(), listed));
                 }
                 if pager.page.next.is_some() {
                     break;

@@ -194,10 +194,7 @@ impl HotWallet {
         psbt: &Psbt,
     ) -> Result<ChainState, HotError> {
         let locked = self.lock_recent().await?;
-        let (mut height, revealed) = (
-            Some(locked.state.wallet.height()),
-            locked.state.wallet.revealed(),
-        );
+        let (mut height, revealed) = (Some(locked.wallet().height()), locked.wallet().revealed());
         drop(locked);
         let lock = psbt.unsigned_tx.lock_time;
         if lock.is_block_height() && Some(lock.to_consensus_u32()) > height {
@@ -247,11 +244,9 @@ impl HotWallet {
             ..PaymentFilter::default()
         };
         let locked = self.lock_attempts(&filter).await?;
-        Ok(
-            match self.find_earlier(&locked.state.wallet, request).await? {
-                RequestOutcome::Paid(paid) => Some(*paid),
-                RequestOutcome::Unpaid(_) => None,
-            },
-        )
+        Ok(match self.find_earlier(locked.wallet(), request).await? {
+            RequestOutcome::Paid(paid) => Some(*paid),
+            RequestOutcome::Unpaid(_) => None,
+        })
     }
 }

@@ -119,7 +119,7 @@ impl HotWallet {
             return self.page(range, wants_confirmed, select).await;
         }
         let locked = self.lock_attempts(filter).await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let mut related = self.related(wallet, filter).await?;
         related.retain(|listed| range.from.is_none_or(|from| listed.position <= from));
         related.sort_by_key(|listed| Reverse(listed.position));
@@ -138,8 +138,8 @@ impl HotWallet {
         &self,
         filter: &PaymentFilter,
     ) -> Result<LockedWallet<'_>, HotError> {
-        let locked = self.lock_recent().await?;
-        if locked.state.wallet.checkpoint_height().is_none() {
+        let locked = self.lock_about(&[]).await?;
+        if locked.wallet().checkpoint_height().is_none() {
             return Ok(locked);
         }
         drop(locked);

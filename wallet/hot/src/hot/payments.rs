@@ -82,7 +82,7 @@ impl HotWallet {
     async fn find_payments(&self, txids: &[Txid]) -> Result<(Vec<Found>, u32), HotError> {
         let owner = self.descriptors.stake_owner().ok();
         let locked = self.lock_about(txids).await?;
-        let (wallet, mut found) = (&locked.state.wallet, Vec::new());
+        let (wallet, mut found) = (locked.wallet(), Vec::new());
         for txid in txids {
             let Some(outcome) = self.outcome(*txid, wallet).await? else {
                 continue;

@@ -25,7 +25,7 @@ pub use self::{
     rescue::{Remedy, Rescue},
     surplus::Surplus,
 };
-use super::{HotError, HotWallet, exposure::CONFLICT_CONFIRMATIONS};
+use super::{HotError, HotWallet, RecentWallet, exposure::CONFLICT_CONFIRMATIONS};
 use crate::{
     explorer::{Explorer, ExplorerError},
     request::Caller,
@@ -214,10 +214,11 @@ impl Payouts<'_> {
 
     /// Returns why nodes refuse a signed batch, if they refuse any.
     async fn batch_refusal(self) -> Result<Option<String>, HotError> {
-        let locked = self.hot.lock_recent().await?;
-        let wallet = &locked.state.wallet;
-        for transaction in wallet.undelivered() {
-            let txid = transaction.compute_txid();
+        let undelivered = self.hot.read_recent(RecentWallet::undelivered).await?;
+        let txids = Vec::from_iter(undelivered.iter().map(|it| it.compute_txid()));
+        let locked = self.hot.lock_about(&txids).await?;
+        let wallet = locked.wallet();
+        for txid in txids {
             let stored = self.hot.newest_row(txid).await?.and_then(|row| row.error);
             if let Some(reason) = wallet.refusal(txid).or(stored.as_deref())
                 && self

@@ -51,13 +51,13 @@ impl Order {
 impl HotWallet {
     /// Reads the wallet while no other operation can change it.
     pub async fn read<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
-        Ok(read(&self.lock().await?.state.wallet))
+        Ok(read(self.lock().await?.wallet()))
     }
 
     /// Reveals addresses that were issued elsewhere, and returns how many are revealed now.
     pub async fn reveal_up_to(&self, wanted: Revealed) -> Result<Revealed, HotError> {
         let mut locked = self.lock().await?;
-        let known = locked.state.wallet.revealed();
+        let known = locked.wallet().revealed();
         for (keychain, known, wanted) in [
             (KeychainKind::External, known.external, wanted.external),
             (KeychainKind::Internal, known.internal, wanted.internal),
@@ -69,7 +69,7 @@ impl HotWallet {
                 self.save(&mut locked).await?;
             }
         }
-        Ok(locked.state.wallet.revealed())
+        Ok(locked.wallet().revealed())
     }
 
     /// Stores and sends a payment that was signed elsewhere, unless another one has spent one of `coins`.
@@ -87,7 +87,7 @@ impl HotWallet {
         };
         let txid = transaction.compute_txid();
         let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         if let Some(coin) = coins.iter().find(|coin| !wallet.has_coin(**coin)) {
             return Err(BuildError::UnknownCoin(*coin).into());
         }
@@ -136,7 +136,7 @@ impl HotWallet {
     ) -> Result<Funded, HotError> {
         let _turn = self.turn().await?;
         let mut locked = self.lock().await?;
-        let funded = locked.state.wallet.fund_raw(transaction, funding)?;
+        let funded = locked.wallet().fund_raw(transaction, funding)?;
         locked.edit().reveal_outputs(&funded.transaction);
         self.save(&mut locked).await?;
         Ok(funded)

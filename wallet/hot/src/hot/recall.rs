@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
 
-use super::{HotError, HotWallet, LockedWallet};
+use super::{Extent, HotError, HotWallet, LockedWallet};
 use crate::store::summaries::Summaries;
 
 /// The inputs and outputs of settled transactions at which a portion ends.
@@ -19,8 +19,8 @@ impl HotWallet {
     ) -> BoxFuture<'_, Result<LockedWallet<'_>, HotError>> {
         let txids = txids.to_vec();
         Box::pin(async move {
-            let mut locked = self.lock_recent().await?;
-            let wallet = &mut locked.state.wallet;
+            let mut locked = self.lock_with(Extent::Recent).await?;
+            let wallet = locked.in_memory();
             if txids.iter().all(|txid| wallet.has_recalled(*txid)) {
                 return Ok(locked);
             }
@@ -36,13 +36,25 @@ impl HotWallet {
         })
     }
 
+    /// As [`Self::lock_about`], for a transaction that is being delivered.
+    ///
+    /// Speed: an undelivered transaction is not settled, and neither are its conflicts, so there is nothing to recall.
+    pub(super) async fn lock_undelivered(&self, txid: Txid) -> Result<LockedWallet<'_>, HotError> {
+        let locked = self.lock_with(Extent::Recent).await?;
+        if locked.wallet().is_undelivered(txid) {
+            return Ok(locked);
+        }
+        drop(locked);
+        self.lock_about(&[txid]).await
+    }
+
     /// Reads the wallet as [`Self::lock_about`] returns it.
     pub(super) async fn read_about<T>(
         &self,
         txids: &[Txid],
         read: impl FnOnce(&Wallet) -> T,
     ) -> Result<T, HotError> {
-        Ok(read(&self.lock_about(txids).await?.state.wallet))
+        Ok(read(self.lock_about(txids).await?.wallet()))
     }
 
     /// Splits a list into parts that can be recalled in bounded memory. Recent transactions do not count.

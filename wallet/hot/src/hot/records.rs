@@ -7,10 +7,10 @@ use synod_records::Payload;
 use synod_wallet_core::{
     bitcoin::{FeeRate, OutPoint, Script, ScriptBuf},
     psbt::{Overrides, Signer},
-    wallet::{BuildError, Wallet},
+    wallet::BuildError,
 };
 
-use super::{HotError, HotWallet, Order, Paid};
+use super::{HotError, HotWallet, Order, Paid, RecentWallet};
 use crate::{
     explorer::{Explorer, ExplorerError},
     request::{Purpose, Request},
@@ -35,17 +35,22 @@ impl RecordOrder {
     }
 
     /// Returns whether the payload would undo a change of writers that the wallet has made meanwhile.
-    pub(crate) fn is_outdated(&self, wallet: &Wallet) -> bool {
+    pub(crate) fn is_outdated(
+        &self,
+        has_changed_writers: impl FnOnce(&str, Option<OutPoint>) -> bool,
+    ) -> bool {
         self.writers_read_at
             .as_ref()
-            .is_some_and(|(store, marker)| wallet.has_changed_writers(store, *marker))
+            .is_some_and(|(store, marker)| has_changed_writers(store, *marker))
     }
 
     fn order(&self, spends_marker: bool) -> Order {
         let record = self.clone();
         Order::new(Purpose::default(), self.overrides, move |wallet, _| {
             let marker = wallet.record_marker();
-            if spends_marker != marker.is_some() || record.is_outdated(wallet) {
+            if spends_marker != marker.is_some()
+                || record.is_outdated(|store, since| wallet.has_changed_writers(store, since))
+            {
                 return Err(BuildError::Other(
                     "the writer's marker coin has changed; try again".to_owned(),
                 ));
@@ -64,7 +69,7 @@ impl HotWallet {
         explorer: &Explorer,
     ) -> Result<Option<OutPoint>, HotError> {
         let _turn = self.begin_spend(Some(explorer)).await?;
-        self.read_recent(Wallet::record_marker).await
+        self.read_recent(RecentWallet::record_marker).await
     }
 
     /// Describes a record transaction without sending it.
@@ -72,7 +77,10 @@ impl HotWallet {
         &self,
         record: &RecordOrder,
     ) -> Result<SpendPreview, HotError> {
-        let has_marker = self.read_recent(Wallet::record_marker).await?.is_some();
+        let has_marker = self
+            .read_recent(RecentWallet::record_marker)
+            .await?
+            .is_some();
         let mut preview = self.dry_run(&record.order(has_marker)).await?;
         if !has_marker {
             let note = "The wallet's first write costs more: another transaction creates its marker coin, which this one then spends.";
@@ -89,7 +97,11 @@ impl HotWallet {
         record: &RecordOrder,
         deadline: impl Fn() -> D,
     ) -> Result<Paid, HotError> {
-        if self.read_recent(Wallet::record_marker).await?.is_none() {
+        if self
+            .read_recent(RecentWallet::record_marker)
+            .await?
+            .is_none()
+        {
             let script: ScriptBuf = Payload::Marker
                 .to_script()
                 .expect("a marker exceeds no limit")
@@ -106,7 +118,10 @@ impl HotWallet {
                 Ok(paid) => drop(paid.delivered()?),
                 // A concurrent write has created the marker.
                 Err(HotError::Build(_))
-                    if self.read_recent(Wallet::record_marker).await?.is_some() => {}
+                    if self
+                        .read_recent(RecentWallet::record_marker)
+                        .await?
+                        .is_some() => {}
                 Err(error) => return Err(error),
             }
         }
@@ -124,7 +139,7 @@ impl HotWallet {
                 result => return result,
             };
             // Nodes limit chains of unconfirmed transactions, so the earlier writes need a block first.
-            let marker = self.read_recent(Wallet::record_marker).await?;
+            let marker = self.read_recent(RecentWallet::record_marker).await?;
             let Some(marker) = marker.filter(|_| marker != awaited) else {
                 return Err(ExplorerError::Rejected(reason).into());
             };

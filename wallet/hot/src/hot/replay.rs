@@ -32,7 +32,7 @@ impl HotWallet {
         self.mark_issued(&issued).await?;
         let address = issued.address.to_string();
         let body = AddressBody {
-            warning: gap_warning(&locked.state.wallet),
+            warning: gap_warning(locked.wallet()),
             ..address_body(&issued, label)
         };
         let response = key.map(|key| key.created(&body));

@@ -23,7 +23,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn reserves(&self) -> Result<Vec<Reserve>, HotError> {
         let locked = self.lock().await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let needs_previous = self.descriptors.kind() == ScriptKind::Pkh;
         let mut named = HashSet::new();
         let coins = wallet.coins().into_iter();
@@ -61,7 +61,7 @@ impl HotWallet {
     pub async fn candidates(&self, coins: Vec<TaprootCoin>) -> Result<Vec<Candidate>, HotError> {
         let locked = self.lock().await?;
         let candidate = |coin: TaprootCoin| {
-            let own = locked.state.wallet.key_of(&coin.script());
+            let own = locked.wallet().key_of(&coin.script());
             let own = own.map(|(position, _)| position);
             Candidate { coin, own }
         };

@@ -42,8 +42,7 @@ impl HotWallet {
             )
             .await?;
         let mut locked = self.lock().await?;
-        let RequestOutcome::Unpaid(earlier) =
-            self.find_earlier(&locked.state.wallet, request).await?
+        let RequestOutcome::Unpaid(earlier) = self.find_earlier(locked.wallet(), request).await?
         else {
             return Ok(());
         };
@@ -150,7 +149,7 @@ impl HotWallet {
             return Ok(Vec::new());
         }
         let locked = self.lock_about(&txids).await?;
-        let (wallet, mut spends, mut explained) = (&locked.state.wallet, Vec::new(), Vec::new());
+        let (wallet, mut spends, mut explained) = (locked.wallet(), Vec::new(), Vec::new());
         let mut displaced = Vec::new();
         for txid in txids {
             let counts = |it: &Transaction| is_spend(wallet, it) && !is_bumped(wallet, it);

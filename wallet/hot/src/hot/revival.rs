@@ -15,7 +15,7 @@ impl Deliveries<'_> {
         let hot = self.hot;
         for row in hot.store.conflicted_payments().await? {
             let locked = hot.lock_about(&[row.txid]).await?;
-            let wanted = self.wanted_attempt(&locked.state.wallet, &row).await?;
+            let wanted = self.wanted_attempt(locked.wallet(), &row).await?;
             drop(locked);
             let final_height = hot.final_height(None).await?;
             let attempt = match wanted {
@@ -37,7 +37,7 @@ impl Deliveries<'_> {
                 .is_none()
             {
                 let mut locked = hot.lock_about(&[row.txid]).await?;
-                if self.is_unrivalled(&locked.state.wallet, &attempt).await? {
+                if self.is_unrivalled(locked.wallet(), &attempt).await? {
                     self.requeue(&mut locked, &attempt.transaction).await?;
                 }
             }

@@ -11,7 +11,7 @@ impl HotWallet {
     /// When the database fails.
     pub async fn add_siblings(&self, mut siblings: Vec<Sibling>) -> Result<(), HotError> {
         let mut locked = self.lock_recent().await?;
-        siblings.retain(|sibling| !locked.state.wallet.has_sibling(sibling));
+        siblings.retain(|sibling| !locked.wallet().has_sibling(sibling));
         if !siblings.is_empty() {
             let revision = self.store.insert_siblings(&siblings).await?;
             locked.edit().add_siblings(siblings);

@@ -9,11 +9,11 @@ mod revert;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{OutPoint, Txid},
-    wallet::{SyncRun, Wallet},
+    wallet::SyncRun,
 };
 
 pub use self::feed::FeedStatus;
-use super::{Extent, HotError, HotWallet, LockedWallet};
+use super::{Extent, HotError, HotWallet, LockedWallet, RecentWallet};
 use crate::{
     explorer::Explorer,
     store::{Findings, PaymentState},
@@ -118,8 +118,7 @@ impl<'w> Syncer<'w> {
                     .hot
                     .lock_with(extent)
                     .await?
-                    .state
-                    .wallet
+                    .in_memory()
                     .next_query(&mut run);
                 let Some(query) = query else { break };
                 let Some((news, state)) = explorer.script_update(&query).await? else {
@@ -130,7 +129,7 @@ impl<'w> Syncer<'w> {
                     shown = Some(state);
                 }
                 let mut locked = self.hot.lock_with(extent).await?;
-                if locked.state.wallet.needs_history(&run, &news) {
+                if locked.wallet().needs_history(&run, &news) {
                     extent = Extent::Complete;
                     continue;
                 }
@@ -140,7 +139,10 @@ impl<'w> Syncer<'w> {
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
-            if self.hot.read_recent(Wallet::lacks_first_block).await?
+            if self
+                .hot
+                .read_recent(RecentWallet::lacks_first_block)
+                .await?
                 && let Some(hash) = explorer.first_block().await
             {
                 let mut locked = self.hot.lock_recent().await?;
@@ -157,7 +159,7 @@ impl<'w> Syncer<'w> {
     /// When the database fails.
     pub fn finish(self, explorer: &'w Explorer) -> BoxFuture<'w, Result<bool, HotError>> {
         Box::pin(async move {
-            let mut locked = self.hot.lock_recent().await?;
+            let mut locked = self.hot.lock_with(Extent::Recent).await?;
             self.settle_history(&mut locked).await?;
             if !locked.has_payment_work() {
                 return Ok(true);
@@ -191,11 +193,11 @@ impl<'w> Syncer<'w> {
         };
         let update = match gap {
             Some(gap) => {
-                let request = self.hot.lock().await?.state.wallet.full_scan_request(now);
+                let request = self.hot.lock().await?.wallet().full_scan_request(now);
                 explorer.full_scan(request, gap.max(1) as usize).await?
             }
             None => {
-                let request = self.hot.lock().await?.state.wallet.sync_request(now);
+                let request = self.hot.lock().await?.wallet().sync_request(now);
                 explorer.sync(request).await?
             }
         };
@@ -215,15 +217,15 @@ impl<'w> Syncer<'w> {
         new: &[Txid],
     ) -> Result<(), HotError> {
         let changes = self.hot.take_changes(locked).await?;
-        let position = locked.state.wallet.position();
+        let position = locked.wallet().position();
         // The network has these, although no response to their broadcast said so.
         let mut arrived = if locked.has_open_payments {
             self.hot.unsent().await?
         } else {
             Vec::new()
         };
-        arrived.retain(|txid| !locked.state.wallet.is_unsent(*txid));
-        let spends = self.hot.new_spends(&locked.state.wallet, changes.as_ref());
+        arrived.retain(|txid| !locked.wallet().is_unsent(*txid));
+        let spends = self.hot.new_spends(locked.wallet(), changes.as_ref());
         let findings = Findings { arrived, spends };
         let revision = self
             .hot
@@ -245,14 +247,14 @@ impl<'w> Syncer<'w> {
             }
         }
         let locked = self.hot.lock().await?;
-        records.retain_known(&locked.state.wallet);
+        records.retain_known(locked.wallet());
         // The new revision makes the next operation reload the wallet.
         Ok(self.hot.store.inherit(&records).await?)
     }
 
     /// Advances the checkpoint if that is due.
     async fn settle_history(self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let height = Some(wallet.height());
         if locked.state.examined_height == height {
             return Ok(());
@@ -306,7 +308,7 @@ impl<'w> Syncer<'w> {
         let now = self.hot.now();
         let reserved = self.hot.store.reserved().await?;
         for draft in drafts {
-            let wallet = &locked.state.wallet;
+            let wallet = locked.wallet();
             let is_expired = draft.expires_at.is_some_and(|end| end <= now);
             let mut held = reserved.iter().filter(|(_, payment)| *payment == draft.id);
             let is_used = held.any(|(coin, _): &(OutPoint, i64)| !wallet.has_coin(*coin));

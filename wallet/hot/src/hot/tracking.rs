@@ -5,11 +5,11 @@ use std::collections::HashMap;
 
 use synod_wallet_core::{
     bitcoin::{BlockHash, Transaction, Txid},
-    wallet::{Conflicts, Wallet},
+    wallet::Conflicts,
 };
 use tokio::sync::Mutex;
 
-use super::{Deliveries, HotError};
+use super::{Deliveries, HotError, RecentWallet};
 use crate::{
     explorer::Explorer,
     store::{PaymentRow, PaymentState},
@@ -29,7 +29,7 @@ impl Deliveries<'_> {
             return Ok(());
         }
         let mut confirmed = self.confirmed_at.lock().await;
-        let tip = self.hot.read_recent(Wallet::tip).await?;
+        let tip = self.hot.read_recent(RecentWallet::tip).await?;
         confirmed.retain(|_, checked| *checked == tip.hash);
         for payment in &payments {
             if confirmed.contains_key(&payment.txid) {
@@ -40,7 +40,9 @@ impl Deliveries<'_> {
             };
             let mut height = self
                 .hot
-                .read_recent(|wallet| wallet.progress(payment.txid, transaction).height)
+                .read_about(&[payment.txid], |wallet| {
+                    wallet.progress(payment.txid, transaction).height
+                })
                 .await?;
             if height.is_none() {
                 match explorer.status(payment.txid).await? {

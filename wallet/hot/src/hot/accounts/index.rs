@@ -107,13 +107,13 @@ impl Update<'_> {
     async fn current_marks(&self) -> Result<(HashMap<Txid, Mark>, Option<i64>), HotError> {
         let (accounts, summaries) = (self.accounts, Summaries(&self.accounts.hot.store));
         let locked = accounts.hot.lock_recent().await?;
-        let (wallet, mut marks, mut cursor) = (&locked.state.wallet, HashMap::new(), None);
+        let (wallet, mut marks, mut cursor) = (locked.wallet(), HashMap::new(), None);
         if locked.checkpoint_height.is_some() {
             let deep_height = wallet.height().saturating_sub(CONFLICT_CONFIRMATIONS - 1);
             for settled in summaries.unindexed(deep_height).await? {
                 let stage = settled
                     .location
-                    .and_then(|it| accounts.stage_at(wallet, it));
+                    .and_then(|it| accounts.stage(wallet.height(), it));
                 let involvement = count(settled.involvement);
                 marks.insert(settled.txid, Mark { stage, involvement });
             }
@@ -121,8 +121,9 @@ impl Update<'_> {
                 cursor = Some(summaries.end().await?);
             }
         }
-        for (txid, involvement) in wallet.involvement() {
-            let (stage, involvement) = (accounts.stage(wallet, txid), count(involvement));
+        for (txid, involvement, location) in wallet.involvement() {
+            let stage = location.and_then(|it| accounts.stage(wallet.height(), it));
+            let involvement = count(involvement);
             marks.insert(txid, Mark { stage, involvement });
         }
         Ok((marks, cursor))
@@ -158,7 +159,7 @@ impl Update<'_> {
         let (hot, mut entries) = (self.accounts.hot, Vec::new());
         for portion in hot.portions(txids).await? {
             let locked = hot.lock_about(&portion).await?;
-            let wallet = &locked.state.wallet;
+            let wallet = locked.wallet();
             for txid in portion {
                 let withdrawal = self.accounts.withdrawal_id(wallet, txid).await?;
                 entries.extend(withdrawal.map(|id| (Kind::Withdrawal, id.to_string())));

@@ -27,7 +27,7 @@ impl<'a> Accounts<'a> {
     pub fn withdrawal(self, txid: Txid) -> BoxFuture<'a, Result<Option<Withdrawal>, HotError>> {
         Box::pin(async move {
             let locked = self.hot.lock_about(&[txid]).await?;
-            let Some(id) = self.withdrawal_id(&locked.state.wallet, txid).await? else {
+            let Some(id) = self.withdrawal_id(locked.wallet(), txid).await? else {
                 return Ok(None);
             };
             drop(locked);
@@ -85,7 +85,7 @@ impl<'a> Accounts<'a> {
             ..PaymentFilter::default()
         };
         let (hot, locked) = (self.hot, self.hot.lock_attempts(&filter).await?);
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let first = Vec::from_iter(hot.attempt(wallet, id).await?);
         let request = newest(&first)
             .map(|row| row.request.clone())

@@ -11,7 +11,7 @@ use synod_wallet_core::{
 
 use super::{PayoutError, Payouts, batch::with_recipients, configured_fee_rate};
 use crate::{
-    hot::{HotError, Preview},
+    hot::{HotError, LockedWallet, Preview, RecentWallet},
     request::{Amendment, Purpose},
     responses::count,
     store::{PayoutFilter, PayoutRow, approvals::Charge},
@@ -52,10 +52,11 @@ impl<'w> Payouts<'w> {
     /// Correctness: the caller keeps the turn until the transaction is stored, so the next charge sees it.
     pub(in crate::hot) fn charge(
         self,
-        wallet: &'w Wallet,
+        locked: &'w LockedWallet<'w>,
         preview: &'w Preview,
     ) -> BoxFuture<'w, Result<Shares, HotError>> {
         Box::pin(async move {
+            let wallet = locked.wallet();
             let (fee, purpose) = (
                 preview.review.fee_sat.unwrap_or(0),
                 &preview.request.purpose,
@@ -63,8 +64,13 @@ impl<'w> Payouts<'w> {
             if let Purpose::Batch(batch) = purpose {
                 let rows = self.hot.store.find_payouts(&batch.payouts).await?;
                 let cap = configured_fee_rate(self.queue().await?.settings.max_fee_rate_sat_vb)?;
-                let charges =
-                    attempt_charges(wallet, &preview.review.psbt().unsigned_tx, &rows, fee, cap);
+                let charges = attempt_charges(
+                    locked.recent(),
+                    &preview.review.psbt().unsigned_tx,
+                    &rows,
+                    fee,
+                    cap,
+                );
                 self.check(&charges).await?;
             }
             let Some(txid) = purpose.bumped().or(purpose.amended(Amendment::Cpfp)) else {
@@ -92,7 +98,7 @@ impl<'w> Payouts<'w> {
                     .payouts(&filter, count(MAX_RECIPIENTS))
                     .await?;
                 if let Some(batch) = wallet.transaction(parent) {
-                    for (id, share, _) in limited_shares(wallet, &batch, &rows, added) {
+                    for (id, share, _) in limited_shares(locked.recent(), &batch, &rows, added) {
                         charges.insert(id, Charge::Raise(share));
                     }
                 }
@@ -144,7 +150,7 @@ impl<'w> Payouts<'w> {
 
 /// Returns what a new batch counts toward the limits of its payouts.
 fn attempt_charges(
-    wallet: &Wallet,
+    wallet: &RecentWallet,
     batch: &Transaction,
     payouts: &[PayoutRow],
     fee: u64,
@@ -164,7 +170,7 @@ fn attempt_charges(
 /// Security: any token may have caused all inputs, so each counts with everything but the outputs of others. Its own payouts
 /// divide that by amount, so that small ones do not lower the share of a large one.
 fn limited_shares(
-    wallet: &Wallet,
+    wallet: &RecentWallet,
     batch: &Transaction,
     payouts: &[PayoutRow],
     fee: u64,

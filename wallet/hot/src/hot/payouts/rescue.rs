@@ -12,7 +12,7 @@ use synod_wallet_core::{
 use super::{Payouts, configured_fee_rate};
 use crate::{
     explorer::Explorer,
-    hot::{AmendRequest, Amendment, HotError, HotWallet, attempts::current},
+    hot::{AmendRequest, Amendment, HotError, HotWallet, RecentWallet, attempts::current},
     request::{Request, state::State},
     store::{EndReason, accounts::AccountStore},
 };
@@ -96,9 +96,12 @@ impl<'w> Rescue<'w> {
         if self.fee_rate.is_none() || self.hot.store.restore().await?.is_reconciling {
             return Ok(found);
         }
-        let locked = self.hot.lock_recent().await?;
-        let wallet = &locked.state.wallet;
-        let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
+        let unconfirmed = self
+            .hot
+            .read_recent(RecentWallet::unconfirmed_spends)
+            .await?;
+        let locked = self.hot.lock_about(&unconfirmed).await?;
+        let wallet = locked.wallet();
         for txid in unconfirmed {
             if self.request(wallet, txid).await?.raises_fee {
                 found.push(txid);
@@ -135,7 +138,7 @@ impl<'w> Rescue<'w> {
 
     async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
         let locked = self.hot.lock_about(&[batch]).await?;
-        let wallet = &locked.state.wallet;
+        let wallet = locked.wallet();
         let Some(chain) = stuck_chain(wallet, batch, rate) else {
             return Ok(Vec::new());
         };
@@ -182,9 +185,12 @@ impl Payouts<'_> {
         let Some(estimate) = explorer.fee_rate().await.ok().filter(|rate| *rate > cap) else {
             return Ok(None);
         };
-        let locked = self.hot.lock_recent().await?;
-        let wallet = &locked.state.wallet;
-        let unconfirmed = Vec::from_iter(wallet.unconfirmed_txids());
+        let unconfirmed = self
+            .hot
+            .read_recent(RecentWallet::unconfirmed_spends)
+            .await?;
+        let locked = self.hot.lock_about(&unconfirmed).await?;
+        let wallet = locked.wallet();
         for txid in unconfirmed {
             if self
                 .is_batch(self.hot.payment_id(wallet, txid).await?)

@@ -3,12 +3,12 @@
 use synod_wallet_core::{
     bitcoin::Amount,
     psbt::{FEE_SHARE_FLOOR_SAT, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT},
-    wallet::{BuildError, ChainSize, Payment, Wallet},
+    wallet::{BuildError, ChainSize, Payment},
 };
 
 use super::{PayoutError, batch::with_recipients};
 use crate::{
-    hot::{HotError, HotWallet},
+    hot::{HotError, HotWallet, RecentWallet},
     store::PayoutRow,
 };
 
@@ -149,7 +149,7 @@ impl<'w> Selector<'w> {
 }
 
 /// Returns what to try next if a payment lacks funds, needs too many inputs, or would be refused for its fee.
-fn reduction(wallet: &Wallet, payment: &Payment) -> Option<Reduction> {
+fn reduction(wallet: &RecentWallet, payment: &Payment) -> Option<Reduction> {
     let sum: Amount = payment
         .recipients
         .iter()

@@ -193,7 +193,7 @@ impl<'w> Payouts<'w> {
                 .ok_or_else(|| broken("attempt"))?;
             let txids = Vec::from_iter(newest.lineage().into_iter().map(|(_, txid)| txid));
             let locked = self.hot.lock_about(&txids).await?;
-            let wallet = &locked.state.wallet;
+            let wallet = locked.wallet();
             let attempts = self.hot.attempts_of(wallet, &newest.request).await?;
             let (paid, tip) = (self.hot.paid(wallet, &attempts).await?, wallet.height());
             let mut fees = None;

@@ -91,8 +91,8 @@ impl HotWallet {
     ) -> Result<Stake, HotError> {
         let height = explorer.height().await?;
         let locked = self.lock().await?;
-        let start = locked.state.wallet.stake_scripts(owner);
-        let earned_sat = locked.state.wallet.earned_sat();
+        let start = locked.wallet().stake_scripts(owner);
+        let earned_sat = locked.wallet().earned_sat();
         drop(locked);
         let stake = look_up(explorer, owner, start).await?;
         Ok(Stake {
@@ -112,7 +112,7 @@ impl HotWallet {
         let Ok(owner) = self.descriptors.stake_owner() else {
             return Ok(None);
         };
-        let scripts = self.lock_recent().await?.state.wallet.stake_scripts(&owner);
+        let scripts = self.lock_recent().await?.wallet().stake_scripts(&owner);
         Ok((!scripts.is_empty()).then_some((owner, scripts)))
     }
 }

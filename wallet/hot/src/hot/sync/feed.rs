@@ -10,7 +10,7 @@ use synod_wallet_core::{
 use super::Syncer;
 use crate::{
     explorer::Explorer,
-    hot::{HotError, LockedWallet},
+    hot::{Extent, HotError, LockedWallet},
 };
 
 /// What a follower of the feed has left to do for a wallet, as read under one lock.
@@ -95,8 +95,8 @@ impl<'w> Syncer<'w> {
         self,
         changes: &[Arc<ChainChange>],
     ) -> Result<LockedWallet<'w>, HotError> {
-        let locked = self.hot.lock_recent().await?;
-        let base = locked.state.wallet.checkpoint_height();
+        let locked = self.hot.lock_with(Extent::Recent).await?;
+        let base = locked.wallet().checkpoint_height();
         if changes
             .iter()
             .all(|change| change.fork_height.or(Some(change.previous_tip.height)) >= base)
@@ -110,8 +110,8 @@ impl<'w> Syncer<'w> {
     /// Returns what is left to do.
     pub async fn feed_status(self) -> Result<FeedStatus, HotError> {
         let mut locked = self.hot.lock_recent().await?;
-        let new_scripts = locked.state.wallet.new_scripts();
-        let wallet = &locked.state.wallet;
+        let new_scripts = locked.in_memory().new_scripts();
+        let wallet = locked.wallet();
         Ok(FeedStatus {
             new_scripts,
             unverified: wallet.unverified(),
@@ -128,7 +128,7 @@ impl<'w> Syncer<'w> {
         asked: &NewScripts,
         response: ScriptUpdate,
     ) -> Result<bool, HotError> {
-        let mut locked = self.hot.lock_recent().await?;
+        let mut locked = self.hot.lock_with(Extent::Recent).await?;
         let mut heights = response
             .confirmed
             .iter()

@@ -115,7 +115,7 @@ impl Syncer<'_> {
         request: &Request,
     ) -> Result<bool, HotError> {
         let locked = self.hot.lock().await?;
-        let attempts = self.hot.attempts_of(&locked.state.wallet, request).await?;
+        let attempts = self.hot.attempts_of(locked.wallet(), request).await?;
         drop(locked);
         for attempt in attempts {
             if explorer.status(attempt.txid).await?.is_some() {
@@ -129,7 +129,7 @@ impl Syncer<'_> {
     async fn restore_request_ids(self) -> Result<(), HotError> {
         let locked = self.hot.lock().await?;
         for request in self.hot.store.undone_requests().await? {
-            let attempts = self.hot.attempts_of(&locked.state.wallet, &request).await?;
+            let attempts = self.hot.attempts_of(locked.wallet(), &request).await?;
             if current(&attempts).is_some() {
                 self.hot.store.redo(&request).await?;
             }
