@@ -83,9 +83,9 @@ pub enum StatementKind {
 
 impl Statement {
     /// Selects a period from all rows.
-    pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection) -> Self {
+    pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection, now: u64) -> Self {
         let (mut statement, period) = (Self::default(), selection.period());
-        rows.retain(|it| it.time <= *period.end());
+        rows.retain(|it| it.booked_at(now) <= *period.end());
         rows.sort_by_key(|it| it.time);
         // The times of blocks can be ahead of the wallet's clock, so only a row that waits for no block is placed by its time.
         let mut reached = 0;
@@ -99,7 +99,7 @@ impl Statement {
         rows.sort_by_key(|(height, _)| *height);
         for (_, row) in rows {
             statement.closing.apply(&row);
-            if period.contains(&row.time) {
+            if period.contains(&row.booked_at(now)) {
                 statement.rows.push(row);
             } else {
                 statement.opening.apply(&row);
@@ -140,6 +140,16 @@ impl StatementEntry {
             stake_change_sat: 0,
             signed_sat: None,
             label: None,
+        }
+    }
+
+    /// Returns the time that decides its period. An unconfirmed change can be replaced, and gets the time of its block, so it
+    /// belongs to no period that has ended.
+    fn booked_at(&self, now: u64) -> u64 {
+        if self.height.is_none() && self.kind != StatementKind::Signed {
+            self.time.max(now)
+        } else {
+            self.time
         }
     }
 

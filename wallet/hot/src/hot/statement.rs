@@ -71,7 +71,7 @@ impl HotWallet {
                     );
                 }
             }
-            let mut statement = Statement::new(rows, selection);
+            let mut statement = Statement::new(rows, selection, now);
             let mut labels = self.payee_labels().await?;
             labels.extend(self.labels().await?);
             for row in statement.rows.iter_mut().filter(|it| it.label.is_none()) {
