@@ -53,7 +53,7 @@ pub use self::payments::{
 };
 pub use self::payouts::{
     ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutDecision, PayoutHold, PayoutPage,
-    PayoutQueue, PayoutSettings, PayoutState, SurplusSweep,
+    PayoutQueue, PayoutSettings, PayoutState, SurplusSweep, UnclaimedOutput,
 };
 pub use self::preview::{PreviewOutput, SpendPreview};
 pub use self::psbts::{

@@ -8,6 +8,7 @@ mod addresses;
 mod amend;
 mod ancestors;
 mod attempts;
+mod backlog;
 mod backup;
 mod coins;
 mod consolidation;
@@ -66,6 +67,7 @@ pub(crate) use self::records::RecordOrder;
 pub use self::{
     accounts::{AccountIndex, Accounts},
     amend::{AmendRequest, MAX_ANCESTORS},
+    backlog::Backlog,
     coins::{HeldCoin, Holds},
     consolidation::ConsolidationRun,
     delivery::Deliveries,
@@ -79,7 +81,7 @@ pub use self::{
     payment_filter::PaymentFilter,
     payouts::{Batch, PayoutError, Payouts, Remedy, Rescue, Surplus},
     stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
-    sync::{FeedStatus, SyncScope, Syncer},
+    sync::{FeedStatus, SyncScope, SyncStart, Syncer},
 };
 pub use crate::request::Amendment;
 use crate::{

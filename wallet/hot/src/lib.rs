@@ -22,6 +22,17 @@
 //! The stored [`store::PaymentState`] goes from `Signed` to `Broadcast`, or to `Failed` if the network rejects the transaction.
 //! A PSBT that is signed elsewhere holds its coins as a `Draft`, until it is used or `Released`.
 //!
+//! # Terms
+//!
+//! | term | meaning |
+//! |---|---|
+//! | attempt | one transaction of a request; a retry or a fee bump is another |
+//! | exposed attempt | one that a node may have, so that a retry must conflict with it |
+//! | displaced attempt | one with a conflict in the mempool or a block |
+//! | excluded attempt | one with a conflict that is final or has six confirmations |
+//! | lost spend | a spend whose request a restore has lost; the API calls it unexplained |
+//! | owed payout | one that the spendable coins have yet to pay |
+//!
 //! # Files and dependencies
 //!
 //! Files in the wallet directory: `NAME.wallet` (keystore) or `NAME.watch.json`, `NAME.sqlite`

@@ -1,6 +1,12 @@
-//! What a caller has asked for, and the rules on keys and states (ADR 31). Nothing here reads the database or the network.
+//! What a caller has asked for, and the rules on requests (ADR 31). Nothing here reads the database, the network or a clock:
+//! `hot` loads the facts, calls a rule, and commits its result.
 
+pub(crate) mod delivery;
+pub(crate) mod limits;
 pub(crate) mod lost_spend;
+pub(crate) mod owed;
+pub(crate) mod restore;
+pub(crate) mod retry;
 pub(crate) mod state;
 #[cfg(test)]
 mod tests;

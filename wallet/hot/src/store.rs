@@ -4,6 +4,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod approvals;
+mod backlog;
 mod batch;
 mod change_set;
 mod checkpoint;
@@ -345,6 +346,9 @@ impl Store {
             let mut batch = change_set::statements(changes, order)?;
             delivery::end_deliveries(connection, &mut batch, &accepted).await?;
             restore::record_spends(&mut batch, spends);
+            batch
+                .add("DELETE FROM expected_deposits WHERE expires_at <= ")
+                .push_bind(now);
             batch
                 .add("UPDATE wallet SET synced_at = ")
                 .push_bind(now)

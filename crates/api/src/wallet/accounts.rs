@@ -14,7 +14,7 @@ use crate::{AmountSat, HashHex};
 pub struct Deposit {
     /// The output as `TXID:VOUT`. A fee bump drops it and makes another deposit.
     pub id: String,
-    /// When the wallet first saw it or a deposit that it bumps in the mempool, else its block's time, in Unix seconds.
+    /// When it or a deposit that it bumps was first seen in the mempool, else its block's time, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_seen_at: Option<u64>,
     /// The txid of the first attempt of its payment, which fee bumps keep.

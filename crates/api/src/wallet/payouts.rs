@@ -253,10 +253,13 @@ pub struct PayoutQueue {
     /// are held. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unexplained_spends: Vec<HashHex>,
+    /// The first 1,000 outputs of those spends that no repeated request has claimed; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unclaimed_outputs: Vec<UnclaimedOutput>,
     /// The queued payouts that wait for approval; absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held: Option<u32>,
-    /// What the wallet lacks for the payouts that are not held, with estimated fees; absent if it has enough.
+    /// What the wallet lacks for the queued and failed payouts that are not held, with estimated fees; absent if it has enough.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shortfall_sat: Option<AmountSat>,
     /// Where the surplus goes; absent if it stays.
@@ -266,6 +269,29 @@ pub struct PayoutQueue {
     pub error: Option<String>,
     /// Its settings.
     pub settings: PayoutSettings,
+}
+
+/// A payment that the wallet's keys have made, and for which the wallet has no request.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UnclaimedOutput {
+    /// The unexplained spend.
+    pub txid: HashHex,
+    /// The recipient; null if the script has no address.
+    pub address: Option<String>,
+    /// What the recipient got.
+    pub amount_sat: AmountSat,
+}
+
+impl UnclaimedOutput {
+    /// Describes an output.
+    pub fn new(txid: HashHex, address: Option<String>, amount_sat: AmountSat) -> Self {
+        Self {
+            txid,
+            address,
+            amount_sat,
+        }
+    }
 }
 
 /// A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`.

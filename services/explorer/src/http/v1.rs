@@ -69,7 +69,9 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 
 /// Those of [`routes()`] that wallets read beside the Esplora API.
 pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
-    let routes = OpenApiRouter::new().routes(routes!(backend_info::backend_info));
+    let routes = OpenApiRouter::new()
+        .routes(routes!(backend_info::backend_info))
+        .routes(routes!(transaction_times::transaction_times));
     revalidated(routes.routes(routes!(cpfp::cpfp)))
 }
 

@@ -6,61 +6,22 @@ use std::{
     time::Duration,
 };
 
-use prometheus_client::metrics::gauge::Gauge;
-use synod_api::wallet::{PayoutQueue, PayoutSettings};
+use synod_api::wallet::PayoutSettings;
 use synod_service::{ApiError, Metrics};
 use synod_wallet_core::bitcoin::{BlockHash, FeeRate, Txid};
 use synod_wallet_hot::{
     hot::{Amendment, RecentWallet, Remedy, Rescue},
     request::Caller,
-    responses::count,
     store::Work,
 };
 
-use super::{Selection, describe_queue, pay_batch, surplus::Sweeper};
+use super::{
+    Selection, describe_queue,
+    gauges::{Gauges, Reading},
+    pay_batch,
+    surplus::Sweeper,
+};
 use crate::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
-
-/// The name and description of a gauge, and what one queue adds to it.
-type Measure = (&'static str, &'static str, fn(&PayoutQueue) -> u64);
-
-/// Security: no label names a wallet, because metrics need no token.
-const MEASURES: [Measure; 7] = [
-    (
-        "synod_wallet_payouts_held",
-        "Payouts that wait for approval",
-        |queue| queue.held.unwrap_or(0).into(),
-    ),
-    (
-        "synod_wallet_payout_shortfall_satoshis",
-        "What wallets lack for their queued payouts that are not held",
-        |queue| queue.shortfall_sat.unwrap_or_default().to_sat(),
-    ),
-    (
-        "synod_wallet_unexplained_spends",
-        "Spends that no stored request explains, as after a restore of a wallet's files",
-        |queue| count(queue.unexplained_spends.len()).into(),
-    ),
-    (
-        "synod_wallet_payouts_queued",
-        "Payouts that wait for a batch",
-        |queue| queue.queued.into(),
-    ),
-    (
-        "synod_wallet_payouts_set_aside",
-        "Queued payouts that cannot be paid now",
-        |queue| queue.set_aside.into(),
-    ),
-    (
-        "synod_wallet_payout_queues_stalled",
-        "Queues whose due batch or sweep could not be paid, or whose sent batch is refused or below the estimate at the fee cap",
-        |queue| queue.error.is_some().into(),
-    ),
-    (
-        "synod_wallet_payout_queues_locked",
-        "Queues with payouts whose wallet is locked",
-        |queue| (queue.queued > 0 && queue.locked == Some(true)).into(),
-    ),
-];
 
 /// The remedies that were tried for one wallet. Each refusal leaves a failed payment, so none is repeated before the
 /// next block or fee rate.
@@ -74,7 +35,7 @@ struct Tried {
 
 /// The state of the task.
 pub(crate) struct Supervisor {
-    gauges: [Gauge; MEASURES.len()],
+    gauges: Gauges,
     interval: Duration,
     tried: BTreeMap<String, Tried>,
     sweepers: BTreeMap<String, Sweeper>,
@@ -83,13 +44,8 @@ pub(crate) struct Supervisor {
 impl Supervisor {
     /// Registers the metrics; `interval` is the pause between two passes.
     pub(crate) fn new(metrics: &Metrics, interval: Duration) -> Self {
-        let gauges = MEASURES.map(|(name, help, _)| {
-            let gauge: Gauge = Gauge::default();
-            metrics.register(|registry| registry.register(name, help, gauge.clone()));
-            gauge
-        });
         Self {
-            gauges,
+            gauges: Gauges::register(metrics),
             interval,
             tried: BTreeMap::new(),
             sweepers: BTreeMap::new(),
@@ -98,21 +54,14 @@ impl Supervisor {
 
     pub(super) async fn run(mut self, state: &AppState) {
         loop {
-            let queues = self.pass(state).await;
-            for (gauge, (_, _, measure)) in self.gauges.iter().zip(MEASURES) {
-                gauge.set(
-                    queues
-                        .iter()
-                        .map(measure)
-                        .fold(0, i64::saturating_add_unsigned),
-                );
-            }
+            let readings = self.pass(state).await;
+            self.gauges.set(&readings);
             tokio::time::sleep(self.interval).await;
         }
     }
 
-    async fn pass(&mut self, state: &AppState) -> Vec<PayoutQueue> {
-        let (mut queues, mut earlier) = (Vec::new(), std::mem::take(&mut self.tried));
+    async fn pass(&mut self, state: &AppState) -> Vec<Reading> {
+        let (mut readings, mut earlier) = (Vec::new(), std::mem::take(&mut self.tried));
         let mut sweepers = std::mem::take(&mut self.sweepers);
         let mut round = state.wallets.round(Work::Payouts).await;
         while let Some(wallet) = round.next().await {
@@ -144,9 +93,17 @@ impl Supervisor {
                 }
                 self.sweepers.insert(name.to_owned(), sweeper);
             }
-            queues.push(queue);
+            let backlog = wallet.hot().backlog(state.wallets.explorer()).await;
+            if let Err(error) = &backlog {
+                tracing::warn!(wallet = name, %error, "the waiting payments were not counted");
+            }
+            readings.push(Reading {
+                queue,
+                backlog: backlog.unwrap_or_default(),
+                is_watch_only: wallet.is_watch_only(),
+            });
         }
-        queues
+        readings
     }
 }
 

@@ -75,7 +75,7 @@ impl Sweeper {
                     cold.hot().new_address().await.map_err(of_hot)?.address
                 }
             };
-            let order = surplus.order(address.clone(), format!("surplus to {}", sweep.to));
+            let order = surplus.order(address.clone(), &sweep.to);
             let paid = wallet
                 .pay(explorer, &order, broadcast_deadline(state))
                 .await;

@@ -17,6 +17,8 @@ use super::{OpenWallet, WalletsError};
 /// With an explorer that does not notify of changes, a wallet that was synced this recently is not synced
 /// again before it is read.
 pub const SYNC_AGE: Duration = Duration::from_millis(200);
+/// After a longer pause between two refreshes, the explorer is asked when the new deposits arrived.
+const MAX_UNDATED_PAUSE: Duration = Duration::from_secs(20);
 
 /// How far an open wallet is synced. A flag is cleared before its work begins, so a dropped request leaves it to the next.
 #[derive(Debug, Default)]
@@ -65,6 +67,10 @@ impl OpenWallet {
             return Ok(());
         }
         let began = Instant::now();
+        let after_pause = match state.refreshed_at {
+            Some(at) if at.elapsed() <= MAX_UNDATED_PAUSE => None,
+            _ => Some(self.hot.syncer().start().await?),
+        };
         let status = match self.follow_feed(explorer, &mut state).await? {
             Some(status) => status,
             None => {
@@ -74,6 +80,9 @@ impl OpenWallet {
                 self.hot.syncer().feed_status().await?
             }
         };
+        if let Some(start) = after_pause {
+            self.hot.syncer().date_arrivals(explorer, &start).await?;
+        }
         if !state.is_finished || state.revision != status.revision || status.has_expired_draft {
             (state.is_finished, state.revision) = (false, status.revision);
             let is_delivered = status.is_finished || self.hot.syncer().finish(explorer).await?;

@@ -11,6 +11,7 @@ use synod_wallet_hot::{
     store::{NewPayout, PayoutFilter},
 };
 use synod_wallet_offline::{
+    commands::read_public_wallet,
     exit::{Exit, Failure},
     output::Output,
 };
@@ -300,9 +301,10 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
                 "the payouts that were paid after the backup cannot be found offline; repeat this without --offline",
             ));
         }
+        let target = sweep_target(hot, wallet).await?;
         wallet
             .payouts()
-            .finish_reconciliation()
+            .finish_reconciliation(target.as_ref())
             .await
             .map_err(failure)?;
     }
@@ -318,6 +320,24 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
     Ok(Output::new(&queue, format_queue(&queue))
         .warn_all(queue.error)
         .warn_all(warnings))
+}
+
+/// Opens and syncs the wallet that gets the surplus, if the directory has it.
+async fn sweep_target(hot: &HotSession, wallet: &HotWallet) -> Result<Option<HotWallet>, Failure> {
+    let (home, queue) = (
+        &hot.session.home,
+        wallet.payouts().queue().await.map_err(failure)?,
+    );
+    let found = queue.sweep.and_then(|it| home.find(Some(&it.to)).ok());
+    let Some(((name, kind), explorer)) = found.zip(hot.network()) else {
+        return Ok(None);
+    };
+    let public = read_public_wallet(home, name, kind)?;
+    let target = hot
+        .open(&public.name, &public.descriptors, public.birthday)
+        .await?;
+    target.refresh(explorer).await.map_err(failure)?;
+    Ok(Some(target))
 }
 
 fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {

@@ -52,6 +52,33 @@ impl Wallet {
             .then_some(output)
     }
 
+    /// Returns the transactions of others that were first seen unconfirmed at or after a time, each with its block's time.
+    pub fn arrivals_since(&self, time: u64) -> Vec<(Txid, Option<u64>)> {
+        let nodes = self.graph.graph().full_txs();
+        nodes
+            .filter(|it| it.first_seen >= Some(time) && !self.spends_own_coins(&it.tx))
+            .map(|it| {
+                (
+                    it.txid,
+                    self.anchor(it.txid).map(|block| block.confirmation_time),
+                )
+            })
+            .collect()
+    }
+
+    /// Records that the network had a transaction before the wallet first saw it. A later time changes nothing.
+    pub fn backdate(&mut self, txid: Txid, time: u64) {
+        let first_seen = self
+            .graph
+            .graph()
+            .get_tx_node(txid)
+            .and_then(|it| it.first_seen);
+        if Some(time) < first_seen {
+            let changes = self.graph.insert_seen_at(txid, time);
+            self.record(changes);
+        }
+    }
+
     /// As [`Self::progress`], for a transaction that the wallet stores.
     pub fn find_progress(&self, txid: Txid) -> Option<Progress> {
         let transaction = self.graph.graph().get_tx(txid)?;

@@ -12,6 +12,8 @@ use super::{Explorer, ExplorerError};
 
 /// The most inputs of a transaction that are looked up to find a conflict.
 const MAX_SPENDER_LOOKUPS: usize = 25;
+/// The most txids in one URL.
+const TXIDS_PER_QUERY: usize = 50;
 
 /// The reject reasons of nodes, each with what to do about it.
 const ADVICE: [(&[&str], &str); 12] = [
@@ -77,6 +79,27 @@ pub(super) fn advice(reason: &str) -> String {
 }
 
 impl Explorer {
+    /// Returns when transactions entered the explorer's mempool, as far as it has them and responds. Plain Esplora lacks the route.
+    pub(crate) async fn arrival_times(&self, txids: &[Txid]) -> Vec<(Txid, u64)> {
+        let mut found = Vec::new();
+        for txids in txids.chunks(TXIDS_PER_QUERY) {
+            let query = Vec::from_iter(txids.iter().map(|it| format!("txId%5B%5D={it}")));
+            let path = format!("/v1/transaction-times?{}", query.join("&"));
+            let response = self.http.send(&path, None).await;
+            let Ok(times) = response.and_then(|it| it.json::<Vec<u64>>()) else {
+                break;
+            };
+            found.extend(
+                txids
+                    .iter()
+                    .copied()
+                    .zip(times)
+                    .filter(|(_, time)| *time > 0),
+            );
+        }
+        found
+    }
+
     /// Fetches a transaction; `None` when it is unknown.
     ///
     /// # Errors

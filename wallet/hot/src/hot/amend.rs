@@ -74,6 +74,11 @@ impl HotWallet {
         explorer: Option<&Explorer>,
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
+        if request.amendment == Amendment::Bump
+            && let Some(payer) = self.holding_spend(request.txid).await?
+        {
+            return Err(HotError::MaybePaid(payer));
+        }
         let (request, basis) = (*request, self.basis(explorer, request).await?);
         let purpose = purpose(&request, basis.fee_from_amount);
         if request.amendment == Amendment::Cancel

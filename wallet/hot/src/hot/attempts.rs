@@ -341,6 +341,12 @@ impl HotWallet {
         }
     }
 
+    /// Returns the request for which a transaction was last stored; an external one if there is none.
+    pub(super) async fn request_of(&self, txid: Txid) -> Result<Request, HotError> {
+        let row = self.newest_row(txid).await?;
+        Ok(row.map(|it| it.request).unwrap_or_default())
+    }
+
     pub(super) async fn newest_row(&self, txid: Txid) -> Result<Option<PaymentRow>, HotError> {
         Ok(self.store.payments_of(txid).await?.into_iter().next())
     }

@@ -1,6 +1,6 @@
-//! Broadcasting stored transactions. Only this module decides that a delivery has failed.
+//! Broadcasting stored transactions. Only this module ends a delivery as failed, by the rules of `request::delivery`.
 //!
-//! It has if the network refuses the first submission, or if a conflict or a stale block excludes the transaction or an
+//! A delivery has failed if the network refuses the first submission, or if a conflict or a stale block excludes the transaction or an
 //! ancestor. After any other result a node may have the transaction, so it keeps its coins and is sent again.
 
 use std::{collections::BTreeSet, future::pending};
@@ -11,16 +11,20 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, tracking::ConfirmedAt};
+use super::{
+    HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, restored::held_by,
+    tracking::ConfirmedAt,
+};
 use crate::{
     explorer::{Explorer, ExplorerError},
+    request::delivery::{Refusal, Step, Undelivered},
     store::Settlement,
 };
 
 /// The result of one submission.
 enum Delivery {
     Accepted,
-    /// Temporarily refused, for this reason.
+    /// Held or temporarily refused, for this reason.
     Deferred(String),
     /// Not submitted, because this parent is not delivered.
     Waiting(Txid),
@@ -50,16 +54,6 @@ fn undelivered_parent(wallet: &Wallet, transaction: &Transaction) -> Option<Txid
 enum Submission {
     First { is_unobstructed: bool },
     Repeated,
-}
-
-/// Returns whether a node that rejects a transaction for this reason may keep it as an orphan.
-fn is_missing_inputs(reason: &str) -> bool {
-    reason.contains("missingorspent") || reason.contains("missing-inputs")
-}
-
-/// Returns whether a node rejects a lock time that the wallet's chain has reached, so that it must be behind.
-fn shows_lag(reason: &str, transaction: &Transaction, height: u32) -> bool {
-    reason.contains("non-final") && transaction.lock_time.to_consensus_u32() <= height
 }
 
 /// The transactions that a wallet has to bring to the network.
@@ -213,7 +207,12 @@ impl Deliveries<'_> {
                 Submission::First {
                     is_unobstructed: true,
                 } => None,
-                _ => self.check_ancestors(explorer, transaction).await?,
+                // The order was compared with the unexplained spends before it was signed.
+                Submission::First { .. } => self.withhold(explorer, transaction, None).await?,
+                Submission::Repeated => {
+                    let payer = self.hot.holding_spend(txid).await?;
+                    self.withhold(explorer, transaction, payer).await?
+                }
             };
             let is_first = submission != Submission::Repeated;
             let delivery = match obstructed {
@@ -242,34 +241,36 @@ impl Deliveries<'_> {
     }
 
     /// Returns the result for a transaction that cannot be submitted now.
-    async fn check_ancestors(
+    async fn withhold(
         self,
         explorer: &Explorer,
         transaction: &Transaction,
+        payer: Option<Txid>,
     ) -> Result<Option<Delivery>, HotError> {
         let txid = transaction.compute_txid();
         let mut locked = self.hot.lock_undelivered(txid).await?;
         let wallet = locked.wallet();
         let parent = undelivered_parent(wallet, transaction);
-        let ancestor = match wallet.obstacle(transaction) {
-            None => return Ok(parent.map(Delivery::Waiting)),
-            Some(Obstacle::Conflict(winner)) => {
-                return self
-                    .exclude(locked, transaction, Some(winner))
-                    .await
-                    .map(Some);
+        let facts = Undelivered {
+            obstacle: wallet.obstacle(transaction),
+            parent,
+            payer,
+        };
+        let ancestor = match facts.step() {
+            Step::Submit => return Ok(None),
+            Step::Hold(payer) => return Ok(Some(Delivery::Deferred(held_by(payer)))),
+            Step::Wait(parent) => return Ok(Some(Delivery::Waiting(parent))),
+            Step::Exclude(winner) => {
+                return self.exclude(locked, transaction, winner).await.map(Some);
             }
-            Some(Obstacle::StaleCoinbase) => {
-                return self.exclude(locked, transaction, None).await.map(Some);
-            }
-            Some(Obstacle::MissingAncestor(ancestor)) => ancestor,
+            Step::Requeue(ancestor) => ancestor,
         };
         // An unsent payment with a missing ancestor is left out of the balance, and can be abandoned.
         self.requeue(&mut locked, transaction).await?;
         drop(locked);
         Ok(Some(match parent {
             Some(parent) => Delivery::Waiting(parent),
-            None if self.foreign_conflict(explorer, &ancestor).await?.is_some() => {
+            None if self.foreign_conflict(explorer, ancestor).await?.is_some() => {
                 self.exclude(self.hot.lock_undelivered(txid).await?, transaction, None)
                     .await?
             }
@@ -303,16 +304,13 @@ impl Deliveries<'_> {
             Err(ExplorerError::Rejected(reason)) => reason,
             Err(error) => return Err(error.into()),
         };
-        // A batch of payouts has no caller to retry it, so the same transaction is sent again.
-        if is_first
-            && !is_missing_inputs(&reason)
-            && !shows_lag(
-                &reason,
-                transaction,
-                self.hot.read_recent(RecentWallet::height).await?,
-            )
-            && !self.hot.payouts().is_batch(txid).await?
-        {
+        let refusal = Refusal {
+            reason: &reason,
+            is_first_submission: is_first,
+            is_batch: self.hot.payouts().is_batch(txid).await?,
+            is_due: transaction.lock_time.to_consensus_u32() <= self.hot.height().await?,
+        };
+        if refusal.is_final() {
             self.settle(
                 &mut self.hot.lock_undelivered(txid).await?,
                 transaction,

@@ -76,9 +76,14 @@ impl HotWallet {
             wallet.ticker = network.and_then(|it| it.identity.ticker?.parse().ok());
             drop(lock);
             if is_online && wallet.store.needs_first_sync().await? {
+                let start = wallet.syncer().start().await?;
                 wallet
                     .syncer()
                     .sync_scripts(source.explorer, SyncScope::Incremental)
+                    .await?;
+                wallet
+                    .syncer()
+                    .date_arrivals(source.explorer, &start)
                     .await?;
             }
             Ok(wallet)

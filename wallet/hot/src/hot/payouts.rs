@@ -189,7 +189,8 @@ impl Payouts<'_> {
     ) -> Result<PayoutQueue, HotError> {
         let unexplained = self.review_holds().await?;
         let mut queue = self.queue().await?;
-        queue.unexplained_spends = unexplained.into_iter().map(txid_hex).collect();
+        queue.unexplained_spends = unexplained.iter().map(|it| txid_hex(it.txid)).collect();
+        queue.unclaimed_outputs = reconcile::unclaimed_outputs(&unexplained);
         queue.shortfall_sat = self.shortfall(&queue, explorer).await?;
         if queue.error.is_none() {
             queue.error = self

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
     wallet::{ChangeSet, Wallet},
@@ -9,13 +10,14 @@ use synod_wallet_core::{
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 
 use super::{
-    HotError, HotWallet, Order, PayoutError, Preview,
+    HotError, HotWallet, LockedWallet, Order, PayoutError, Preview, View,
     attempts::{Attempt, RequestOutcome},
 };
 use crate::{
     request::{
         Purpose, Request,
-        lost_spend::{LostSpend, Wanted, match_payment, match_payout, suspect, wanted},
+        lost_spend::{LostSpend, Wanted, match_payment, suspect, wanted},
+        restore::{Record, find_payer},
     },
     store::PaymentState,
 };
@@ -49,13 +51,25 @@ impl HotWallet {
         if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
         }
-        let Some(&LostSpend {
-            txid, payment_id, ..
-        }) = match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
+        let Some(spend) =
+            match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
             return suspect(&spends, &wanted, fee_from_amount)
                 .map_or(Ok(()), |it| Err(HotError::MaybePaid(it.txid)));
         };
+        self.claim_spend(&mut locked, request, spend, !earlier.is_empty())
+            .await
+    }
+
+    /// Stores a lost spend as an attempt of a request, which `is_retry` if it has earlier ones. The caller has the turn.
+    pub(super) async fn claim_spend(
+        &self,
+        locked: &mut LockedWallet<'_, impl View>,
+        request: &Request,
+        spend: &LostSpend,
+        is_retry: bool,
+    ) -> Result<(), HotError> {
+        let (txid, payment_id) = (spend.txid, spend.payment_id);
         if let Some(label) = &request.label {
             self.set_label(&payment_id.to_string(), label).await?;
         }
@@ -66,7 +80,7 @@ impl HotWallet {
         };
         let stored = self
             .store
-            .insert_recovered(request, payment_id, state, !earlier.is_empty());
+            .insert_recovered(request, payment_id, state, is_retry);
         locked.committed(Some(stored.await?));
         Ok(())
     }
@@ -130,11 +144,61 @@ impl HotWallet {
         let restore = self.store.restore().await?;
         let wanted = wanted(order.request.purpose.payees());
         let since_backup = restore.is_declared && !wanted.is_empty() && !self.is_watch_only();
-        if !since_backup && !restore.is_detected {
-            return Ok(Vec::new());
+        let script = common_script(&wanted, since_backup);
+        match (since_backup, restore.is_detected) {
+            (true, _) => self.lost_spends(script, true).await,
+            (false, true) => self.review_spends(script).await,
+            (false, false) => Ok(Vec::new()),
         }
-        self.lost_spends(common_script(&wanted, since_backup), since_backup)
-            .await
+    }
+
+    /// Returns the unexplained spend that holds an undelivered transaction: another copy of the wallet may have paid its request.
+    pub(super) fn holding_spend(
+        &self,
+        txid: Txid,
+    ) -> BoxFuture<'_, Result<Option<Txid>, HotError>> {
+        Box::pin(async move {
+            let mut spends = Vec::new();
+            for spend in self.lost_spends(None, false).await? {
+                // The earlier ones were considered when the transaction was signed, and may have been overridden.
+                if self.store.is_listed_before(txid, spend.txid).await? {
+                    spends.push(spend);
+                }
+            }
+            if spends.is_empty() {
+                return Ok(None);
+            }
+            let locked = self.lock_about(&[txid]).await?;
+            let wallet = locked.wallet();
+            let Some(transaction) = wallet
+                .transaction(txid)
+                .filter(|_| wallet.is_undelivered(txid))
+            else {
+                return Ok(None);
+            };
+            let request = self
+                .request_of(self.payment_id(wallet, txid).await?)
+                .await?;
+            let paid = outputs(wallet, &transaction);
+            let is_reduced = wanted(request.purpose.payees())
+                .iter()
+                .any(|it| it.1.is_some() && !paid.contains(it));
+            let find =
+                |fee_from_amount| find_payer(&spends, &request.purpose, &paid, fee_from_amount);
+            Ok(find(false).or_else(|| find(is_reduced)))
+        })
+    }
+
+    /// Returns the unexplained spends as [`Self::lost_spends`] does, and records which are explained by now.
+    pub(super) async fn review_spends(
+        &self,
+        script: Option<&Script>,
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let (spends, explained) = self.examine_spends(script, false).await?;
+        if !explained.is_empty() {
+            self.store.mark_explained(&explained).await?;
+        }
+        Ok(spends)
     }
 
     /// Returns the lost spends that can confirm, oldest first: what is unclaimed of those that syncs have detected, or
@@ -144,9 +208,18 @@ impl HotWallet {
         script: Option<&Script>,
         since_backup: bool,
     ) -> Result<Vec<LostSpend>, HotError> {
+        Ok(self.examine_spends(script, since_backup).await?.0)
+    }
+
+    /// Returns the lost spends, and the txids of the candidates that turned out to be none.
+    async fn examine_spends(
+        &self,
+        script: Option<&Script>,
+        since_backup: bool,
+    ) -> Result<(Vec<LostSpend>, Vec<Txid>), HotError> {
         let txids = self.store.find_candidates(script, since_backup).await?;
         if txids.is_empty() {
-            return Ok(Vec::new());
+            return Ok((Vec::new(), Vec::new()));
         }
         let locked = self.lock_about(&txids).await?;
         let (wallet, mut spends, mut explained) = (locked.wallet(), Vec::new(), Vec::new());
@@ -156,33 +229,13 @@ impl HotWallet {
             let Some(transaction) = wallet.transaction(txid).filter(counts) else {
                 continue;
             };
-            let payment_id = self.payment_id(wallet, txid).await?;
-            let own = self.requested_row(wallet, txid).await?;
-            let is_stored = own.is_some();
-            let row = match own.filter(|row| row.request.purpose.bumped().is_none()) {
-                None => self.requested_row(wallet, payment_id).await?,
-                own => own,
-            };
             let mut spend = LostSpend {
-                payment_id,
+                payment_id: self.payment_id(wallet, txid).await?,
                 is_remainder: !since_backup,
                 ..describe(wallet, txid, transaction.clone())
             };
-            let is_lost = match row.map(|row| (row.id, row.request.purpose)) {
-                Some((number, Purpose::Batch(batch))) => {
-                    let is_lost = match (since_backup, batch.is_recovered) {
-                        (true, is_recovered) => is_recovered || !is_stored,
-                        (false, true) => {
-                            spend.remove_claimed(wanted(&self.store.claims(number, &batch).await?))
-                        }
-                        (false, false) => false,
-                    };
-                    spend.batch = Some((number, batch));
-                    is_lost
-                }
-                other => other.is_none(),
-            };
-            match (is_lost, spend.is_displaced) {
+            let record = self.load_record(wallet, &mut spend).await?;
+            match (record.is_lost(since_backup), spend.is_displaced) {
                 (true, true) => {
                     displaced.push((spend, Attempt::new(wallet, transaction, Vec::new())));
                 }
@@ -199,14 +252,45 @@ impl HotWallet {
                 spends.push(spend);
             }
         }
-        if !explained.is_empty() && !since_backup {
-            self.store.mark_explained(&explained).await?;
+        Ok((spends, explained))
+    }
+
+    /// Loads what is stored about a spend, and adds its batch to it.
+    async fn load_record(
+        &self,
+        wallet: &Wallet,
+        spend: &mut LostSpend,
+    ) -> Result<Record, HotError> {
+        let own = self.requested_row(wallet, spend.txid).await?;
+        let is_stored = own.is_some();
+        let row = match own.filter(|row| row.request.purpose.bumped().is_none()) {
+            None => self.requested_row(wallet, spend.payment_id).await?,
+            own => own,
+        };
+        let Some(row) = row else {
+            return Ok(Record::Nothing);
+        };
+        let Purpose::Batch(batch) = row.request.purpose else {
+            return Ok(Record::Request);
+        };
+        if spend.is_remainder {
+            spend.remove_claimed(wanted(&self.store.claims(row.id, &batch).await?));
         }
-        Ok(spends)
+        let record = Record::Batch {
+            is_built_here: is_stored && !batch.is_recovered,
+            has_unclaimed_output: !spend.recipients().is_empty(),
+        };
+        spend.batch = Some((row.id, batch));
+        Ok(record)
     }
 }
 
-/// Change gives a spend away whose coins came to addresses that this copy has not issued.
+/// Returns the reason that is shown while an unexplained spend holds a request.
+pub(super) fn held_by(spend: Txid) -> String {
+    format!("held, because {}", HotError::MaybePaid(spend))
+}
+
+/// A restored copy does not recognize coins on addresses that were issued later, so an output to a change address counts too.
 fn is_spend(wallet: &Wallet, transaction: &Transaction) -> bool {
     let mut scripts = transaction.output.iter().map(|it| &it.script_pubkey);
     wallet.spends_own_coins(transaction)
@@ -261,21 +345,13 @@ pub(super) fn check_unpaid(
         return Ok(());
     }
     let built = built.map(|it| outputs(wallet, &it.review.psbt().unsigned_tx));
-    let found = match order.request.purpose {
-        Purpose::Payment(_) => suspect(
-            spends,
-            &wanted(order.request.purpose.payees()),
-            order.fee_from_amount,
-        ),
-        Purpose::Batch(_) => built
-            .iter()
-            .flatten()
-            .find_map(|it| match_payout(spends, it)),
-        _ => built
-            .filter(|it| !it.is_empty())
-            .and_then(|it| match_payment(spends, &it, false)),
-    };
-    found.map_or(Ok(()), |spend| Err(HotError::MaybePaid(spend.txid)))
+    find_payer(
+        spends,
+        &order.request.purpose,
+        &built.unwrap_or_default(),
+        order.fee_from_amount,
+    )
+    .map_or(Ok(()), |payer| Err(HotError::MaybePaid(payer)))
 }
 
 /// Returns the outputs of a transaction, without change.

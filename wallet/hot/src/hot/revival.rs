@@ -3,7 +3,14 @@
 use synod_wallet_core::{bitcoin::Transaction, wallet::Wallet};
 
 use super::{Deliveries, HotError, Turn, attempts::Attempt};
-use crate::{explorer::Explorer, request::Instruction, store::PaymentRow};
+use crate::{
+    explorer::Explorer,
+    request::{
+        Instruction,
+        delivery::{Conflicted, Revival},
+    },
+    store::PaymentRow,
+};
 
 impl Deliveries<'_> {
     /// Queues the conflicted payments that can confirm again, and ends those whose conflicts have settled.
@@ -15,76 +22,62 @@ impl Deliveries<'_> {
         let hot = self.hot;
         for row in hot.store.conflicted_payments().await? {
             let locked = hot.lock_about(&[row.txid]).await?;
-            let wanted = self.wanted_attempt(locked.wallet(), &row).await?;
+            let Some(attempt) = hot.attempt(locked.wallet(), row.txid).await? else {
+                hot.store.mark_lost(row.txid).await?;
+                continue;
+            };
             drop(locked);
             let final_height = hot.final_height(None).await?;
-            let attempt = match wanted {
-                Some(attempt)
-                    if !hot
-                        .is_excluded(&attempt, final_height, Some(explorer))
-                        .await? =>
-                {
-                    attempt
-                }
-                _ => {
-                    hot.store.mark_lost(row.txid).await?;
-                    continue;
-                }
-            };
-            if self
+            let is_excluded = hot
+                .is_excluded(&attempt, final_height, Some(explorer))
+                .await?;
+            let foreign = self
                 .foreign_conflict(explorer, &attempt.transaction)
-                .await?
-                .is_none()
-            {
-                let mut locked = hot.lock_about(&[row.txid]).await?;
-                if self.is_unrivalled(locked.wallet(), &attempt).await? {
-                    self.requeue(&mut locked, &attempt.transaction).await?;
+                .await?;
+            let mut locked = hot.lock_about(&[row.txid]).await?;
+            let wallet = locked.wallet();
+            let facts = Conflicted {
+                instructions: self.instructions(wallet, &row).await?,
+                was_accepted: attempt.facts.was_accepted,
+                is_back: wallet.is_followed(row.txid) && wallet.is_canonical(row.txid),
+                is_excluded,
+                is_blocked: foreign.is_some() || self.is_blocked(wallet, &attempt).await?,
+            };
+            match facts.revival() {
+                Revival::Reinstate => hot.store.reinstate(row.id).await?,
+                Revival::End => {
+                    hot.store.mark_lost(row.txid).await?;
                 }
+                Revival::Wait => {}
+                Revival::Resend => self.requeue(&mut locked, &attempt.transaction).await?,
             }
         }
         Ok(())
     }
 
-    /// Returns the attempt of a row if a node has accepted it, and its owner has neither cancelled nor retried any of it.
-    async fn wanted_attempt(
+    /// Loads [`Conflicted::instructions`].
+    async fn instructions(
         self,
         wallet: &Wallet,
         row: &PaymentRow,
-    ) -> Result<Option<Attempt>, HotError> {
-        let (store, id) = (
-            &self.hot.store,
-            self.hot.payment_id(wallet, row.txid).await?,
-        );
-        let first = self
-            .hot
-            .newest_row(id)
-            .await?
-            .map(|it| it.request)
-            .unwrap_or_default();
-        let mut is_wanted = first.instruction == Instruction::Pay;
-        if first.purpose.batch().is_some() {
-            let newest = store.newest_batch(id).await?.filter(|it| it.id <= row.id);
-            let ids = newest
-                .as_ref()
-                .and_then(|it| it.request.purpose.batch())
-                .map_or(&[][..], |it| &it.payouts);
-            let payouts = store.find_payouts(ids).await?;
-            is_wanted = !payouts.is_empty()
-                && payouts
-                    .iter()
-                    .all(|it| it.request.instruction == Instruction::Pay);
+    ) -> Result<Vec<Instruction>, HotError> {
+        let id = self.hot.payment_id(wallet, row.txid).await?;
+        let first = self.hot.request_of(id).await?;
+        if first.purpose.batch().is_none() {
+            return Ok(vec![first.instruction]);
         }
-        // The network has it again, and the wallet follows it like any other.
-        let is_back = wallet.is_followed(row.txid) && wallet.is_canonical(row.txid);
-        if is_back {
-            store.reinstate(row.id).await?;
-        }
-        let attempt = self.hot.attempt(wallet, row.txid).await?;
-        Ok(attempt.filter(|it| is_wanted && !is_back && it.facts.was_accepted))
+        let newest = self.hot.store.newest_batch(id).await?;
+        let ids = newest
+            .as_ref()
+            .filter(|it| it.id <= row.id)
+            .and_then(|it| it.request.purpose.batch())
+            .map_or(&[][..], |it| &it.payouts);
+        let payouts = self.hot.store.find_payouts(ids).await?;
+        Ok(payouts.iter().map(|it| it.request.instruction).collect())
     }
 
-    /// Returns whether an attempt has no obstacle, and none that took its place can still confirm.
-    async fn is_unrivalled(self, wallet: &Wallet, attempt: &Attempt) -> Result<bool, HotError> {
+    /// Loads [`Conflicted::is_blocked`], as far as syncs show it.
+    async fn is_blocked(self, wallet: &Wallet, attempt: &Attempt) -> Result<bool, HotError> {
         for txid in wallet.conflicts(&attempt.transaction) {
             let can_return = wallet.was_accepted(txid)
                 && wallet
@@ -93,10 +86,10 @@ impl Deliveries<'_> {
             if wallet.is_canonical(txid)
                 || (can_return && self.hot.store.is_listed_before(attempt.txid, txid).await?)
             {
-                return Ok(false);
+                return Ok(true);
             }
         }
-        Ok(wallet.obstacle(&attempt.transaction).is_none() && !wallet.is_in_block(attempt.txid))
+        Ok(wallet.obstacle(&attempt.transaction).is_some() || wallet.is_in_block(attempt.txid))
     }
 
     /// Returns whether a transaction reveals a secret for coins that are gone, or can be refunded by now.

@@ -3,6 +3,7 @@
 //! A sync first reads the chain: by querying the wallet's scripts ([`Syncer::sync_scripts`]), or from the change feed (`feed`).
 //! It then acts on the result ([`Syncer::finish`]): it releases expired drafts, and sends the payments that the network lacks.
 
+mod arrivals;
 mod feed;
 mod revert;
 
@@ -12,7 +13,7 @@ use synod_wallet_core::{
     wallet::SyncRun,
 };
 
-pub use self::feed::FeedStatus;
+pub use self::{arrivals::SyncStart, feed::FeedStatus};
 use super::{Extent, HotError, HotWallet, LockedWallet, RecentWallet};
 use crate::{
     explorer::Explorer,
@@ -55,7 +56,9 @@ impl HotWallet {
         scope: SyncScope,
     ) -> BoxFuture<'a, Result<Option<String>, HotError>> {
         Box::pin(async move {
+            let start = self.syncer().start().await?;
             let shown = self.syncer().sync_scripts(explorer, scope).await?;
+            self.syncer().date_arrivals(explorer, &start).await?;
             if matches!(scope, SyncScope::NewNetwork(_)) {
                 self.deliveries().check_tracked(explorer).await?;
                 self.deliveries().fail_stranded().await?;

@@ -34,8 +34,8 @@ impl LostSpend {
         batch.is_recovered.then_some(*number)
     }
 
-    /// Removes the outputs that payouts have claimed, and returns whether a recipient's is left.
-    pub(crate) fn remove_claimed(&mut self, claims: Vec<Wanted>) -> bool {
+    /// Removes the outputs that payouts have claimed.
+    pub(crate) fn remove_claimed(&mut self, claims: Vec<Wanted>) {
         for claim in claims {
             let is_reduced = self.count(&claim) == Some(0);
             if let Some(amounts) = self.outputs.get_mut(&claim.0)
@@ -46,11 +46,19 @@ impl LostSpend {
                 amounts.swap_remove(at);
             }
         }
-        let mut left = self
+    }
+
+    /// Returns its outputs without change and data, sorted.
+    pub(crate) fn recipients(&self) -> Vec<(&ScriptBuf, Amount)> {
+        let paid = self
             .outputs
             .iter()
-            .filter(|(_, amounts)| !amounts.is_empty());
-        left.any(|(script, _)| !self.incidental.contains(script))
+            .filter(|(script, _)| !self.incidental.contains(script));
+        let mut paid = Vec::from_iter(
+            paid.flat_map(|(script, amounts)| amounts.iter().map(move |it| (script, *it))),
+        );
+        paid.sort();
+        paid
     }
 
     /// If it can have paid a payout, returns how often it has that output; 0 if a fee bump has reduced it.

@@ -72,12 +72,12 @@ pub(crate) fn state(
     may_be_paid: bool,
 ) -> State {
     let is_cancelled = request.instruction == Instruction::Cancel;
-    // The wallet owes a payout until its owner cancels it.
-    let is_owed = matches!(request.purpose, Purpose::Payout(_)) && !is_cancelled;
+    // A payout can be retried until its owner cancels it.
+    let can_be_retried = matches!(request.purpose, Purpose::Payout(_)) && !is_cancelled;
     match attempts.into_iter().map(Facts::state).max() {
         None if is_cancelled && !may_be_paid => State::Cancelled,
         None => State::Queued,
-        Some(State::Cancelled) if is_owed || may_be_paid => State::Suspended,
+        Some(State::Cancelled) if can_be_retried || may_be_paid => State::Suspended,
         Some(state) => state,
     }
 }

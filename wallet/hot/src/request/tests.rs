@@ -1,4 +1,7 @@
-use synod_wallet_core::wallet::Location;
+use synod_wallet_core::{
+    bitcoin::{Txid, hashes::Hash as _},
+    wallet::Location,
+};
 
 use super::{
     Instruction::{Cancel, Hold, Pay},
@@ -6,6 +9,10 @@ use super::{
     state::{Facts, State::*, state},
 };
 use crate::store::PaymentState;
+
+pub(super) fn txid(number: u8) -> Txid {
+    Txid::from_byte_array([number; 32])
+}
 
 /// Reads a route followed by amounts, such as "psbt 1 2".
 fn request(text: &str) -> Request {

@@ -8,6 +8,7 @@ use synod_api::wallet::{PayoutDecision, PayoutHold, TokenLimits};
 use synod_wallet_core::bitcoin::Txid;
 
 use super::{PayoutRow, Store, StoreError, row};
+use crate::request::limits::excess;
 
 /// The most queued payouts of one limited token, so that it cannot fill the queue.
 pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
@@ -268,21 +269,6 @@ async fn signed_today(
         .bind(json!(except).to_string())
         .fetch_one(connection)
         .await?)
-}
-
-/// Describes the limit that a cost exceeds.
-fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<String> {
-    if let Some(limit) = limits.per_payment_sat.filter(|it| cost > it.to_sat()) {
-        return Some(format!(
-            "it exceeds its token's limit of {limit} per payment"
-        ));
-    }
-    let limit = limits
-        .per_day_sat
-        .filter(|it| used.saturating_add(cost) > it.to_sat())?;
-    Some(format!(
-        "it exceeds its token's limit of {limit} per 24 hours, of which {used} sat are used"
-    ))
 }
 
 /// Holds a payout if it is queued. One that is held keeps its expiry, and a rejection.

@@ -60,7 +60,7 @@ impl Store {
         changes: Option<&ChangeSet>,
         is_tracked: bool,
     ) -> Result<i64, StoreError> {
-        let update = "UPDATE payments SET state = 'signed', end_reason = NULL, error = NULL, raw = ?, is_tracked = ? WHERE id = ?";
+        let update = "UPDATE payments SET state = 'signed', end_reason = NULL, error = NULL, is_closed = 0, raw = ?, is_tracked = ? WHERE id = ?";
         let txid = transaction.compute_txid();
         let stored = self.payments_of(txid).await?.first().map(|row| row.id);
         let hold = "INSERT OR IGNORE INTO reservations (txid, vout, payment) VALUES (?, ?, ?)";

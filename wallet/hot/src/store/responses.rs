@@ -11,6 +11,8 @@ use super::{Store, StoreError, labels::label_address, save_changes};
 
 /// How long a response is kept, in seconds (30 days).
 const RETENTION: i64 = 30 * 24 * 3600;
+/// How long a deposit is expected after a labelled address was issued, in seconds (one day).
+const DEPOSIT_WAIT: i64 = 24 * 3600;
 
 /// A request with an idempotency key.
 #[derive(Debug, Clone)]
@@ -180,6 +182,10 @@ impl Store {
             save_changes(connection, changes).await?;
             if let Some(label) = label {
                 label_address(connection, address, label).await?;
+                sqlx::query("REPLACE INTO expected_deposits VALUES (1, ?)")
+                    .bind(self.now() + DEPOSIT_WAIT)
+                    .execute(&mut *connection)
+                    .await?;
             }
             save(connection, response, self.now()).await
         })

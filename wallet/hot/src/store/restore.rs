@@ -11,7 +11,7 @@ use super::{
     payments::adopt,
     row::{hash, txid_list},
 };
-use crate::request::{BatchRequest, Payee, Purpose, Request};
+use crate::request::{BatchRequest, Payee, Purpose, Request, lost_spend::LostSpend};
 
 /// The record of a restore.
 #[derive(Debug, Clone, Copy)]
@@ -125,7 +125,7 @@ impl Store {
             .collect()
     }
 
-    /// Returns the addresses and amounts of the payouts that have claimed a recovered batch.
+    /// Returns the addresses and amounts of the payouts that a batch pays.
     pub(crate) async fn claims(
         &self,
         number: i64,
@@ -183,18 +183,24 @@ impl Store {
         .await
     }
 
-    /// Assigns a payout to a transaction that has paid it. Unless that has the number of a recovered batch, it is stored as
-    /// one, which continues the `earlier` attempts. Returns the new revision.
+    /// Assigns a payout to a spend that has paid it. Unless that is a recovered batch already, it is stored as one, which
+    /// continues the `earlier` attempts. The payout and an equal share of the fee are `counted_from` a time toward a daily limit.
+    /// Returns the new revision.
     pub(crate) async fn assign_recovered(
         &self,
         payout: &PayoutRow,
-        txid: Txid,
-        number: Option<i64>,
+        spend: &LostSpend,
         earlier: Vec<(i64, Txid)>,
+        counted_from: Option<u64>,
     ) -> Result<i64, StoreError> {
-        const ASSIGN: &str = "UPDATE payouts SET stage = 'batched', error = NULL, attempt = ?1, \
+        const ASSIGN: &str = "UPDATE payouts SET stage = 'batched', error = NULL, attempt = ?1, charged_at = ?4, charged_sat = max(charged_sat, ?5), \
              batch = (SELECT coalesce(details ->> '$.earlier[0][0]', id) FROM payments JOIN requests USING (request) WHERE id = ?1) \
              WHERE id = ?2 AND attempt IS ?3 AND stage != 'cancelled'";
+        let (txid, number) = (spend.txid, spend.recovered_batch());
+        let fee_share = spend
+            .fee
+            .to_sat()
+            .div_ceil(spend.recipients().len().max(1) as u64);
         let batch = BatchRequest {
             payouts: Vec::new(),
             earlier,
@@ -207,6 +213,7 @@ impl Store {
                 None => adopt(connection, &request, txid, PaymentState::Broadcast, self.now()).await?,
             };
             let assign = sqlx::query(ASSIGN).bind(number).bind(payout.id).bind(payout.attempt);
+            let assign = assign.bind(counted_from.map(u64::cast_signed)).bind(fee_share.cast_signed());
             if assign.execute(&mut *connection).await?.rows_affected() != 1 {
                 return Err(StoreError::PayoutsChanged);
             }

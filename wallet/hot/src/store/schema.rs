@@ -120,5 +120,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "first address",
             include_str!("../../../../migrations/wallet/0023_first_address.sql"),
         ),
+        (
+            24,
+            "backlog",
+            include_str!("../../../../migrations/wallet/0024_backlog.sql"),
+        ),
     ],
 );

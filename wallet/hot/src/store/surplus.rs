@@ -1,4 +1,4 @@
-//! Where the surplus goes, and what the queue needs.
+//! Where the surplus goes.
 
 use serde_json::json;
 use synod_api::wallet::SurplusSweep;
@@ -36,14 +36,5 @@ impl Store {
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
-    }
-
-    /// Returns the number and the sum of the queued payouts that are not held.
-    pub(crate) async fn payable(&self) -> Result<(u64, u64), StoreError> {
-        let query = "SELECT count(*), CAST(min(total(amount_sat), 21e14) AS INTEGER) FROM payouts CROSS JOIN requests USING (request) \
-            WHERE stage = 'queued' AND hold IS NULL AND instruction = 'pay'";
-        Ok(sqlx::query_as(query)
-            .fetch_one(&mut *self.connection().await?)
-            .await?)
     }
 }

@@ -14,7 +14,7 @@ pub enum Work {
     Sync,
     /// It has webhook messages to deliver.
     Webhooks,
-    /// Payouts are queued, payments may need a higher fee or a retry, or its surplus is swept.
+    /// Payouts are queued, payments may need a higher fee, a retry or an alert, or its surplus is swept.
     Payouts,
     /// It has reserved this coin for a PSBT, whose broadcast it must record.
     Draft(OutPoint),
@@ -50,6 +50,8 @@ const QUERIES: &[(Work, &str)] = &[
         "SELECT 1 FROM payments JOIN requests USING (request) WHERE end_reason = 'conflicted' LIMIT 1",
     ),
     (Work::Payouts, "SELECT 1 FROM surplus_sweep"),
+    (Work::Payouts, "SELECT 1 FROM ended_attempts LIMIT 1"),
+    (Work::Sync, "SELECT 1 FROM expected_deposits"),
     (
         Work::Payouts,
         "SELECT 1 FROM payments LEFT JOIN anchors USING (txid) WHERE EXISTS (SELECT 1 FROM requests WHERE raises_fee) \

@@ -10,7 +10,12 @@ use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use utoipa::IntoParams;
 
-use crate::{AppState, error::of_hot, payouts::describe_queue, problems::WalletProblem};
+use crate::{
+    AppState,
+    error::of_hot,
+    payouts::{describe_queue, finish_reconciliation},
+    problems::WalletProblem,
+};
 
 /// Options of a new configuration.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -61,11 +66,7 @@ pub(crate) async fn configure(
         wallet.refresh(state.wallets.explorer()).await?;
     }
     if query.reconciled == Some(true) && hot.needs_reconciliation().await.map_err(of_hot)? {
-        wallet.refresh(state.wallets.explorer()).await?;
-        hot.payouts()
-            .finish_reconciliation()
-            .await
-            .map_err(of_hot)?;
+        Box::pin(finish_reconciliation(&state, &wallet)).await?;
     }
     let queue = describe_queue(&state, &wallet).await?;
     state.payouts.wake(name).await;

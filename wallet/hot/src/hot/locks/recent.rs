@@ -91,6 +91,8 @@ impl RecentWallet {
         fn history(self: &Self) -> Vec<HistoryEntry>;
         fn find_recent_entry(self: &Self, txid: Txid) -> Option<HistoryEntry>;
         fn last_confirmed(self: &Self, height: u32) -> Option<(u32, Txid)>;
+        fn arrivals_since(self: &Self, time: u64) -> Vec<(Txid, Option<u64>)>;
+        fn backdate(self: &mut Self, txid: Txid, time: u64);
         fn observe(self: &mut Self, watched: Option<BTreeSet<Txid>>) -> Observation;
     }
 

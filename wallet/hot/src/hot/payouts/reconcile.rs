@@ -6,17 +6,30 @@
 use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::bitcoin::Txid;
+use synod_api::{AmountSat, wallet::UnclaimedOutput};
+use synod_wallet_core::{
+    NETWORK,
+    bitcoin::{Address, Txid},
+};
 
 use super::status::BatchStatus;
 use crate::{
-    hot::{HotError, Payouts, attempts::current},
-    request::{Instruction, lost_spend::match_payout, state::State},
+    hot::{HotError, HotWallet, Payouts, attempts::current, restored::held_by},
+    request::{
+        Instruction,
+        limits::counted_from,
+        lost_spend::{LostSpend, match_payout},
+        restore::claim,
+        state::State,
+    },
+    responses::txid_hex,
     store::{PayoutFilter, PayoutRow},
 };
 
 /// The payouts that are loaded at a time.
 const PAGE: u32 = 1000;
+/// The most unclaimed outputs that a queue shows.
+const MAX_UNCLAIMED_LISTED: usize = 1000;
 
 /// # Errors
 /// When the database fails.
@@ -27,26 +40,31 @@ impl Payouts<'_> {
         Ok(self.hot.store.begin_reconciliation().await?)
     }
 
-    /// Finds the paid payouts of a restored queue, and starts it. The caller has synced the wallet.
-    pub async fn finish_reconciliation(self) -> Result<(), HotError> {
+    /// Finds the paid payouts and the sweeps of a restored queue, and starts it. The caller has synced the wallet, and the
+    /// wallet that the queue's sweep names.
+    pub async fn finish_reconciliation(
+        self,
+        sweep_target: Option<&HotWallet>,
+    ) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
         // A transaction that becomes a batch no longer counts as the fee bump of another, whose payouts must then follow.
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        // This records which spends are explained by now.
-        self.hot.lost_spends(None, false).await?;
+        if let Some(target) = sweep_target {
+            self.recover_sweeps(target).await?;
+        }
+        self.hot.review_spends(None).await?;
         self.hot.store.end_reconciliation().await?;
         self.review_holds().await.map(drop)
     }
 
     /// Holds the queued payouts that an unexplained spend may have paid, releases the others, and returns those spends.
-    pub(super) async fn review_holds(self) -> Result<Vec<Txid>, HotError> {
+    pub(super) async fn review_holds(self) -> Result<Vec<LostSpend>, HotError> {
         let (store, mut changes) = (&self.hot.store, Vec::new());
-        let spends = self.hot.lost_spends(None, false).await?;
+        let spends = self.hot.review_spends(None).await?;
         for payout in store.held_payouts(!spends.is_empty()).await? {
-            let reason = match_payout(&spends, &payout.output())
-                .map(|it| format!("held, because {}", HotError::MaybePaid(it.txid)));
+            let reason = match_payout(&spends, &payout.output()).map(|it| held_by(it.txid));
             match (payout.request.instruction, reason) {
                 (Instruction::Pay, None) => {}
                 (Instruction::Cancel, None) => store.cancel_payout(payout.id, None).await?,
@@ -58,7 +76,7 @@ impl Payouts<'_> {
         if !changes.is_empty() {
             store.hold_payouts(&changes).await?;
         }
-        Ok(spends.iter().map(|it| it.txid).collect())
+        Ok(spends)
     }
 
     /// Returns a payout; in a restored queue, after looking for its payment. The caller holds the batching lock.
@@ -108,12 +126,7 @@ impl Payouts<'_> {
             };
             let output = payout.output();
             let lost = self.hot.lost_spends(Some(&output.0), true).await?;
-            let spends = Vec::from_iter(
-                lost.iter()
-                    .filter(|it| !it.is_displaced)
-                    .filter_map(|it| Some((it.txid, it.count(&output)?, it.recovered_batch()))),
-            );
-            if spends.is_empty() {
+            if match_payout(&lost, &output).is_none() {
                 return Ok(false);
             }
             let mut claims = Vec::new();
@@ -126,19 +139,19 @@ impl Payouts<'_> {
                         .map(|it| it.txid),
                 );
             }
-            let free = spends.iter().find(|(txid, outputs, batch)| {
-                claims.iter().filter(|it| *it == txid).count() < *outputs
-                    && (batch.is_none() || *batch != payout.attempt)
-            });
-            let reduced = spends.iter().find(|it| matches!(it, (_, 0, None)));
-            let Some(&(txid, _, batch)) = free.or(reduced) else {
+            let Some(spend) = claim(&lost, &output, &claims, payout.attempt) else {
                 return Ok(false);
             };
             let mut locked = self.hot.lock().await?;
+            let entry = locked.wallet().find_history_entry(spend.txid);
+            let block_time = entry.and_then(|it| it.height.and(it.time));
+            let counted_from = payout.limits.as_ref().and_then(|it| {
+                counted_from(it, payout.amount.to_sat(), block_time, self.hot.now())
+            });
             let revision = self
                 .hot
                 .store
-                .assign_recovered(payout, txid, batch, earlier)
+                .assign_recovered(payout, spend, earlier, counted_from)
                 .await?;
             locked.committed(Some(revision));
             Ok(true)
@@ -167,6 +180,22 @@ impl Payouts<'_> {
             .await?;
         Ok((is_excluded && !is_paid(&status)).then(|| status.newest.lineage()))
     }
+}
+
+/// Lists the outputs of unexplained spends that no request has claimed.
+pub(super) fn unclaimed_outputs(spends: &[LostSpend]) -> Vec<UnclaimedOutput> {
+    let outputs = spends.iter().flat_map(|spend| {
+        spend.recipients().into_iter().map(|(script, amount)| {
+            let address = Address::from_script(script, NETWORK).ok();
+            let amount = AmountSat::new(amount.to_sat()).unwrap_or(AmountSat::MAX);
+            UnclaimedOutput::new(
+                txid_hex(spend.txid),
+                address.map(|it| it.to_string()),
+                amount,
+            )
+        })
+    });
+    outputs.take(MAX_UNCLAIMED_LISTED).collect()
 }
 
 fn is_paid(batch: &BatchStatus) -> bool {

@@ -1,6 +1,4 @@
-//! What gets a stuck or failed batch paid without an operator.
-//!
-//! A child is preferred to a replacement: it changes no txid, and evicts nothing that recipients have built on the batch.
+//! What gets a stuck or failed batch paid without an operator: the facts for the rules of `request::retry`.
 
 use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
@@ -13,7 +11,11 @@ use super::{Payouts, configured_fee_rate};
 use crate::{
     explorer::Explorer,
     hot::{AmendRequest, Amendment, HotError, HotWallet, RecentWallet, attempts::current},
-    request::{Request, state::State},
+    request::{
+        Request,
+        retry::{Action, Link, Trouble, actions},
+        state::State,
+    },
     store::{EndReason, accounts::AccountStore},
 };
 
@@ -80,7 +82,14 @@ impl<'w> Rescue<'w> {
         let status = self.hot.payouts().batch_status(attempt).await?;
         let is_undone = status.newest.end_reason == Some(EndReason::Undone);
         match (current(&status.attempts), self.fee_rate) {
-            (None, _) if self.retries && !is_undone => Ok(vec![Remedy::Retry]),
+            (None, _) => {
+                let trouble = if is_undone {
+                    Trouble::Undone
+                } else {
+                    Trouble::Failed
+                };
+                Ok(self.remedies_for(trouble, status.newest.txid, status.newest.txid))
+            }
             (Some(it), Some(rate))
                 if matches!(it.facts.state(), State::Pending | State::Unsent) =>
             {
@@ -128,46 +137,52 @@ impl<'w> Rescue<'w> {
     /// Returns the request that a transaction is an attempt of.
     async fn request(self, wallet: &Wallet, txid: Txid) -> Result<Request, HotError> {
         let first = self.hot.payment_id(wallet, txid).await?;
-        Ok(self
-            .hot
-            .newest_row(first)
-            .await?
-            .map(|it| it.request)
-            .unwrap_or_default())
+        self.hot.request_of(first).await
     }
 
     async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
+        let is_held = self.hot.holding_spend(batch).await?.is_some();
         let locked = self.hot.lock_about(&[batch]).await?;
         let wallet = locked.wallet();
         let Some(chain) = stuck_chain(wallet, batch, rate) else {
             return Ok(Vec::new());
         };
-        // Other payments that spend a batch's change are never replaced or abandoned.
-        let mut replaceable = Vec::new();
+        let mut links = Vec::new();
         for &txid in &chain {
             let request = self.request(wallet, txid).await?;
-            if txid == batch || is_child(wallet, txid) || request.purpose.batch().is_some() {
-                replaceable.push(txid);
+            links.push(if is_child(wallet, txid) {
+                Link::Child
+            } else if txid == batch || request.purpose.batch().is_some() {
+                Link::Batch
+            } else {
+                Link::Payment
+            });
+        }
+        let trouble = if is_held {
+            Trouble::Held
+        } else if wallet.is_undelivered(batch) {
+            Trouble::Refused {
+                has_dependent_payment: links.contains(&Link::Payment),
             }
-        }
-        if wallet.is_undelivered(batch) {
-            let mut remedies = vec![amend(Amendment::Bump, batch, rate)];
-            remedies
-                .extend((self.retries && replaceable == chain).then_some(Remedy::Rebuild(batch)));
-            return Ok(remedies);
-        }
-        let last = chain.last().copied().unwrap_or(batch);
-        let (child, bump) = (
-            amend(Amendment::Cpfp, last, rate),
-            amend(Amendment::Bump, last, rate),
-        );
-        Ok(if is_child(wallet, last) {
-            vec![bump, child]
-        } else if replaceable.contains(&last) {
-            vec![child, bump]
         } else {
-            vec![child]
-        })
+            Trouble::Stuck(links.pop().unwrap_or(Link::Payment))
+        };
+        Ok(self.remedies_for(trouble, batch, chain.last().copied().unwrap_or(batch)))
+    }
+
+    /// Returns the remedies for a batch whose unconfirmed chain ends with `last`.
+    fn remedies_for(self, trouble: Trouble, batch: Txid, last: Txid) -> Vec<Remedy> {
+        let raise = |amendment, txid| Some(amend(amendment, txid, self.fee_rate?));
+        let remedies = actions(trouble, self.retries)
+            .iter()
+            .filter_map(|action| match action {
+                Action::Retry => Some(Remedy::Retry),
+                Action::Rebuild => Some(Remedy::Rebuild(batch)),
+                Action::Bump => raise(Amendment::Bump, batch),
+                Action::BumpLast => raise(Amendment::Bump, last),
+                Action::AddChild => raise(Amendment::Cpfp, last),
+            });
+        remedies.collect()
     }
 }
 

@@ -2,9 +2,10 @@
 
 use synod_api::{
     AmountSat,
-    wallet::{PayoutQueue, PayoutSettings, SurplusSweep},
+    wallet::{PayoutQueue, SurplusSweep},
 };
 use synod_wallet_core::{
+    NETWORK,
     bitcoin::{Address, Amount, FeeRate},
     descriptors::Descriptors,
     psbt::Overrides,
@@ -14,14 +15,12 @@ use synod_wallet_core::{
 use super::{Payouts, capped_fee_rate};
 use crate::{
     explorer::Explorer,
-    hot::{HotError, Order},
-    request::Purpose,
+    hot::{HotError, HotWallet, Order},
+    request::{
+        Purpose, Request,
+        owed::{PayoutGroup, owed},
+    },
 };
-
-/// The size of the largest output of a payout.
-const OUTPUT_VB: u64 = 43;
-/// The size of a batch without payouts and inputs, with its change and the later input that spends it.
-const BATCH_VB: u64 = 200;
 
 /// A surplus that is worth a transaction.
 #[derive(Debug, Clone, Copy)]
@@ -33,8 +32,8 @@ pub struct Surplus {
 
 impl Surplus {
     /// Returns the order that moves as much of it as fits into one transaction. The coins are selected in the order's turn.
-    pub fn order(self, address: Address, label: String) -> Order {
-        let mut order = Order::new(Purpose::Surplus, Overrides::default(), move |wallet, _| {
+    pub fn order(self, address: Address, target: &str) -> Order {
+        let order = Order::new(Purpose::Surplus, Overrides::default(), move |wallet, _| {
             let (from, amount) = wallet
                 .surplus(self.kept, self.fee_rate)?
                 .ok_or(BuildError::NothingToSpend)?;
@@ -52,8 +51,16 @@ impl Surplus {
                 },
             })
         });
-        (order.request.label, order.request.raises_fee) = (Some(label), true);
-        order.without_history()
+        order.with_request(sweep_request(target)).without_history()
+    }
+}
+
+/// Returns the request of a sweep to the wallet with this name.
+fn sweep_request(target: &str) -> Request {
+    Request {
+        label: Some(format!("surplus to {target}")),
+        raises_fee: true,
+        ..Request::new(None, Purpose::Surplus)
     }
 }
 
@@ -101,8 +108,9 @@ impl Payouts<'_> {
             return Ok(None);
         };
         let fee_rate = capped_fee_rate(queue.settings, Some(explorer)).await?;
+        let groups = self.hot.payout_groups().await?;
         let kept = Amount::from_sat(sweep.above_sat.to_sat())
-            + self.needed(queue.settings, fee_rate).await?;
+            + owed(&groups, queue.settings.batch_size, fee_rate);
         let found = self
             .hot
             .read_recent(|it| it.surplus(kept, fee_rate))
@@ -110,17 +118,19 @@ impl Payouts<'_> {
         Ok(found.map(|_| (sweep, Surplus { kept, fee_rate })))
     }
 
-    /// Returns what the spendable coins lack for the payouts that are not held.
+    /// Returns what the spendable coins lack for the payouts that are owed.
     pub(super) async fn shortfall(
         self,
         queue: &PayoutQueue,
         explorer: Option<&Explorer>,
     ) -> Result<Option<AmountSat>, HotError> {
-        if queue.queued == 0 {
+        let groups = self.hot.payout_groups().await?;
+        if !groups.iter().any(PayoutGroup::is_owed) {
             return Ok(None);
         }
         // A queue that is being paid is read without a request to the explorer.
-        let explorer = explorer.filter(|_| queue.set_aside > 0);
+        let explorer =
+            explorer.filter(|_| queue.set_aside > 0 || groups.iter().any(PayoutGroup::has_failed));
         let fee_rate = capped_fee_rate(queue.settings, explorer)
             .await
             .unwrap_or(FeeRate::BROADCAST_MIN);
@@ -128,18 +138,31 @@ impl Payouts<'_> {
             .hot
             .read_recent(|it| it.effective_balance(fee_rate))
             .await??;
-        let missing = self
-            .needed(queue.settings, fee_rate)
-            .await?
+        let missing = owed(&groups, queue.settings.batch_size, fee_rate)
             .to_sat()
             .saturating_sub(available.to_sat());
         Ok((missing > 0).then(|| AmountSat::new(missing).unwrap_or(AmountSat::MAX)))
     }
 
-    /// Returns the effective balance that pays the payouts that are not held.
-    async fn needed(self, settings: PayoutSettings, fee_rate: FeeRate) -> Result<Amount, HotError> {
-        let (count, sum) = self.hot.store.payable().await?;
-        let size = count * OUTPUT_VB + count.div_ceil(settings.batch_size.max(1).into()) * BATCH_VB;
-        Ok(Amount::from_sat(sum) + fee_rate.fee_vb(size).unwrap_or(Amount::MAX_MONEY))
+    /// Claims the unexplained spends whose only recipient is the sweep's target. No application repeats their requests.
+    pub(super) async fn recover_sweeps(self, target: &HotWallet) -> Result<(), HotError> {
+        if !self.sweeps_to(target.descriptors()).await? {
+            return Ok(());
+        }
+        let (_turn, request) = (self.hot.turn().await?, sweep_request(target.name()));
+        for spend in self.hot.lost_spends(None, false).await? {
+            if spend.batch.is_none()
+                && !spend.is_displaced
+                && let [(script, _)] = spend.recipients()[..]
+                && let Ok(address) = Address::from_script(script, NETWORK)
+                && target.read_recent(|it| it.is_own(&address)).await?
+            {
+                let mut locked = self.hot.lock_recent().await?;
+                self.hot
+                    .claim_spend(&mut locked, &request, &spend, false)
+                    .await?;
+            }
+        }
+        Ok(())
     }
 }

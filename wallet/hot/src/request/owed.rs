@@ -1,0 +1,107 @@
+//! What the wallet still owes. A sweep keeps that much, and a shortfall is what the coins lack for it.
+
+use synod_wallet_core::bitcoin::{Amount, FeeRate};
+
+use super::{Instruction, state::State};
+
+/// The size of the largest output of a payout.
+const OUTPUT_VB: u64 = 43;
+/// The size of a batch without payouts and inputs, with its change and the later input that spends it.
+const BATCH_VB: u64 = 200;
+
+/// Payouts that are alike, and are all queued or all in one batch.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PayoutGroup {
+    /// That of their batch, or `Queued`.
+    pub(crate) state: State,
+    pub(crate) instruction: Instruction,
+    pub(crate) awaits_approval: bool,
+    pub(crate) count: u64,
+    pub(crate) sum: Amount,
+}
+
+impl PayoutGroup {
+    /// Returns whether the spendable coins have yet to pay them. A batch that has not failed has its coins already.
+    pub(crate) fn is_owed(&self) -> bool {
+        self.instruction == Instruction::Pay
+            && !self.awaits_approval
+            && self.state <= State::Suspended
+    }
+
+    /// Returns whether their batch has failed, and they can be neither counted as paid nor refunded.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.state == State::Suspended || (self.state == State::Cancelled && self.is_owed())
+    }
+}
+
+/// Returns the effective balance that pays what is owed, with the fees.
+pub(crate) fn owed(groups: &[PayoutGroup], batch_size: u32, fee_rate: FeeRate) -> Amount {
+    let costs = groups.iter().filter(|it| it.is_owed()).map(|it| {
+        let size = it.count * OUTPUT_VB + it.count.div_ceil(batch_size.max(1).into()) * BATCH_VB;
+        it.sum + fee_rate.fee_vb(size).unwrap_or(Amount::MAX_MONEY)
+    });
+    Amount::from_sat(costs.map(Amount::to_sat).fold(0, u64::saturating_add)).min(Amount::MAX_MONEY)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Instruction::*, State::*, *};
+
+    fn group(state: State, count: u64) -> PayoutGroup {
+        PayoutGroup {
+            state,
+            instruction: Pay,
+            awaits_approval: false,
+            count,
+            sum: Amount::from_sat(10_000),
+        }
+    }
+
+    #[test]
+    fn queued_and_failed_payouts_are_owed_unless_they_are_held_or_cancelled() {
+        for (state, instruction, awaits_approval, is_owed, has_failed) in [
+            (Queued, Pay, false, true, false),
+            (Queued, Pay, true, false, false),
+            (Queued, Hold, false, false, false),
+            (Queued, Cancel, false, false, false),
+            (Suspended, Pay, false, true, true),
+            (Suspended, Cancel, false, false, true),
+            (Cancelled, Pay, false, true, true),
+            (Cancelled, Cancel, false, false, false),
+            (Draft, Pay, false, false, false),
+            (Unsent, Pay, false, false, false),
+            (Pending, Pay, false, false, false),
+            (Confirmed, Pay, false, false, false),
+        ] {
+            let group = PayoutGroup {
+                instruction,
+                awaits_approval,
+                ..group(state, 1)
+            };
+            assert_eq!(
+                (group.is_owed(), group.has_failed()),
+                (is_owed, has_failed),
+                "{group:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn each_batch_and_each_retry_has_its_own_fee() {
+        for (groups, expected) in [
+            (vec![group(Pending, 1)], 0),
+            (vec![group(Queued, 2)], 10_000 + 2 * 43 + 200),
+            (vec![group(Queued, 3)], 10_000 + 3 * 43 + 400),
+            (
+                vec![group(Queued, 1), group(Suspended, 1)],
+                20_000 + 2 * 43 + 400,
+            ),
+        ] {
+            assert_eq!(
+                owed(&groups, 2, FeeRate::BROADCAST_MIN).to_sat(),
+                expected,
+                "{groups:?}"
+            );
+        }
+    }
+}

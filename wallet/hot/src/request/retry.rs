@@ -1,0 +1,81 @@
+//! What the service tries for a batch that does not confirm.
+//!
+//! A child is preferred to a replacement: it changes no txid, and evicts nothing that recipients have built on the batch.
+//! Direct payments that spend a batch's change are never replaced or abandoned.
+
+/// Why a batch does not confirm.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Trouble {
+    /// All its attempts have ended.
+    Failed,
+    /// A snapshot revert has undone it.
+    Undone,
+    /// It is not sent, because an unexplained spend may have paid it.
+    Held,
+    /// Its fee is too low, and the network lacks it.
+    Refused { has_dependent_payment: bool },
+    /// Its fee is too low, and it is in the mempool, in a chain that ends with this.
+    Stuck(Link),
+}
+
+/// A transaction in the unconfirmed chain that begins with the batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Link {
+    Batch,
+    /// It only pays for its ancestors.
+    Child,
+    Payment,
+}
+
+/// One way to get a batch confirmed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Action {
+    Retry,
+    /// Abandon it, then retry.
+    Rebuild,
+    Bump,
+    /// Replace the end of its chain.
+    BumpLast,
+    AddChild,
+}
+
+/// Returns the actions to be tried in order, until one succeeds. `retries` is the queue's `retry_failed`.
+pub(crate) fn actions(trouble: Trouble, retries: bool) -> &'static [Action] {
+    match trouble {
+        Trouble::Failed if retries => &[Action::Retry],
+        Trouble::Failed | Trouble::Undone | Trouble::Held => &[],
+        Trouble::Refused {
+            has_dependent_payment: false,
+        } if retries => &[Action::Bump, Action::Rebuild],
+        Trouble::Refused { .. } => &[Action::Bump],
+        Trouble::Stuck(Link::Batch) => &[Action::AddChild, Action::BumpLast],
+        Trouble::Stuck(Link::Child) => &[Action::BumpLast, Action::AddChild],
+        Trouble::Stuck(Link::Payment) => &[Action::AddChild],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Action::*, Link, Trouble::*, actions};
+
+    #[test]
+    fn a_remedy_needs_its_setting_and_harms_no_other_payment() {
+        let refused = |has_dependent_payment| Refused {
+            has_dependent_payment,
+        };
+        for case @ (trouble, retries, expected) in [
+            (Failed, true, &[Retry][..]),
+            (Failed, false, &[]),
+            (Undone, true, &[]),
+            (Held, true, &[]),
+            (refused(false), true, &[Bump, Rebuild]),
+            (refused(false), false, &[Bump]),
+            (refused(true), true, &[Bump]),
+            (Stuck(Link::Batch), false, &[AddChild, BumpLast]),
+            (Stuck(Link::Child), false, &[BumpLast, AddChild]),
+            (Stuck(Link::Payment), true, &[AddChild]),
+        ] {
+            assert_eq!(actions(trouble, retries), expected, "{case:?}");
+        }
+    }
+}
