@@ -150,3 +150,38 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: bad, instance: a }
             exp_annotations: { summary: the wallets of a lack 4000000 sat for their payouts }
+
+  - name: a payment waits for an operator
+    interval: 1m
+    input_series:
+      - { series: 'synod_wallet_payout_queues_stalled{job="bad"}', values: 0x84 1x15 }
+      - { series: 'synod_wallet_payout_queues_stalled{job="good"}', values: 0x85 1x14 }
+      - { series: 'synod_wallet_payout_queues_locked{job="bad"}', values: 0x94 1x5 }
+      - { series: 'synod_wallet_payout_queues_locked{job="good"}', values: 0x95 1x4 }
+      - { series: 'synod_wallet_payouts_set_aside{job="bad"}', values: 0x39 1x60 }
+      - { series: 'synod_wallet_payouts_set_aside{job="good"}', values: 0x40 1x59 }
+      - { series: 'synod_wallet_payouts_held{job="bad"}', values: 0x39 1x60 }
+      - { series: 'synod_wallet_payouts_held{job="good"}', values: 0x40 1x59 }
+      - { series: 'synod_wallet_payout_queues_manual{job="bad"}', values: 0x39 1x60 }
+      - { series: 'synod_wallet_payout_queues_manual{job="good"}', values: 0x40 1x59 }
+      - { series: 'synod_wallet_payouts_failed{job="bad"}', values: 0x9 1x90 }
+      - { series: 'synod_wallet_payouts_failed{job="good"}', values: 0x10 1x89 }
+      - { series: 'synod_wallet_withdrawals_suspended{job="bad"}', values: 0x9 1x90 }
+      - { series: 'synod_wallet_withdrawals_suspended{job="good"}', values: 0x10 1x89 }
+      - { series: 'synod_wallet_payments_unsent{job="bad"}', values: 0x84 1x15 }
+      - { series: 'synod_wallet_payments_unsent{job="good"}', values: 0x85 1x14 }
+      - { series: 'synod_wallet_payments_overdue{job="bad"}', values: 0x94 1x5 }
+      - { series: 'synod_wallet_payments_overdue{job="good"}', values: 0x95 1x4 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 100m
+        exp_samples:
+          - { labels: '{alertname="PayoutQueueStalled", job="bad"}', value: 1 }
+          - { labels: '{alertname="PayoutQueueLocked", job="bad"}', value: 1 }
+          - { labels: '{alertname="PayoutsSetAside", job="bad"}', value: 1 }
+          - { labels: '{alertname="PayoutsAwaitApproval", job="bad"}', value: 1 }
+          - { labels: '{alertname="PayoutsAwaitFlush", job="bad"}', value: 1 }
+          - { labels: '{alertname="PayoutsFailed", job="bad"}', value: 1 }
+          - { labels: '{alertname="WithdrawalsSuspended", job="bad"}', value: 1 }
+          - { labels: '{alertname="PaymentsUnsent", job="bad"}', value: 1 }
+          - { labels: '{alertname="PaymentsUnconfirmed", job="bad"}', value: 1 }

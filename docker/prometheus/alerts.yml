@@ -96,3 +96,57 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: 'the wallets of {{ $labels.instance }} lack {{ printf "%.0f" $value }} sat for their payouts' }
+
+      - alert: PayoutQueueStalled
+        expr: synod_wallet_payout_queues_stalled > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "a payout queue of {{ $labels.instance }} cannot pay; its error says why" }
+
+      - alert: PayoutQueueLocked
+        expr: synod_wallet_payout_queues_locked > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "a wallet of {{ $labels.instance }} has payouts and is locked" }
+
+      - alert: PayoutsSetAside
+        expr: synod_wallet_payouts_set_aside > 0
+        for: 60m
+        labels: { severity: warning }
+        annotations: { summary: "batches of {{ $labels.instance }} leave payouts out" }
+
+      - alert: PayoutsAwaitApproval
+        expr: synod_wallet_payouts_held > 0
+        for: 60m
+        labels: { severity: warning }
+        annotations: { summary: "payouts of {{ $labels.instance }} wait for approval" }
+
+      - alert: PayoutsAwaitFlush
+        expr: synod_wallet_payout_queues_manual > 0
+        for: 60m
+        labels: { severity: warning }
+        annotations: { summary: "a paused or watch-only queue of {{ $labels.instance }} has payouts" }
+
+      - alert: PayoutsFailed
+        expr: synod_wallet_payouts_failed > 0
+        for: 90m
+        labels: { severity: warning }
+        annotations: { summary: "payouts of {{ $labels.instance }} have failed, and are neither retried nor cancelled" }
+
+      - alert: WithdrawalsSuspended
+        expr: synod_wallet_withdrawals_suspended > 0
+        for: 90m
+        labels: { severity: warning }
+        annotations: { summary: "withdrawals of {{ $labels.instance }} are no longer sent, and cannot be refunded" }
+
+      - alert: PaymentsUnsent
+        expr: synod_wallet_payments_unsent > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "signed payments of {{ $labels.instance }} are held or refused" }
+
+      - alert: PaymentsUnconfirmed
+        expr: synod_wallet_payments_overdue > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "payments of {{ $labels.instance }} have been unconfirmed for an hour" }
