@@ -9,7 +9,7 @@ from network import get, wait_for
 from test_requests import Shop, limited, refusal
 
 HOUR = 3600
-VAULT = "[b907b54f/84h/1h/0h]tpubDDpCP2enVUvxjDBm8wwY9aom4iME2fxtC6MxNrhRbR3UeMAi1RwXWCsRWrFSopBaPKJ8VVnKeAZBkW6d4DDP1qtnfFwBjFrpBTV9op1Nyy9"
+VAULT = "tpubDDpCP2enVUvxjDBm8wwY9aom4iME2fxtC6MxNrhRbR3UeMAi1RwXWCsRWrFSopBaPKJ8VVnKeAZBkW6d4DDP1qtnfFwBjFrpBTV9op1Nyy9"
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +40,7 @@ def await_gauges(shop, **values):
 
 
 def sweep_above(shop, above_sat):
-    shop.service.call("POST", "/v1/wallets", {"name": "vault", "definition": f"wpkh({VAULT}/<0;1>/*)"})
+    shop.service.call("POST", "/v1/wallets", {"name": "vault", "definition": f"wpkh([b907b54f/84h/1h/0h]{VAULT}/<0;1>/*)"})
     shop.wallet.configure_payouts(paused=False, max_age_s=HOUR)
     shop.wallet.call("PUT", "/payout-queue/sweep", {"to": "vault", "above_sat": above_sat})
 
