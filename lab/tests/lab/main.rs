@@ -9,4 +9,5 @@ mod networks;
 mod recovery;
 mod replay;
 mod restarts;
+mod slow_periods;
 mod stake;

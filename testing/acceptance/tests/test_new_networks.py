@@ -27,3 +27,11 @@ def test_the_recommended_gap_is_the_half_life(tmp_path):
 def test_a_founder_without_the_recommended_terms_is_told_the_cost(tmp_path):
     printed = tool("create-network", "--engine=pow", tmp_path / "network.toml").stderr
     assert re.search("warning: without --terms recommended, .* outage", printed)
+
+
+def test_adding_seats_without_the_jail_term_is_warned_of(tmp_path):
+    spec = tmp_path / "network.toml"
+    spec.write_text('base = "sealed"\nengine = "dpos"\n[dpos]\nrules_version = 3\nseats = 4\n')
+    for terms, warns in [("seats=7", True), ("seats=7,recommended", False), ("seats=3", False)]:
+        printed = tool("amend", "--network", spec, "--height=500", "--terms", terms, tmp_path / terms).stderr
+        assert ("add jail_outliers_only" in printed) == warns

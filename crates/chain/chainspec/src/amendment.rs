@@ -30,6 +30,8 @@ pub enum Term {
     HalfLife(u32),
     /// The most seconds between two blocks that count toward the difficulty.
     MaxGap(u32),
+    /// A delegate is jailed only while a quorum of the others seals reliably.
+    JailOutliersOnly,
 }
 
 impl fmt::Display for Term {
@@ -41,6 +43,7 @@ impl fmt::Display for Term {
             Self::MissesUseAge => write!(f, "misses_use_age=true"),
             Self::HalfLife(seconds) => write!(f, "half_life_s={seconds}"),
             Self::MaxGap(seconds) => write!(f, "max_gap_s={seconds}"),
+            Self::JailOutliersOnly => write!(f, "jail_outliers_only=true"),
         }
     }
 }
@@ -73,9 +76,10 @@ impl FromStr for Term {
             "misses_use_age" => switch(Self::MissesUseAge),
             "half_life_s" => number().map(Self::HalfLife),
             "max_gap_s" => number().map(Self::MaxGap),
+            "jail_outliers_only" => switch(Self::JailOutliersOnly),
             _ => Err(refusal(
                 "this term cannot be amended; those that can are seats, reward_interval_blocks, misses_use_age, \
-                 stake_history, half_life_s and max_gap_s",
+                 jail_outliers_only, stake_history, half_life_s and max_gap_s",
             )),
         }
     }
@@ -197,6 +201,10 @@ impl ChainSpec {
             Term::MissesUseAge => {
                 refuse(!engine.kind().has_checkpoint_votes, "this term is for pos")
             }
+            Term::JailOutliersOnly => refuse(
+                !engine.kind().has_elections || !founding.has_handover,
+                "this term is for dpos with rules version 2 or later",
+            ),
             _ if engine.stake().is_none() => Err(SpecError::Value("this term is for pos and dpos")),
             Term::StakeHistory => refuse(
                 founding.has_stake_history
@@ -236,6 +244,8 @@ pub(crate) struct AmendmentFile {
     reward_interval_blocks: Option<u32>,
     /// Under `pos`: a missed slot uses up a bond's age, as a sealed one does.
     misses_use_age: Option<bool>,
+    /// Under `dpos` with rules version 2 or later: a delegate is jailed only while a quorum of the others seals reliably.
+    jail_outliers_only: Option<bool>,
     /// Under `pow`: the new half-life, at least 60, and 10 to 1,000 times `pow.spacing_s`.
     half_life_s: Option<u32>,
     /// Under `pow`: the most seconds between two blocks that lower the difficulty; at least 60, and 6 times `pow.spacing_s`.
@@ -247,8 +257,13 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
     let mut all = Vec::new();
     for file in files {
         refuse(
-            [file.stake_history, file.misses_use_age].contains(&Some(false)),
-            "stake_history and misses_use_age can only be set to true",
+            [
+                file.stake_history,
+                file.misses_use_age,
+                file.jail_outliers_only,
+            ]
+            .contains(&Some(false)),
+            "jail_outliers_only, stake_history and misses_use_age can only be set to true",
         )?;
         let terms = [
             file.stake_history.and(Some(Term::StakeHistory)),
@@ -257,6 +272,7 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
             file.misses_use_age.and(Some(Term::MissesUseAge)),
             file.half_life_s.map(Term::HalfLife),
             file.max_gap_s.map(Term::MaxGap),
+            file.jail_outliers_only.and(Some(Term::JailOutliersOnly)),
         ];
         refuse(
             terms.iter().all(Option::is_none),
@@ -287,6 +303,7 @@ pub(crate) fn files(amendments: &[Amendment]) -> Vec<AmendmentFile> {
                 Term::MissesUseAge => file.misses_use_age = Some(true),
                 Term::HalfLife(seconds) => file.half_life_s = Some(seconds),
                 Term::MaxGap(seconds) => file.max_gap_s = Some(seconds),
+                Term::JailOutliersOnly => file.jail_outliers_only = Some(true),
             }
         }
         file

@@ -29,6 +29,8 @@ pub struct Terms {
     pub reward_interval_blocks: Option<u32>,
     /// A missed slot uses up a bond's age.
     pub misses_use_age: bool,
+    /// A delegate is jailed only while a quorum of the others seals reliably.
+    pub jail_outliers_only: bool,
     /// The half-life of ASERT in seconds.
     pub half_life_s: Option<u32>,
     /// The most seconds between two blocks that count toward the difficulty.
@@ -55,6 +57,7 @@ impl Terms {
             Term::MissesUseAge => self.misses_use_age = true,
             Term::HalfLife(seconds) => self.half_life_s = Some(seconds),
             Term::MaxGap(seconds) => self.max_gap_s = Some(seconds),
+            Term::JailOutliersOnly => self.jail_outliers_only = true,
         }
         if has_elections {
             self.cycle_slots = self.cycle_slots.max(self.seats);

@@ -46,6 +46,14 @@ impl Electorate {
         [set_quorum(&self.current), incoming.unwrap_or(0)]
     }
 
+    /// Returns whether the delegates that meet a condition could finalize blocks by themselves.
+    pub(crate) fn has_quorum(&self, counts: impl Fn(&DelegateHash) -> bool) -> bool {
+        let mut sets = [&self.current, &self.incoming]
+            .into_iter()
+            .zip(self.quorums());
+        sets.all(|(set, quorum)| set.iter().filter(|key| counts(key)).count() >= quorum as usize)
+    }
+
     /// Removes expelled delegates, and completes a handover once both sets have finalized a block together.
     pub(crate) fn end_round(
         &mut self,

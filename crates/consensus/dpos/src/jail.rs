@@ -8,18 +8,23 @@
 //!
 //! With [`JailRule::needs_quorum`] those rounds do not count afterwards either. Without it the minority that kept
 //! sealing gets all seats once its blocks are final, and the chain halts for good if it then fails.
+//!
+//! With the term `jail_outliers_only`, misses jail a delegate only while a quorum of the others is reliable (ADR 39).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use synod_primitives::{Height, Reader};
 use synod_seal::{DelegateHash, Epoch};
 
+use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate, read_height};
 use crate::settings::JailRule;
 
 /// The most rounds that wait to become final; past it the oldest is never counted.
 pub const MAX_PENDING_ROUNDS: usize = 1024;
+/// Consensus: a reliable delegate misses at most the rate that jails, divided by this.
+const RELIABLE_DIVISOR: u64 = 4;
 
 /// The slots of a round that has ended, and which of them have a block.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -115,10 +120,11 @@ impl Jail {
 
     /// Counts the slots of the rounds that have become final, and jails who missed too many.
     /// `ended` is the round that has just ended at `tip`; `registered` returns at which height a
-    /// candidate's registration is.
+    /// candidate's registration is. With `voters`, a quorum of them must be reliable for anyone to be jailed.
     pub(crate) fn count_final_rounds(
         &mut self,
         rule: &JailRule,
+        voters: Option<&Electorate>,
         last_final: Height,
         (ended, tip): (Epoch, Height),
         registered: impl Fn(&DelegateHash) -> Option<Height>,
@@ -130,9 +136,29 @@ impl Jail {
         while let Some(front) = self.pending.front().filter(|it| it.last <= last_final) {
             let ended_round = Arc::clone(front);
             self.pending.pop_front();
+            let mut at_limit = BTreeSet::new();
             for (delegate, sealed) in &ended_round.turns {
                 let record = self.records.entry(*delegate).or_default();
-                record.count(rule, ended_round.round, *sealed, jailed);
+                if record.count(rule, ended_round.round, *sealed) {
+                    if voters.is_some() {
+                        at_limit.insert(*delegate);
+                    } else {
+                        record.jail(jailed);
+                    }
+                }
+            }
+            let is_reliable = |voter: &DelegateHash| {
+                !at_limit.contains(voter)
+                    && !self.is_jailed(voter, ended, registered(voter).unwrap_or_default())
+                    && self
+                        .records
+                        .get(voter)
+                        .is_none_or(|it| it.is_reliable(rule))
+            };
+            if !at_limit.is_empty() && voters.is_some_and(|it| it.has_quorum(is_reliable)) {
+                for delegate in at_limit {
+                    self.records.entry(delegate).or_default().jail(jailed);
+                }
             }
         }
         // A delegate without a bond is forgotten, but not before its time in jail is over.
@@ -197,7 +223,8 @@ impl Participation {
         })
     }
 
-    fn count(&mut self, rule: &JailRule, round: Epoch, sealed: bool, jailed: Jailed) {
+    /// Counts a turn; returns whether it is a miss with which the window is at the limit or above.
+    fn count(&mut self, rule: &JailRule, round: Epoch, sealed: bool) -> bool {
         let total = if sealed {
             &mut self.sealed
         } else {
@@ -206,18 +233,29 @@ impl Participation {
         *total = total.saturating_add(1);
         // Turns that it still had before it was out were paid for with it.
         if self.jailed.is_some_and(|it| round < it.until) {
-            return;
+            return false;
         }
         self.window.push_back(sealed);
         let limit = usize::try_from(rule.window_slots).unwrap_or(usize::MAX);
         while self.window.len() > limit {
             self.window.pop_front();
         }
-        let missed = self.window.iter().filter(|sealed| !**sealed).count();
-        if u32::try_from(missed).unwrap_or(u32::MAX) >= rule.misses.max(1) {
-            self.jailed = Some(jailed);
-            self.window.clear();
-        }
+        !sealed && self.recent_misses() >= u64::from(rule.misses.max(1))
+    }
+
+    fn recent_misses(&self) -> u64 {
+        self.window.iter().filter(|sealed| !**sealed).count() as u64
+    }
+
+    /// Compares rates, since a new delegate's window is not full: where 12 of 24 jail, 3 of 24 or 1 of 8 are reliable.
+    fn is_reliable(&self, rule: &JailRule) -> bool {
+        RELIABLE_DIVISOR * self.recent_misses() * u64::from(rule.window_slots)
+            <= u64::from(rule.misses) * self.window.len() as u64
+    }
+
+    fn jail(&mut self, jailed: Jailed) {
+        self.jailed = Some(jailed);
+        self.window.clear();
     }
 }
 

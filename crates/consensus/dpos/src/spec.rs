@@ -195,8 +195,11 @@ impl EngineSettings for Dpos {
         }
     }
 
-    fn recommended_terms(&self, _terms: &Terms) -> Vec<Term> {
-        self.stake.recommended_terms(self.slot_s).collect()
+    fn recommended_terms(&self, terms: &Terms) -> Vec<Term> {
+        self.stake
+            .recommended_terms(self.slot_s)
+            .chain(terms.has_handover.then_some(Term::JailOutliersOnly))
+            .collect()
     }
 
     fn check_terms(&self, amended: &Terms) -> Result<(), SpecError> {

@@ -20,7 +20,7 @@ pub struct NewAmendment {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     height: u32,
     /// The terms, separated by commas: seats=N, reward_interval_blocks=N, misses_use_age, stake_history, half_life_s=N,
-    /// max_gap_s=N, or "recommended" for those that the network lacks.
+    /// max_gap_s=N, jail_outliers_only, or "recommended" for those that the network lacks.
     #[arg(long, value_delimiter = ',', required = true)]
     #[expect(clippy::doc_markdown, reason = "the comment is the help text")]
     terms: Vec<String>,
@@ -55,6 +55,16 @@ pub fn run(amendment: &NewAmendment) -> Result<String> {
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
+    let [old, new] = [&before, &spec].map(|it| *it.terms().at(Height(*height)));
+    if spec.consensus.engine.kind().has_elections
+        && new.seats > old.seats
+        && !new.jail_outliers_only
+    {
+        eprintln!(
+            "warning: with more seats, a period in which the whole network is slow can jail most delegates, and leave \
+             finality to the rest; add jail_outliers_only to --terms"
+        );
+    }
     Ok(format!(
         "{} amends the network {} from block {height}: {}; before that block, restart every node with --network {0}",
         file.display(),

@@ -70,8 +70,10 @@ impl ActiveChain {
                 jail.add_round(round);
             }
         }
+        let voters = schedule.electorate.as_deref();
         jail.count_final_rounds(
             &self.settings.jail,
+            voters.filter(|_| self.terms().jail_outliers_only),
             self.votes.last_final(),
             (ended, self.tip.height),
             |delegate| self.tally.registration(delegate).map(|it| it.height),

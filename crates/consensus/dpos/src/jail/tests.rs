@@ -1,4 +1,5 @@
 use super::*;
+use crate::round::ElectedDelegate;
 
 const RULE: JailRule = JailRule {
     window_slots: 6,
@@ -22,7 +23,7 @@ fn play(jail: &mut Jail, round: u32, last_final: u32, turns: &[(u8, bool)]) {
         turns: turns.collect(),
     });
     let place = (Epoch(round.into()), Height(round));
-    jail.count_final_rounds(&RULE, Height(last_final), place, |_| Some(Height(0)));
+    jail.count_final_rounds(&RULE, None, Height(last_final), place, |_| Some(Height(0)));
 }
 
 #[test]
@@ -100,12 +101,12 @@ fn a_delegate_without_a_bond_is_forgotten_when_its_time_in_jail_is_over() {
         play(&mut jail, round, round, &[(1, false)]);
     }
     let gone = |_: &DelegateHash| None;
-    jail.count_final_rounds(&RULE, Height(9), (Epoch(6), Height(6)), gone);
+    jail.count_final_rounds(&RULE, None, Height(9), (Epoch(6), Height(6)), gone);
     assert!(
         jail.participation(&delegate(1)).is_some(),
         "a new bond does not help it"
     );
-    jail.count_final_rounds(&RULE, Height(9), (Epoch(7), Height(7)), gone);
+    jail.count_final_rounds(&RULE, None, Height(9), (Epoch(7), Height(7)), gone);
     assert_eq!(jail.len(), 0);
 }
 
@@ -116,4 +117,61 @@ fn rounds_that_never_become_final_are_kept_up_to_the_limit() {
         play(&mut jail, round, 0, &[(1, false)]);
     }
     assert_eq!(jail.len(), MAX_PENDING_ROUNDS);
+}
+
+fn seats(indices: std::ops::Range<u8>) -> Vec<ElectedDelegate> {
+    let seat = |index| ElectedDelegate {
+        delegate: delegate(index),
+        anchor: [0; 32],
+    };
+    indices.map(seat).collect()
+}
+
+/// Returns who is jailed under `jail_outliers_only` and the default limits, if each delegate misses a range of rounds.
+fn outliers(voters: &Electorate, rounds: u32, missed: &[std::ops::Range<u32>]) -> Vec<u8> {
+    let rule = JailRule {
+        window_slots: 24,
+        misses: 12,
+        ..RULE
+    };
+    let mut jail = Jail::default();
+    for number in 0..rounds {
+        let (round, last) = (Epoch(number.into()), Height(number));
+        let turns = (0..)
+            .zip(missed)
+            .map(|(index, missed)| (delegate(index), !missed.contains(&number)))
+            .collect();
+        jail.add_round(EndedRound { round, last, turns });
+        jail.count_final_rounds(&rule, Some(voters), last, (round, last), |_| {
+            Some(Height(0))
+        });
+    }
+    (0..9)
+        .filter(|index| jail.is_jailed(&delegate(*index), Epoch(rounds.into()), Height(0)))
+        .collect()
+}
+
+#[test]
+fn an_outlier_is_jailed_only_while_a_quorum_is_reliable_and_free() {
+    let voters = Electorate::new(&seats(0..4));
+    for (case, rounds, missed, jailed) in [
+        ("3 of 24", 24, [12..99, 0..3, 0..3, 0..3], vec![0]),
+        ("4 of 24", 24, [12..99, 0..4, 0..0, 0..0], vec![]),
+        ("3 again", 25, [12..99, 0..4, 0..0, 0..0], vec![0]),
+        ("back in time", 25, [12..24, 0..4, 0..0, 0..0], vec![]),
+        ("2 of 12", 12, [0..99, 0..2, 0..0, 0..0], vec![]),
+        ("two at once", 60, [0..99, 0..99, 0..0, 0..0], vec![]),
+        ("two in turn", 60, [0..12, 20..99, 0..0, 0..0], vec![0]),
+    ] {
+        assert_eq!(outliers(&voters, rounds, &missed), jailed, "{case}");
+    }
+}
+
+#[test]
+fn absent_newcomers_are_jailed_unless_a_handover_needs_them() {
+    let mut voters = Electorate::new(&seats(0..2));
+    let missed = [0..0, 0..0, 0..99, 0..99];
+    assert_eq!(outliers(&voters, 12, &missed), [2, 3]);
+    voters.propose(&seats(0..4), Height(1), |_| true);
+    assert!(outliers(&voters, 12, &missed).is_empty());
 }

@@ -31,12 +31,13 @@ fn recommended_terms_are_saved_and_keep_the_chain_id() {
         (staked("pos", 1), "stake_history=true misses_use_age=true"),
         (
             staked("dpos", 2),
-            "stake_history=true reward_interval_blocks=8640",
+            "stake_history=true reward_interval_blocks=8640 jail_outliers_only=true",
         ),
         (
             staked("dpos", 2) + "amendment_height = 300",
-            "reward_interval_blocks=8640",
+            "reward_interval_blocks=8640 jail_outliers_only=true",
         ),
+        (staked("dpos", 1), "stake_history=true"),
     ] {
         let (before, spec) = (
             parse_spec(&text).unwrap(),
@@ -110,6 +111,7 @@ fn terms_that_do_not_fit_are_refused_by_name() {
         (POW, "seats=7", "for pos and dpos"),
         (POW, "half_life_s=599", "10 times"),
         (POW, "half_life_s=60001", "1,000 times"),
+        (POW, "jail_outliers_only", "is for dpos"),
         (POW, "max_gap_s=359", "6 times"),
         ("base = 'devnet'", "max_gap_s=600", "with a half_life_s"),
         ("base = 'regtest'", "half_life_s=6000", "Bitcoin's rules"),

@@ -25,6 +25,7 @@ fn cost(omitted: Term) -> Option<&'static str> {
         Term::MaxGap(_) => {
             "every block that an outage has cost is made up almost without work, so those confirmations are cheap to replace"
         }
+        Term::JailOutliersOnly => "a slow period can jail most delegates",
         Term::StakeHistory | Term::Seats(_) | Term::HalfLife(_) => return None,
     })
 }
