@@ -16,15 +16,24 @@ TXID = "ab" * 32
 # These simulate a network, start their own, or take a URL.
 WITHOUT_NETWORK = {"attack", "compare", "compat", "health", "manuals", "scenario", "sim"}
 # Values for the placeholders of a usage line. Any other gets 1.
-VALUES = {"ADDRESS": SOMEBODY, "AMOUNT": "5000sat", "TXID": TXID, "SCOPE": "read", "SHELL": "bash", "COIN": f"{TXID}:0"}
+VALUES = {"ADDRESS": SOMEBODY, "AMOUNT": "5000sat", "TXID": TXID, "SCOPE": "read", "SHELL": "bash", "TXID:VOUT": f"{TXID}:0"}
+VALUES |= {"KEY": TXID, "OLD": TXID, "NEW": TXID, "FINGERPRINT": TXID[:8]}
 # The arguments of commands whose usage line does not show what they need.
 ARGUMENTS = {
     "synod balance": SOMEBODY,
+    "synod faucet": f"{SOMEBODY} 5000sat",
     "synod wait": "--synced",
     "synod-wallet send": f"{SOMEBODY} 5000sat",
     "synod-wallet psbt create": f"{SOMEBODY} 5000sat",
     "synod-wallet tx wait": f"{TXID} --timeout 1s",
     "synod-wallet treasury sweep": "--off",
+    "synod-wallet contract compile": "--template vault",
+    "synod-wallet label import": "file",
+    "synod-wallet record put": "store key value",
+    "synod-wallet stake redelegate": f"--from {TXID} --delegate {TXID}",
+    "synod-wallet stake unbond": f"--delegate {TXID}",
+    "synod-wallet stamp verify": "file",
+    "synod-wallet utxo release": "1",
 }
 
 

@@ -253,10 +253,10 @@ def test_first_coins_can_be_given_in_the_ticker(tmp_path):
     up = "up --detach --test --no-ephemeral --nodes 1"
     try:
         assert "0.1acme" in user.run(f"{up} --wallet alice=100gold --ticker ACME", code=2)
-        user.run(f"{up} --wallet alice=100acme --ticker ACME")
+        user.run(f"{up} --wallet alice=20acme --ticker ACME")
         user.run("down")
         user.run(f"{up} --wallet bob=2ACME")
-        assert [user.data(f"balance {it}")["total_sat"] for it in ("alice", "bob")] == [100 * 10**8, 2 * 10**8]
+        assert [user.data(f"balance {it}")["total_sat"] for it in ("alice", "bob")] == [20 * 10**8, 2 * 10**8]
         assert "add acme or sat" in user.run("faucet bob 1", code=1)
     finally:
         user.run("down", code=None)
