@@ -179,7 +179,8 @@ async fn down_with_delete_removes_the_network_and_nothing_else() {
     ask(here, "down");
     fs::write(data.join("notes"), "mine").expect("written");
     ask(here, "down --delete");
-    assert_eq!(fs::read_dir(&data).expect("it stays").count(), 1);
+    assert_eq!(fs::read_dir(&data).expect("it stays").count(), 2);
+    assert!(data.join("notes").exists() && data.join(".gitignore").exists());
     fs::create_dir(data.join("wallet")).expect("made");
     assert_eq!(refused(here, "down --delete --data .synod").0, NOT_RUNNING);
     assert!(data.join("wallet").exists());

@@ -96,7 +96,7 @@ def test_networks_share_addresses_and_labels_but_not_payments(user):
     user.wallet("rename", "alice", "anna")
     user.wallet("backup", "-o", "backup")
     user.wallet("delete", "anna", "--yes")
-    assert list(user.wallets.iterdir()) == []
+    assert list(user.wallets.iterdir()) == [user.wallets / ".gitignore"]
     user.wallet("restore", "backup")
     for project, amount in [("second", 20_000), ("first", 10_000)]:
         user.project = project
@@ -377,7 +377,7 @@ def test_a_script_in_a_subfolder_moves_a_durable_network_aside(user, is_inherite
         user.variables["SYNOD_DATA"] = str(data)
     report = json.loads(user.run("down", "--delete", "--json").stdout)["data"]
     aside = data / "deleted-1"
-    assert (set(data.iterdir()), report.get("moved_to")) == ({aside, data / "notes"}, str(aside))
+    assert (set(data.iterdir()), report.get("moved_to")) == ({aside, data / "notes", data / ".gitignore"}, str(aside))
 
     user.variables["SYNOD_DATA"] = str(aside)
     user.run("up", "--detach", "--ports", "auto")

@@ -302,7 +302,7 @@ fn renaming_a_wallet_keeps_its_state_and_deleting_requires_confirmation() {
             .into_string()
             .expect("text")
     });
-    let left: BTreeSet<String> = left.collect();
+    let left: BTreeSet<String> = left.filter(|file| file != ".gitignore").collect();
     assert!(left.iter().all(|file| file.contains("other")), "{left:?}");
 }
 

@@ -50,6 +50,7 @@ async fn files_are_readable_by_their_owner_only() {
     assert_eq!(
         names,
         [
+            ".gitignore",
             "lock",
             "node.sqlite",
             "node.sqlite-shm",
