@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::PathBufValueParser;
-use synod_wallet::network::{Given, GivenParser, explorer_variable};
+use synod_wallet::network::{Given, GivenParser, explorer_variable, is_running};
 
 use super::LocalNetwork;
 use crate::failure::{Exit, Failure};
@@ -77,10 +77,9 @@ impl NetworkArgs {
 
     /// Returns the data directory for a command that only reads. `None` leaves the choice of an explorer to the wallet's rules.
     pub(super) fn directory_to_read(&self) -> Option<PathBuf> {
-        if self.data.is_none() && explorer_variable().is_some() {
-            return None;
-        }
-        self.data_directory().ok()
+        let found = self.data_directory().ok();
+        found
+            .filter(|data| self.data.is_some() || explorer_variable().is_none() || is_running(data))
     }
 
     /// Returns the data directory of the selected network.

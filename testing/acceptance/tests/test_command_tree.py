@@ -115,13 +115,15 @@ def test_treasury_takes_the_service_and_the_token_of_the_selected_network(user):
     assert "not running" in user.run("wallet --data trial -w shop treasury tokens", code=7)
 
 
-def test_commands_that_only_read_use_the_wallets_explorer(user):
+def test_commands_that_only_read_use_the_wallets_explorer_unless_a_network_runs_here(user):
     txid = user.run(f"faucet {SOMEBODY} 5000sat --data trial")
     dead = f"http://name:secret@127.0.0.1:{free_port()}/api"
     user.variables["SYNOD_EXPLORER"] = f"{dead},{user.data('env --data trial')['SYNOD_EXPLORER']}"
+    assert user.data("mempool")["recent"] == []
+    user.run("down")
     assert user.data("mempool")["recent"] == [user.data(f"tx show {txid[:8]}")["txid"]] == [txid]
     assert user.data(f"balance {SOMEBODY}")["total_sat"] == 5000
-    assert user.data("block")["hash"] == user.data("block --data trial")["hash"] != user.data("block --data .synod")["hash"]
+    assert user.data("block")["hash"] == user.data("block --data trial")["hash"]
     user.variables["SYNOD_EXPLORER"] = dead
     error = user.run("fees", code=7)
     assert "SYNOD_EXPLORER" in error and "secret" not in error

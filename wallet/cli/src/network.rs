@@ -244,7 +244,8 @@ impl Network {
     }
 }
 
-pub(crate) fn is_running(files: &Path) -> bool {
+/// Returns whether `synod up` runs the network whose files are in a folder.
+pub fn is_running(files: &Path) -> bool {
     socket_path(files).is_ok_and(|path| UnixStream::connect(path).is_ok())
 }
 

@@ -40,16 +40,13 @@ impl Network {
         let Some(own) = own.filter(|it| it.url == url) else {
             return Ok((url.to_owned(), given));
         };
-        match self.check_running() {
-            Ok(()) => Ok((url.to_owned(), Some(token(own, given, exported.as_ref())))),
-            // A separate service has the same default port as a stopped network.
-            Err(_)
-                if named
-                    .is_some_and(|it| it.is_option || !(self.is_option || exported.is_some())) =>
-            {
-                Ok((url.to_owned(), given))
-            }
-            Err(failure) => Err(failure),
+        let is_chosen = self.is_option || exported.is_some();
+        match (self.check_running(), named) {
+            (Ok(()), _) => Ok((url.to_owned(), Some(token(own, given, exported.as_ref())))),
+            // A separate service may run beside a stopped network, even on its port.
+            (Err(_), Some(named)) if named.is_option || !is_chosen => Ok((url.to_owned(), given)),
+            (Err(_), None) if !is_chosen => Ok((DEFAULT_SERVICE.to_owned(), given)),
+            (Err(failure), _) => Err(failure),
         }
     }
 
