@@ -200,9 +200,12 @@ def test_a_payment_to_a_name_warns_if_a_customer_has_that_address(user):
     user.kit.wallet("bob").new_address("order 2")
     user.kit.create_wallet("careful").new_address("order 1")
     user.run("wallet create own --password-file pass")
+    user.run("wallet -w own backup -o early --password-file pass")
     user.run("wallet -w own address")
     assert warnings("bob") == warnings("own") == [1] * 4
     assert warnings("alice") == warnings("careful") == [0] * 4
+    user.run("wallet restore early --name copy --password-file pass")
+    assert warnings("copy") == [1] * 4
     shown = user.on_terminal("wallet -w alice send bob 5000sat")
     assert shown.index("handed out") < shown.index("Sent ")
 

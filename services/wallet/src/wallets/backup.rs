@@ -85,6 +85,7 @@ impl Wallets {
         warnings.extend(wallet.hot().unsent().await?.iter().map(|txid| {
             format!("payment {txid} was not sent when the backup was made, and is sent now")
         }));
+        wallet.hot().mark_used_elsewhere().await?;
         let scanning = wallet.begin_scan().await;
         warnings.extend(scan_restored(Some(self.explorer()), wallet.hot()).await);
         drop(scanning);

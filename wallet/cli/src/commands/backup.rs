@@ -24,6 +24,7 @@ pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Outp
     let wallet = hot
         .open(&public.name, &public.descriptors, public.birthday)
         .await?;
+    wallet.mark_used_elsewhere().await.map_err(failure)?;
     let unsent = wallet.unsent().await.map_err(failure)?;
     let warnings = unsent.iter().map(|txid| {
         format!(

@@ -6,12 +6,14 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, recover};
+use super::{HotSession, failure, recover};
 
 pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, Failure> {
     if let Some(watched) = offline::create_public(&hot.session, args)? {
-        hot.open(&watched.name, &watched.descriptors, watched.birthday)
+        let wallet = hot
+            .open(&watched.name, &watched.descriptors, watched.birthday)
             .await?;
+        wallet.mark_used_elsewhere().await.map_err(failure)?;
         return offline::public_output(&watched);
     }
     let secrets = offline::Secrets::ask(&hot.session, args)?;
@@ -27,6 +29,9 @@ pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, F
     let descriptors = created.keystore.descriptors()?;
     let birthday = created.keystore.header().birthday;
     let wallet = hot.open(&created.name, &descriptors, birthday).await?;
+    if args.recover {
+        wallet.mark_used_elsewhere().await.map_err(failure)?;
+    }
     let output = offline::output(&created)?;
     Ok(recover::finish(hot, (args, &wallet), search.as_ref(), output).await)
 }

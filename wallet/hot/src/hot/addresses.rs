@@ -49,6 +49,14 @@ impl HotWallet {
         Ok(())
     }
 
+    /// Records that another copy of the wallet may have handed out addresses, as after a restore or an import.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn mark_used_elsewhere(&self) -> Result<(), HotError> {
+        Ok(self.store.mark_first_address_unknown().await?)
+    }
+
     /// Returns whether a payer may have been given the first address, which the wallet's name stands for.
     ///
     /// # Errors
@@ -79,6 +87,9 @@ impl HotWallet {
     /// When the database fails.
     pub async fn skip_addresses(&self, count: u32) -> Result<(), HotError> {
         let mut locked = self.lock_recent().await?;
+        if count > 0 && locked.wallet().revealed().external == 0 {
+            self.mark_used_elsewhere().await?;
+        }
         for _ in locked.wallet().revealed().external..count {
             locked.edit().new_address();
         }

@@ -10,7 +10,16 @@ impl Store {
         Ok(())
     }
 
-    /// Returns `None` for a wallet that is older than this record.
+    pub(crate) async fn mark_first_address_unknown(&self) -> Result<(), StoreError> {
+        sqlx::query(
+            "UPDATE wallet SET is_first_address_issued = NULL WHERE is_first_address_issued = 0",
+        )
+        .execute(&mut *self.main().connection().await?)
+        .await?;
+        Ok(())
+    }
+
+    /// Returns `None` if the keys were in use without this record.
     pub(crate) async fn is_first_address_issued(&self) -> Result<Option<bool>, StoreError> {
         let query = sqlx::query_scalar("SELECT is_first_address_issued FROM wallet");
         Ok(query

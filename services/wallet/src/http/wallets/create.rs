@@ -116,6 +116,14 @@ async fn make(
         }
         _ => return Err(unclear()),
     };
+    if body.passphrase.is_none() || body.seed_words.is_some() {
+        let wallet = state.wallets.find(&body.name).await?;
+        wallet
+            .hot()
+            .mark_used_elsewhere()
+            .await
+            .map_err(WalletsError::from)?;
+    }
     Ok(made)
 }
 
