@@ -193,3 +193,14 @@ def test_a_fee_bump_does_not_change_a_past_closing_balance(shop):
     assert closing(past) == 5_000_000
     shop.wallet.bump(txid)
     assert (closing(past), closing()) == (5_000_000, shop.wallet.balance()["total_sat"])
+
+
+def test_a_restored_draft_follows_the_payment_that_replaced_it(shop):
+    draft = shop.post("/psbts", "order")
+    with shop.forgotten():
+        shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(draft['txid'])['payment']}")
+        paid = shop.post("/payments", "order", fee_rate_sat_vb=9)["txid"]
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert [shop.post("/payments?restored=true", "order")["txid"] for _ in range(2)] == [paid] * 2
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert [(it["request_id"], it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", "confirmed", paid)]

@@ -44,9 +44,18 @@ impl HotWallet {
             )
             .await?;
         let mut locked = self.lock().await?;
-        let RequestOutcome::Unpaid(earlier) = self.find_earlier(locked.wallet(), request).await?
-        else {
-            return Ok(());
+        let earlier = match self.find_earlier(locked.wallet(), request).await? {
+            RequestOutcome::Unpaid(earlier) => earlier,
+            // The lost retry of a PSBT pays the request, but only a claim makes it part of the PSBT's withdrawal.
+            RequestOutcome::Paid(paid) => {
+                let retry = spends
+                    .iter()
+                    .find(|it| it.txid == paid.txid && it.batch.is_none());
+                return match retry {
+                    Some(spend) => self.claim_spend(&mut locked, request, spend, true).await,
+                    None => Ok(()),
+                };
+            }
         };
         if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
