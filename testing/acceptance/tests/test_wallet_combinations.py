@@ -70,6 +70,7 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     held = shop.wallet.payment(first)
     assert (shop.paid(), held["state"]) == ([50_000], "unsent")
     assert second in held["error"]
+    assert shop.wallet.balance()["spendable_sat"] == sum(it["amount_sat"] for it in shop.wallet.coins() if second in it["outpoint"])
     assert refusal(shop.wallet.bump, first) == "payment-restored"
     await_gauges(shop, payments_unsent=1, unexplained_spends=1)
     shop.wallet.call("PUT", f"/payout-queue?dismiss={second}")
@@ -204,3 +205,10 @@ def test_a_restored_draft_follows_the_payment_that_replaced_it(shop):
     assert [shop.post("/payments?restored=true", "order")["txid"] for _ in range(2)] == [paid] * 2
     assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
     assert [(it["request_id"], it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", "confirmed", paid)]
+
+
+def test_an_unreconciled_queue_is_counted_after_a_restart_without_a_request(shop):
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    shop.program.kill()
+    shop.program.start()
+    await_gauges(shop, payout_queues_stalled=1)

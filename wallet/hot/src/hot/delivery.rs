@@ -258,7 +258,11 @@ impl Deliveries<'_> {
         };
         let ancestor = match facts.step() {
             Step::Submit => return Ok(None),
-            Step::Hold(payer) => return Ok(Some(Delivery::Deferred(held_by(payer)))),
+            Step::Hold(payer) => {
+                // The change of an evicted payment is spendable, and new payments would wait behind this one.
+                self.requeue(&mut locked, transaction).await?;
+                return Ok(Some(Delivery::Deferred(held_by(payer))));
+            }
             Step::Wait(parent) => return Ok(Some(Delivery::Waiting(parent))),
             Step::Exclude(winner) => {
                 return self.exclude(locked, transaction, winner).await.map(Some);

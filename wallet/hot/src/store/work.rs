@@ -50,6 +50,7 @@ const QUERIES: &[(Work, &str)] = &[
         "SELECT 1 FROM payments JOIN requests USING (request) WHERE end_reason = 'conflicted' LIMIT 1",
     ),
     (Work::Payouts, "SELECT 1 FROM surplus_sweep"),
+    (Work::Payouts, "SELECT 1 FROM restore WHERE is_reconciling"),
     (Work::Payouts, "SELECT 1 FROM ended_attempts LIMIT 1"),
     (Work::Sync, "SELECT 1 FROM expected_deposits"),
     (
