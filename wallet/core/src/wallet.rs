@@ -180,13 +180,15 @@ impl Wallet {
         }
         let blocks = KnownBlocks::load(&stored.local_chain)
             .ok_or_else(|| broken("it belongs to another network"))?;
+        let first_seen = stored.tx_graph.first_seen.clone();
         let changes = bdk_wallet::chain::indexed_tx_graph::ChangeSet {
             tx_graph: stored.tx_graph,
             indexer: stored.indexer,
         };
-        let (graph, found) = Graph::from_changeset(changes, |indexer| {
+        let (mut graph, found) = Graph::from_changeset(changes, |indexer| {
             index_of(descriptors, Index::from_changeset(LOOKAHEAD, true, indexer))
         })?;
+        restore_first_seen(&mut graph, first_seen);
         Ok(Self::new(descriptors, graph, blocks, found.into()))
     }
 
@@ -471,6 +473,13 @@ impl Wallet {
         let seen = seen.and_then(|node| node.last_seen).unwrap_or(0);
         let changes = self.graph.insert_evicted_at(txid, now.max(seen));
         self.record(changes);
+    }
+}
+
+/// BDK ignores these times when it applies a change set, and takes the last sight for the first.
+fn restore_first_seen(graph: &mut Graph, times: BTreeMap<Txid, u64>) {
+    for (txid, time) in times {
+        let _already_stored = graph.insert_seen_at(txid, time);
     }
 }
 

@@ -10,7 +10,7 @@ use bdk_wallet::{
     chain::{BlockId, ConfirmationBlockTime, local_chain, tx_graph},
 };
 
-use crate::wallet::{Graph, Index, LOOKAHEAD, Wallet, WalletError, index_of};
+use crate::wallet::{Graph, Index, LOOKAHEAD, Wallet, WalletError, index_of, restore_first_seen};
 
 /// The recalled transactions and inputs that any wallet keeps. Each takes one to two kilobytes.
 const MIN_CAPACITY: usize = 5000;
@@ -68,7 +68,9 @@ impl Wallet {
                 .insert(block, &mut local_chain::ChangeSet::default());
             self.anchor_heights.insert(block.height);
         }
+        let first_seen = excerpt.graph.first_seen.clone();
         self.graph.apply_changeset(excerpt.graph.into());
+        restore_first_seen(&mut self.graph, first_seen);
         excerpt.settled.iter().all(|&(txid, is_confirmed)| {
             self.is_canonical(txid) == is_confirmed && !self.is_unconfirmed(txid)
         })
@@ -110,6 +112,7 @@ impl Wallet {
                 graph.txouts.insert(OutPoint::new(*txid, vout), output);
             }
         }
+        let first_seen = graph.first_seen.clone();
         let (trimmed, _) = Graph::from_changeset(kept, |stored| {
             index_of(
                 &self.descriptors,
@@ -118,6 +121,7 @@ impl Wallet {
             .map(|index| with_scripts_of(index, &self.graph.index))
         })?;
         self.graph = trimmed;
+        restore_first_seen(&mut self.graph, first_seen);
         checkpoint.recalled = Recalled::default();
         self.view.clear();
         Ok(())
