@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from synod_client import Network
+from synod_client import WALLET_PASSPHRASE, Network
 
 from network import get, wait_for
 from test_requests import Shop, limited, refusal
@@ -73,6 +73,10 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     assert shop.wallet.balance()["spendable_sat"] == sum(it["amount_sat"] for it in shop.wallet.coins() if second in it["outpoint"])
     assert refusal(shop.wallet.bump, first) == "payment-restored"
     await_gauges(shop, payments_unsent=1, unexplained_spends=1)
+    backup = shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
+    shop.wallet.call("DELETE", "?confirmed=true")
+    shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
+    assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
     shop.wallet.call("PUT", f"/payout-queue?dismiss={second}")
     assert shop.wallet.payment(first)["state"] == "pending"
 
@@ -167,8 +171,10 @@ def test_a_deposit_during_an_outage_has_the_time_of_its_arrival(shop, network):
     txid = network.wallet("faucet").pay(address, 70_000)
     arrival = get(f"{network.endpoints['explorer']['api']}/v1/transaction-times?txId[]={txid}").json
     wait_for("the next second", lambda: time.time() >= arrival[0] + 1)
-    shop.program.start()
-    assert [it["first_seen_at"] for it in shop.wallet.deposits(state="pending")] == arrival
+    for _ in range(2):
+        shop.program.start()
+        assert [it["first_seen_at"] for it in shop.wallet.deposits(state="pending")] == arrival
+        shop.program.kill()
 
 
 def test_a_wallet_that_expects_a_deposit_is_synced_after_a_restart_without_a_request(shop, network):

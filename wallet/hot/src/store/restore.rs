@@ -49,11 +49,15 @@ impl Store {
     }
 
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
-    pub(crate) async fn end_reconciliation(&self) -> Result<(), StoreError> {
+    /// The spends in `kept` stay unexplained.
+    pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
-             AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore); \
+             AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore) \
+             AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
              UPDATE restore SET is_backup = 0, is_reconciling = 0";
-        self.execute(update).await
+        let query = sqlx::query(update).bind(txid_list(kept));
+        query.execute(&mut *self.connection().await?).await?;
+        Ok(())
     }
 
     pub(crate) async fn mark_addresses_known(&self) -> Result<(), StoreError> {

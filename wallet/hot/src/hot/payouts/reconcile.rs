@@ -14,7 +14,7 @@ use synod_wallet_core::{
 
 use super::status::BatchStatus;
 use crate::{
-    hot::{HotError, HotWallet, Payouts, attempts::current, restored::held_by},
+    hot::{HotError, HotWallet, Payouts, RecentWallet, attempts::current, restored::held_by},
     request::{
         Instruction,
         limits::counted_from,
@@ -55,7 +55,12 @@ impl Payouts<'_> {
             self.recover_sweeps(target).await?;
         }
         self.hot.review_spends(None).await?;
-        self.hot.store.end_reconciliation().await?;
+        // Correctness: the request of a held transaction cannot claim its spend, so ending that hold would pay twice.
+        let mut holding = Vec::new();
+        for transaction in self.hot.read_recent(RecentWallet::undelivered).await? {
+            holding.extend(self.hot.holding_spend(transaction.compute_txid()).await?);
+        }
+        self.hot.store.end_reconciliation(&holding).await?;
         self.review_holds().await.map(drop)
     }
 
