@@ -41,6 +41,7 @@ pub(crate) struct ApprovedChange {
     #[serde(flatten)]
     status: MemberStatus,
     /// What the operator still has to do, such as adding the joining key to this node's `--member` list.
+    #[serde(default)]
     warnings: Vec<String>,
 }
 
