@@ -133,4 +133,4 @@ class QuietPhase:
     def cancel(self):
         for withdrawal in self.suspended():
             with self.trying():
-                self.call(f"payments/{withdrawal['attempts'][-1]}/cancel", {})
+                self.call(f"payments/{withdrawal['attempts'][-1]['txid']}/cancel", {})
