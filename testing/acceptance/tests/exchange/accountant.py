@@ -52,7 +52,8 @@ class Accountant:
         # An open wallet notes the time of its next sync, which depends on the machine's load.
         is_open = self.opened_by is self.deployment.wallet.process and self.deployment.wallet.is_running
         if not is_open and get(f"{self.deployment.explorer.url}/api/tx/{txid}").status == 200:
-            self.paid_by[txid] = time.time()
+            # The explorer follows the network's clock, which each requested block moves ahead under pos.
+            self.paid_by[txid] = max(time.time(), self.deployment.control("GET", "time")["unix"])
         return txid in self.paid_by
 
     def read_till(self):
