@@ -24,7 +24,7 @@ pub(crate) struct WalletArgs {
 pub(crate) fn run(args: WalletArgs) -> ExitCode {
     let mut words = vec![OsString::from(PROGRAM)];
     words.extend(args.arguments);
-    synod_wallet::cli::run_with(PROGRAM, words)
+    synod_wallet::cli::run_with(PROGRAM, &words)
 }
 
 /// Makes the commands in a message of the wallet those of `synod wallet`.

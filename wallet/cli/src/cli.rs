@@ -163,12 +163,12 @@ pub fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    run_with("synod-wallet", std::env::args_os().collect())
+    run_with("synod-wallet", &Vec::from_iter(std::env::args_os()))
 }
 
 /// Runs a command line, whose hints name `program`.
-pub fn run_with(program: &'static str, words: Vec<OsString>) -> ExitCode {
-    let layout = if help::is_brief(&words) {
+pub fn run_with(program: &'static str, words: &[OsString]) -> ExitCode {
+    let layout = if help::is_brief(words) {
         help::brief
     } else {
         help::grouped

@@ -87,7 +87,7 @@ pub fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    let (cli, as_json) = match parse::<Cli>(command(), std::env::args_os().collect()) {
+    let (cli, as_json) = match parse::<Cli>(command(), &Vec::from_iter(std::env::args_os())) {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };

@@ -60,10 +60,10 @@ impl CommonArgs {
 /// The exit code that the process ends with.
 pub fn parse<C: FromArgMatches>(
     command: Command,
-    words: Vec<OsString>,
+    words: &[OsString],
 ) -> Result<(C, bool), ExitCode> {
     let as_json = words.iter().any(|word| word == "--json");
-    let is_brief = help::is_brief(&words);
+    let is_brief = help::is_brief(words);
     let name = words
         .iter()
         .skip(1)
@@ -75,8 +75,8 @@ pub fn parse<C: FromArgMatches>(
         command
     };
     command
-        .try_get_matches_from(&words)
-        .map_err(|error| help::suggest(error, &words, |word| tip(&name, word).map(str::to_owned)))
+        .try_get_matches_from(words)
+        .map_err(|error| help::suggest(error, words, |word| tip(&name, word).map(str::to_owned)))
         .and_then(|matches| C::from_arg_matches(&matches))
         .map(|cli| (cli, as_json))
         .map_err(|error| {
