@@ -1,5 +1,7 @@
 """Wallet features that meet: standbys, sweeps, retries, limits, restores, restarts and statements."""
 
+import contextlib
+import sqlite3
 import time
 
 import pytest
@@ -49,8 +51,15 @@ def await_sweep(shop):
     return wait_for("the sweep", lambda: shop.wallet.withdrawals(state="pending"))[0]
 
 
-@pytest.mark.parametrize("route", ["/payments", "/payouts"])
-def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network, route):
+def restore_backup(shop):
+    backup = shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
+    shop.wallet.call("DELETE", "?confirmed=true")
+    shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
+
+
+def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False):
+    """Returns the evicted transaction of the host, which runs again, and the confirmed one of its standby."""
+
     def pay(coin):
         shop.wallet.call("POST", "/coins/freeze", {"coins": [it["outpoint"] for it in coins if it != coin]})
         return shop.post(route, "order").get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
@@ -59,7 +68,11 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     network.mine()
     coins = shop.wallet.coins()
     shop.copy(shop.files, shop.folder / "standby")
+    if unshared_sat:
+        shop.post(route, "unshared", unshared_sat)
     first = pay(coins[0])
+    if is_bumped:
+        first = shop.wallet.call("POST", f"/payments/{first}/bump", {})["txid"]
     shop.program.kill()
     shop.files.rename(shop.folder / "host")
     network.drop(first)
@@ -67,18 +80,69 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     second = pay(coins[1])
     network.mine()
     shop.copy(shop.folder / "host", shop.files)
+    return first, second
+
+
+@pytest.mark.parametrize("route", ["/payments", "/payouts"])
+def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network, route):
+    first, second = pay_on_both_hosts(shop, network, route)
     held = shop.wallet.payment(first)
     assert (shop.paid(), held["state"]) == ([50_000], "unsent")
     assert second in held["error"]
     assert shop.wallet.balance()["spendable_sat"] == sum(it["amount_sat"] for it in shop.wallet.coins() if second in it["outpoint"])
     assert refusal(shop.wallet.bump, first) == "payment-restored"
     await_gauges(shop, payments_unsent=1, unexplained_spends=1)
-    backup = shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
-    shop.wallet.call("DELETE", "?confirmed=true")
-    shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
-    assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
+    restore_backup(shop)
+    if route == "/payments":
+        assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
     shop.wallet.call("PUT", f"/payout-queue?dismiss={second}")
     assert shop.wallet.payment(first)["state"] == "pending"
+
+
+@pytest.mark.parametrize("case", ["held", "bumped", "abandoned", "invalidated", "backup"])
+@pytest.mark.parametrize("route", ["/payments?restored=true", "/payouts"])
+def test_a_repeated_request_claims_the_spend_that_holds_it(shop, network, route, case):
+    first, second = pay_on_both_hosts(shop, network, route.partition("?")[0], is_bumped=case == "bumped")
+    assert shop.wallet.payment(first)["state"] == "unsent"
+    if case in ("abandoned", "invalidated"):
+        shop.wallet.call("DELETE", f"/payments/{first}")
+    if case == "invalidated":
+        everything = {"address": shop.wallet.new_address(), "amount_sat": shop.wallet.balance()["spendable_sat"]}
+        shop.wallet.call("POST", "/payments", {"recipients": [everything], "fee_from_amount": True})
+        network.mine(6)
+    if case == "backup":
+        restore_backup(shop)
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert [shop.post(route, "order")["txid"] for _ in range(2)] == [second] * 2
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    shop.copy(shop.files, shop.folder / "copy")
+    network.mine()
+    listed = [it for it in shop.wallet.payouts() + shop.wallet.withdrawals() if it["amount_sat"] == 50_000]
+    assert [(it["request_id"], it["state"], it["txid"]) for it in listed] == [("order", "confirmed", second)]
+    assert shop.wallet.payment(first)["state"] == ("replaced" if case == "invalidated" else "dropped")
+    assert (shop.wallet.balance()["held_sat"], shop.paid()) == (0, [50_000])
+
+
+def test_the_rest_of_a_held_batch_can_be_retried(shop, network):
+    _, second = pay_on_both_hosts(shop, network, "/payouts", unshared_sat=60_000)
+    restore_backup(shop)
+    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    paid, rest = shop.wallet.payouts()
+    assert (paid["txid"], rest["state"], shop.paid()) == (second, "failed", [50_000])
+    shop.wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
+    retry = shop.wallet.retry_payout(rest["id"])["payment"]["txid"]
+    network.mine()
+    assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", second), ("confirmed", retry)]
+    assert shop.paid() == [50_000, 60_000]
+
+
+def test_a_cancelled_payment_does_not_claim_the_spend_of_its_successor(shop, network):
+    shop.wallet.cancel(shop.post("/payments", "order")["txid"])
+    network.mine()
+    with shop.forgotten():
+        paid = shop.post("/payments", "again")["txid"]
+    assert refusal(shop.post, "/payments?restored=true", "order") == "payment-failed"
+    assert shop.post("/payments?restored=true", "again")["txid"] == paid
 
 
 def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
@@ -163,6 +227,35 @@ def test_a_restore_explains_its_sweeps_and_no_other_spend(shop):
     sweep_above(shop, 1_000_000)
     assert shop.wallet.call("PUT", "/payout-queue?reconciled=true")["unexplained_spends"] == [other]
     assert shop.wallet.call("GET", f"/withdrawals/{sweep['id']}")["label"] == "surplus to vault"
+
+
+def test_a_lost_payment_that_looks_like_a_sweep_is_paid_once(shop):
+    sweep_above(shop, 50_000_000)
+    shop.payee = shop.service.call("POST", "/v1/wallets/vault/addresses", {"min_index": 10})["address"]
+    with shop.forgotten():
+        paid = shop.post("/payments", "order")["txid"]
+    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert refusal(shop.post, "/payments", "order") == "payment-restored"
+    assert shop.post("/payments?restored=true", "order")["txid"] == paid
+    assert [(it["request_id"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", paid)]
+    shop.post("/payments", "next order")
+    assert shop.paid() == [50_000] * 2
+
+
+def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, network):
+    shop.post("/payouts", "order")
+    shop.wallet.cancel(shop.wallet.flush_payouts()["payment"]["txid"])
+    network.mine(8)
+    assert shop.wallet.payouts()[0]["state"] == "failed"
+    shop.program.kill()
+    # The schema of version 0.6.0.
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
+        database.executescript(
+            "DROP VIEW ended_attempts; DROP INDEX unclosed_payments; DROP TABLE expected_deposits;"
+            "ALTER TABLE payments DROP COLUMN is_closed; DELETE FROM _sqlx_migrations WHERE version = 24"
+        )
+    shop.program.start()
+    await_gauges(shop, payouts_failed=1)
 
 
 def test_a_deposit_during_an_outage_has_the_time_of_its_arrival(shop, network):

@@ -12,8 +12,8 @@ use synod_wallet_core::{
 };
 
 use super::{
-    HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, restored::held_by,
-    tracking::ConfirmedAt,
+    HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, attempts::Attempt,
+    restored::held_by, tracking::ConfirmedAt,
 };
 use crate::{
     explorer::{Explorer, ExplorerError},
@@ -414,6 +414,22 @@ impl Deliveries<'_> {
             .settle(&settlements, changes.as_ref())
             .await?;
         locked.committed(Some(revision));
+        Ok(())
+    }
+
+    /// Ends the delivery of a request's attempts for good, because another copy of the wallet has paid it. The caller has the turn.
+    pub(super) async fn abandon_all(
+        self,
+        locked: &mut LockedWallet<'_>,
+        attempts: &[Attempt],
+    ) -> Result<(), HotError> {
+        for attempt in attempts.iter().rev() {
+            if locked.wallet().is_undelivered(attempt.txid) {
+                self.settle(locked, &attempt.transaction, Settlement::Abandoned)
+                    .await?;
+            }
+            self.hot.store.mark_lost(attempt.txid).await?;
+        }
         Ok(())
     }
 

@@ -5,19 +5,20 @@ use std::collections::HashMap;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
-    wallet::{ChangeSet, Wallet},
+    wallet::{ChangeSet, Obstacle, Wallet},
 };
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 
 use super::{
     HotError, HotWallet, LockedWallet, Order, PayoutError, Preview, View,
-    attempts::{Attempt, RequestOutcome},
+    attempts::{Attempt, RequestOutcome, current},
 };
 use crate::{
     request::{
-        Purpose, Request,
+        Instruction, Purpose, Request,
         lost_spend::{LostSpend, Wanted, match_payment, suspect, wanted},
         restore::{Record, find_payer},
+        state::State,
     },
     store::PaymentState,
 };
@@ -33,16 +34,20 @@ impl HotWallet {
         fee_from_amount: bool,
     ) -> Result<(), HotError> {
         let _turn = self.turn().await?;
+        if Box::pin(self.recover_signed(request, fee_from_amount)).await? {
+            return Ok(());
+        }
         let (restore, wanted) = (
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let spends = self
+        let mut spends = self
             .lost_spends(
                 common_script(&wanted, restore.is_declared),
                 restore.is_declared,
             )
             .await?;
+        let sweeps = self.presumed_sweeps(&wanted).await?;
         let mut locked = self.lock().await?;
         let earlier = match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Unpaid(earlier) => earlier,
@@ -57,9 +62,13 @@ impl HotWallet {
                 };
             }
         };
-        if !restore.is_declared && !restore.is_detected {
+        if !restore.is_declared
+            && !restore.is_detected
+            && match_payment(&sweeps, &wanted, fee_from_amount).is_none()
+        {
             return Err(PayoutError::NotRestored.into());
         }
+        spends.extend(sweeps);
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
@@ -68,6 +77,93 @@ impl HotWallet {
         };
         self.claim_spend(&mut locked, request, spend, !earlier.is_empty())
             .await
+    }
+
+    /// Assigns a payment that is held or has failed to the spend with which a standby has paid it; returns whether there is one.
+    async fn recover_signed(
+        &self,
+        request: &Request,
+        fee_from_amount: bool,
+    ) -> Result<bool, HotError> {
+        let stored = self.find_request(request).await?;
+        let Some(stored) =
+            stored.filter(|it| it.instruction == Instruction::Pay && it.has_options_of(request))
+        else {
+            return Ok(false);
+        };
+        let wanted = wanted(request.purpose.payees());
+        let spends = self
+            .lost_spends(common_script(&wanted, true), false)
+            .await?;
+        let mut locked = self.lock().await?;
+        let attempts = self.attempts_of(locked.wallet(), &stored).await?;
+        let spends = self
+            .standby_spends(locked.wallet(), &attempts, spends)
+            .await?;
+        let Some(spend) =
+            match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
+        else {
+            return Ok(false);
+        };
+        // Correctness: the claim ends the hold, so a crash after it must find nothing to send.
+        self.deliveries()
+            .abandon_all(&mut locked, &attempts)
+            .await?;
+        self.store.release_replaced(&stored).await?;
+        self.claim_spend(&mut locked, request, spend, true).await?;
+        Ok(true)
+    }
+
+    /// Returns those of some unexplained spends that a standby can have made instead of a request's signed attempts, which the
+    /// network lacks. Unlike a retry, such a spend need not conflict with them.
+    pub(super) async fn standby_spends(
+        &self,
+        wallet: &Wallet,
+        attempts: &[Attempt],
+        spends: Vec<LostSpend>,
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let is_stopped = current(attempts).is_none_or(|it| it.facts.state() == State::Unsent);
+        let signed = attempts.iter().find(|it| {
+            it.facts.state() != State::Cancelled && wallet.transaction(it.txid).is_some()
+        });
+        let Some(signed) = signed.filter(|_| is_stopped) else {
+            return Ok(Vec::new());
+        };
+        let cancellation = match wallet.obstacle(&signed.transaction) {
+            Some(Obstacle::Conflict(winner)) if !self.store.was_unexplained(winner).await? => {
+                Some(winner)
+            }
+            _ => None,
+        };
+        let mut found = Vec::new();
+        for spend in spends {
+            // A spend that follows the cancellation belongs to a new request.
+            if let Some(cancellation) = cancellation
+                && self
+                    .store
+                    .is_listed_before(cancellation, spend.txid)
+                    .await?
+            {
+                continue;
+            }
+            if self.store.is_listed_before(signed.txid, spend.txid).await? {
+                found.push(spend);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the lost spends to a single recipient that count as sweeps. A payment to the sweep's target looks the same.
+    async fn presumed_sweeps(&self, wanted: &[Wanted]) -> Result<Vec<LostSpend>, HotError> {
+        let [(script, _)] = wanted else {
+            return Ok(Vec::new());
+        };
+        let mut spends = Vec::new();
+        for txid in self.store.find_presumed_sweeps(script).await? {
+            let read = |wallet: &Wallet| Some(describe(wallet, txid, wallet.transaction(txid)?));
+            spends.extend(self.read_about(&[txid], read).await?);
+        }
+        Ok(spends)
     }
 
     /// Stores a lost spend as an attempt of a request, which `is_retry` if it has earlier ones. The caller has the turn.
@@ -154,11 +250,13 @@ impl HotWallet {
         let wanted = wanted(order.request.purpose.payees());
         let since_backup = restore.is_declared && !wanted.is_empty() && !self.is_watch_only();
         let script = common_script(&wanted, since_backup);
-        match (since_backup, restore.is_detected) {
-            (true, _) => self.lost_spends(script, true).await,
-            (false, true) => self.review_spends(script).await,
-            (false, false) => Ok(Vec::new()),
-        }
+        let mut spends = match (since_backup, restore.is_detected) {
+            (true, _) => self.lost_spends(script, true).await?,
+            (false, true) => self.review_spends(script).await?,
+            (false, false) => Vec::new(),
+        };
+        spends.extend(self.presumed_sweeps(&wanted).await?);
+        Ok(spends)
     }
 
     /// Returns the unexplained spend that holds an undelivered transaction: another copy of the wallet may have paid its request.

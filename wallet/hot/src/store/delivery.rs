@@ -144,6 +144,15 @@ impl Store {
         Ok(done.rows_affected() > 0)
     }
 
+    /// Gives up the attempts of a request that a fee bump or a cancellation has replaced, so that it can get another.
+    pub(crate) async fn release_replaced(&self, request: &Request) -> Result<(), StoreError> {
+        sqlx::query("UPDATE payments SET state = 'released' WHERE request = ? AND state IN ('broadcast', 'replaced')")
+            .bind(request.number)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
     pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
         sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?")
             .bind(payment)

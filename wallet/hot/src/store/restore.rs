@@ -129,6 +129,21 @@ impl Store {
             .collect()
     }
 
+    /// Returns the lost spends that count as sweeps, and contain the bytes of a script.
+    pub(crate) async fn find_presumed_sweeps(
+        &self,
+        script: &Script,
+    ) -> Result<Vec<Txid>, StoreError> {
+        let query = "SELECT txid FROM unexplained_spends AS spend CROSS JOIN transactions USING (txid) WHERE status != 'dismissed' \
+             AND (SELECT kind FROM payments CROSS JOIN requests USING (request) WHERE txid = spend.txid ORDER BY id DESC LIMIT 1) = 'surplus' \
+             AND instr(raw, ?)";
+        let query = sqlx::query_scalar(query).bind(script.to_bytes());
+        let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter()
+            .map(|txid| hash("unexplained_spends", "txid", txid))
+            .collect()
+    }
+
     /// Returns the addresses and amounts of the payouts that a batch pays.
     pub(crate) async fn claims(
         &self,

@@ -7,14 +7,15 @@ use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
 use synod_api::{AmountSat, wallet::UnclaimedOutput};
-use synod_wallet_core::{
-    NETWORK,
-    bitcoin::{Address, Txid},
-};
+use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
 
 use super::status::BatchStatus;
 use crate::{
-    hot::{HotError, HotWallet, Payouts, RecentWallet, attempts::current, restored::held_by},
+    hot::{
+        HotError, HotWallet, Payouts, RecentWallet,
+        attempts::{Attempt, current},
+        restored::held_by,
+    },
     request::{
         Instruction,
         limits::counted_from,
@@ -55,7 +56,7 @@ impl Payouts<'_> {
             self.recover_sweeps(target).await?;
         }
         self.hot.review_spends(None).await?;
-        // Correctness: the request of a held transaction cannot claim its spend, so ending that hold would pay twice.
+        // Correctness: a held payment that was not repeated has not claimed its spend, so ending that hold would pay twice.
         let mut holding = Vec::new();
         for transaction in self.hot.read_recent(RecentWallet::undelivered).await? {
             holding.extend(self.hot.holding_spend(transaction.compute_txid()).await?);
@@ -126,11 +127,19 @@ impl Payouts<'_> {
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
             let _turn = self.hot.turn().await?;
-            let Some(earlier) = self.replaceable_attempts(payout).await? else {
-                return Ok(false);
+            let batch = match payout.attempt {
+                Some(attempt) => Some(self.batch_status(attempt).await?),
+                None if payout.is_cancelled => return Ok(false),
+                None => None,
             };
+            if batch.as_ref().is_some_and(is_paid) {
+                return Ok(false);
+            }
+            let (earlier, attempts) = batch
+                .map(|it| (it.newest.lineage(), it.attempts))
+                .unwrap_or_default();
             let output = payout.output();
-            let lost = self.hot.lost_spends(Some(&output.0), true).await?;
+            let lost = self.claimable_spends(payout, &attempts).await?;
             if match_payout(&lost, &output).is_none() {
                 return Ok(false);
             }
@@ -148,6 +157,11 @@ impl Payouts<'_> {
                 return Ok(false);
             };
             let mut locked = self.hot.lock().await?;
+            // Correctness: the claim ends the hold, so a crash after it must find nothing to send.
+            self.hot
+                .deliveries()
+                .abandon_all(&mut locked, &attempts)
+                .await?;
             let entry = locked.wallet().find_history_entry(spend.txid);
             let block_time = entry.and_then(|it| it.height.and(it.time));
             let counted_from = payout.limits.as_ref().and_then(|it| {
@@ -163,27 +177,31 @@ impl Payouts<'_> {
         })
     }
 
-    /// Returns the attempts of a payout if a lost spend can have paid it. A retry would have excluded them all.
-    async fn replaceable_attempts(
+    /// Returns the lost spends that can have paid a payout instead of its attempts. A retry would have excluded them all.
+    async fn claimable_spends(
         self,
         payout: &PayoutRow,
-    ) -> Result<Option<Vec<(i64, Txid)>>, HotError> {
-        let Some(attempt) = payout.attempt else {
-            return Ok((!payout.is_cancelled).then(Vec::new));
+        attempts: &[Attempt],
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let (hot, (script, _)) = (self.hot, payout.output());
+        let mut lost = hot.lost_spends(Some(&script), true).await?;
+        let are_excluded = |wallet: &Wallet| {
+            attempts
+                .iter()
+                .filter(|it| it.facts.state() != State::Cancelled)
+                .map(|it| &it.transaction)
+                .all(|it| wallet.is_displaced(it) || wallet.obstacle(it).is_some())
         };
-        let status = self.batch_status(attempt).await?;
-        let is_excluded = self
-            .hot
-            .read(|wallet| {
-                status
-                    .attempts
-                    .iter()
-                    .filter(|it| it.facts.state() != State::Cancelled)
-                    .map(|it| &it.transaction)
-                    .all(|it| wallet.is_displaced(it) || wallet.obstacle(it).is_some())
-            })
-            .await?;
-        Ok((is_excluded && !is_paid(&status)).then(|| status.newest.lineage()))
+        if attempts.is_empty() || hot.read(are_excluded).await? {
+            return Ok(lost);
+        }
+        if payout.request.instruction == Instruction::Cancel {
+            return Ok(Vec::new());
+        }
+        let unexplained = hot.store.find_candidates(Some(&script), false).await?;
+        lost.retain(|it| unexplained.contains(&it.txid));
+        let locked = hot.lock().await?;
+        hot.standby_spends(locked.wallet(), attempts, lost).await
     }
 }
 
