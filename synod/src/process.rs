@@ -61,7 +61,8 @@ impl ControlSocket {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let listener = UnixListener::bind(socket_path(data)?)?;
+        let short = socket_path(data)?;
+        let listener = UnixListener::bind(&short)?;
         fs::set_permissions(&path, Permissions::from_mode(0o600))?;
         let state = Arc::new(State {
             is_ready: watch::Sender::new(false),
