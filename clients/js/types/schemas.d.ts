@@ -291,7 +291,7 @@ export interface components {
             final: boolean;
             /**
              * Format: int64
-             * @description When the wallet first saw it or a deposit that it bumps in the mempool, else its block's time, in Unix seconds.
+             * @description When it or a deposit that it bumps was first seen in the mempool, else its block's time, in Unix seconds.
              */
             first_seen_at?: number | null;
             /** @description The output as `TXID:VOUT`. A fee bump drops it and makes another deposit. */
@@ -867,6 +867,8 @@ export interface components {
             settings: components["schemas"]["PayoutSettings"];
             shortfall_sat?: components["schemas"]["AmountSat"] | null;
             sweep?: components["schemas"]["SurplusSweep"] | null;
+            /** @description The first 1,000 outputs of those spends that no repeated request has claimed; absent if there are none. */
+            unclaimed_outputs?: components["schemas"]["UnclaimedOutput"][];
             /**
              * @description Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
              *     are held. Absent if there are none.
@@ -1199,6 +1201,15 @@ export interface components {
             block_time?: number | null;
             /** @description True on the active chain. */
             confirmed: boolean;
+        };
+        /** @description A payment that the wallet's keys have made, and for which the wallet has no request. */
+        UnclaimedOutput: {
+            /** @description The recipient; null if the script has no address. */
+            address?: string | null;
+            /** @description What the recipient got. */
+            amount_sat: components["schemas"]["AmountSat"];
+            /** @description The unexplained spend. */
+            txid: components["schemas"]["HashHex"];
         };
         /** @description An unspent output. */
         Utxo: {
@@ -1597,6 +1608,7 @@ export type TokenName = components['schemas']['TokenName'];
 export type TransactionState = components['schemas']['TransactionState'];
 export type Tx = components['schemas']['Tx'];
 export type TxStatus = components['schemas']['TxStatus'];
+export type UnclaimedOutput = components['schemas']['UnclaimedOutput'];
 export type Utxo = components['schemas']['Utxo'];
 export type Vin = components['schemas']['Vin'];
 export type Vout = components['schemas']['Vout'];

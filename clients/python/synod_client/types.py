@@ -265,6 +265,14 @@ class TxStatus(TypedDict):
     confirmed: bool
 
 
+class UnclaimedOutput(TypedDict):
+    """A payment that the wallet's keys have made, and for which the wallet has no request."""
+
+    address: NotRequired[str | None]
+    amount_sat: int
+    txid: str
+
+
 class Utxo(TypedDict):
     """An unspent output."""
 
@@ -555,6 +563,7 @@ class PayoutQueue(TypedDict):
     settings: PayoutSettings
     shortfall_sat: NotRequired[int | None]
     sweep: NotRequired[SurplusSweep | None]
+    unclaimed_outputs: NotRequired[list[UnclaimedOutput]]
     unexplained_spends: NotRequired[list[str]]
 
 
