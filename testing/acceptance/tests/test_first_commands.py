@@ -193,7 +193,8 @@ def test_the_javascript_kit_takes_bigints_and_funds_a_wallet_with_any_amount(use
 
 def test_a_payment_to_a_name_warns_if_a_customer_has_that_address(user):
     def warnings(name):
-        lines = f"faucet {name} 0.5btc", f"wallet -w faucet send {name} 0.1btc", f"mine --to {name}", f"wallet -w faucet payout add --to {name}:5000sat"
+        lines = f"faucet {name} 0.5btc", f"wallet -w faucet send {name} 0.1btc"
+        lines += f"mine --to {name}", f"wallet -w faucet payout add --to {name}:5000sat"
         return [sum("handed out" in it for it in json.loads(user.run(f"{line} --json"))["warnings"]) for line in lines]
 
     user.kit.wallet("bob").new_address()
