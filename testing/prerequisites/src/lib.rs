@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 /// Names a file that receives the `SKIPPED` lines in place of standard error, which nextest hides.
 const SKIP_LOG: &str = "SYNOD_SKIP_LOG";
 
-/// Distinguishes the folder of vectors from an unrelated one with the same name.
-const FIRST_RELEASE: &str = "released/82bae49";
+/// Bitcoin Core's vectors have no subfolder, so this file shows that they are present.
+const CORE_SET: &str = "script_tests.json";
 
 thread_local! {
     /// Each test has its own thread, and is counted once.
@@ -52,10 +52,10 @@ pub fn missing(reason: &str) {
 
 /// Reads a file of test vectors from `$SYNOD_VECTORS`, else from `shared/vectors` beside the checkout.
 ///
-/// Returns `None`, after calling [`skip`], in a clone that has no vectors beside it.
+/// Returns `None`, after calling [`skip`], if the file's set is absent. Each subfolder is a set, and so are Bitcoin Core's files.
 ///
 /// # Panics
-/// The folder exists or was named, and the file cannot be read.
+/// The set is present but the file cannot be read, or the named folder does not exist.
 #[must_use]
 pub fn vectors(name: &str) -> Option<Vec<u8>> {
     let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared");
@@ -64,11 +64,15 @@ pub fn vectors(name: &str) -> Option<Vec<u8>> {
 }
 
 fn read_vectors(named: Option<PathBuf>, shared: &Path, name: &str) -> Option<Vec<u8>> {
-    let beside = Some(shared.join("vectors")).filter(|folder| folder.join(FIRST_RELEASE).exists());
-    let Some(folder) = named.or(beside) else {
-        skip("no test vectors in ../shared; SYNOD_VECTORS names another folder");
+    let is_misspelled = named.as_ref().is_some_and(|folder| !folder.exists());
+    let folder = named.unwrap_or_else(|| shared.join("vectors"));
+    let set = name.split_once('/').map_or(CORE_SET, |(set, _)| set);
+    if !is_misspelled && !folder.join(set).exists() {
+        skip(&format!(
+            "the test vectors lack {set}; SYNOD_VECTORS names their folder"
+        ));
         return None;
-    };
+    }
     let path = folder.join(name);
     match std::fs::read(&path) {
         Ok(bytes) => Some(bytes),
@@ -108,11 +112,26 @@ mod tests {
     }
 
     #[test]
+    fn with_only_the_files_of_core_the_other_sets_are_skipped() {
+        if std::env::var_os(CHILD).is_some() {
+            let folder = tempfile::tempdir().expect("a folder");
+            std::fs::write(folder.path().join(CORE_SET), "[]").expect("written");
+            let read = |name| read_vectors(Some(folder.path().into()), Path::new("absent"), name);
+            assert_eq!(read(CORE_SET), Some(b"[]".to_vec()));
+            assert_eq!(read("inputs/export.json"), None);
+            return;
+        }
+        let skipped = run_as_child("true");
+        assert!(skipped.status.success(), "{skipped:?}");
+        assert!(String::from_utf8_lossy(&skipped.stderr).contains("lack inputs"));
+    }
+
+    #[test]
     #[should_panic(expected = "absent.json")]
     fn a_file_missing_from_an_existing_folder_is_a_failure() {
         let shared = tempfile::tempdir().expect("a folder");
-        let release = shared.path().join("vectors").join(FIRST_RELEASE);
-        std::fs::create_dir_all(release).expect("created");
+        std::fs::create_dir(shared.path().join("vectors")).expect("created");
+        std::fs::write(shared.path().join("vectors").join(CORE_SET), "[]").expect("written");
         read_vectors(None, shared.path(), "absent.json");
     }
 
