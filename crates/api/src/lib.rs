@@ -37,6 +37,7 @@ pub mod p2p;
 pub mod payment_text;
 pub mod payout;
 pub mod problem;
+pub mod proof;
 pub mod records;
 pub mod stake;
 pub mod sync;

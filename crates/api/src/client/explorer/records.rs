@@ -1,4 +1,4 @@
-//! Reading key-value records.
+//! Reading key-value records and proofs.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::ExplorerClient;
 use crate::HashHex;
 use crate::client::{ClientError, LONG_POLL_GRACE};
+use crate::proof::PaymentProof;
 use crate::records::{
     FullRecord, MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery,
     RecordListing, RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery,
@@ -53,6 +54,12 @@ impl ExplorerClient {
     ) -> Result<FullRecord, ClientError> {
         self.read(&["v1", "stores", store, "record"], query, None)
             .await
+    }
+
+    /// Reads `GET /v1/transactions/{txid}/proof`.
+    pub async fn payment_proof(&self, txid: HashHex) -> Result<PaymentProof, ClientError> {
+        let path = ["v1", "transactions", &txid.to_string(), "proof"];
+        self.http.json(self.http.get(&path, &[])).await
     }
 
     /// Reads a page of keys: `GET /v1/stores/{store}/records`.
