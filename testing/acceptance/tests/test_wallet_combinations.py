@@ -242,6 +242,25 @@ def test_a_lost_payment_that_looks_like_a_sweep_is_paid_once(shop):
     assert shop.paid() == [50_000] * 2
 
 
+def test_a_lost_payout_that_looks_like_a_sweep_is_paid_once(shop):
+    sweep_above(shop, 50_000_000)
+    shop.payee = shop.service.call("POST", "/v1/wallets/vault/addresses", {"min_index": 12})["address"]
+    with shop.forgotten():
+        shop.post("/payouts", "order")
+        paid = shop.wallet.flush_payouts()["payment"]["txid"]
+    restore_backup(shop)
+    shop.wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
+    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    shop.post("/payouts", "order")
+    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+    assert shop.wallet.payout_queue()["unexplained_spends"] == [paid]
+    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert ([it["txid"] for it in shop.wallet.payouts()], shop.wallet.withdrawals()) == ([paid], [])
+    shop.post("/payouts", "next order")
+    shop.wallet.flush_payouts()
+    assert shop.paid() == [50_000] * 2
+
+
 def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, network):
     shop.post("/payouts", "order")
     shop.wallet.cancel(shop.wallet.flush_payouts()["payment"]["txid"])
@@ -252,7 +271,8 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
     with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
         database.executescript(
             "DROP VIEW ended_attempts; DROP INDEX unclosed_payments; DROP TABLE expected_deposits;"
-            "ALTER TABLE payments DROP COLUMN is_closed; DELETE FROM _sqlx_migrations WHERE version = 24"
+            "ALTER TABLE payments DROP COLUMN is_closed; ALTER TABLE unexplained_spends DROP COLUMN swept_to;"
+            "DELETE FROM _sqlx_migrations WHERE version >= 24"
         )
     shop.program.start()
     await_gauges(shop, payouts_failed=1)

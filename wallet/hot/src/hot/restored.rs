@@ -41,13 +41,12 @@ impl HotWallet {
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let mut spends = self
+        let spends = self
             .lost_spends(
                 common_script(&wanted, restore.is_declared),
                 restore.is_declared,
             )
             .await?;
-        let sweeps = self.presumed_sweeps(&wanted).await?;
         let mut locked = self.lock().await?;
         let earlier = match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Unpaid(earlier) => earlier,
@@ -62,13 +61,9 @@ impl HotWallet {
                 };
             }
         };
-        if !restore.is_declared
-            && !restore.is_detected
-            && match_payment(&sweeps, &wanted, fee_from_amount).is_none()
-        {
+        if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
         }
-        spends.extend(sweeps);
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
@@ -151,19 +146,6 @@ impl HotWallet {
             }
         }
         Ok(found)
-    }
-
-    /// Returns the lost spends to a single recipient that count as sweeps. A payment to the sweep's target looks the same.
-    async fn presumed_sweeps(&self, wanted: &[Wanted]) -> Result<Vec<LostSpend>, HotError> {
-        let [(script, _)] = wanted else {
-            return Ok(Vec::new());
-        };
-        let mut spends = Vec::new();
-        for txid in self.store.find_presumed_sweeps(script).await? {
-            let read = |wallet: &Wallet| Some(describe(wallet, txid, wallet.transaction(txid)?));
-            spends.extend(self.read_about(&[txid], read).await?);
-        }
-        Ok(spends)
     }
 
     /// Stores a lost spend as an attempt of a request, which `is_retry` if it has earlier ones. The caller has the turn.
@@ -250,13 +232,11 @@ impl HotWallet {
         let wanted = wanted(order.request.purpose.payees());
         let since_backup = restore.is_declared && !wanted.is_empty() && !self.is_watch_only();
         let script = common_script(&wanted, since_backup);
-        let mut spends = match (since_backup, restore.is_detected) {
-            (true, _) => self.lost_spends(script, true).await?,
-            (false, true) => self.review_spends(script).await?,
-            (false, false) => Vec::new(),
-        };
-        spends.extend(self.presumed_sweeps(&wanted).await?);
-        Ok(spends)
+        match (since_backup, restore.is_detected) {
+            (true, _) => self.lost_spends(script, true).await,
+            (false, true) => self.review_spends(script).await,
+            (false, false) => Ok(Vec::new()),
+        }
     }
 
     /// Returns the unexplained spend that holds an undelivered transaction: another copy of the wallet may have paid its request.
@@ -377,6 +357,9 @@ impl HotWallet {
         let Some(row) = row else {
             return Ok(Record::Nothing);
         };
+        if row.request.purpose == Purpose::Surplus && self.store.was_unexplained(row.txid).await? {
+            return Ok(Record::PresumedSweep);
+        }
         let Purpose::Batch(batch) = row.request.purpose else {
             return Ok(Record::Request);
         };

@@ -11,6 +11,8 @@ use super::{
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Record {
     Nothing,
+    /// A sweep that a reconciliation has inferred from the recipient. A payment or payout can still claim the spend.
+    PresumedSweep,
     /// A request other than a batch.
     Request,
     Batch {
@@ -25,7 +27,7 @@ impl Record {
     /// Returns whether a request may be missing for the spend. `since_backup`, payouts can also move to it from other batches.
     pub(crate) fn is_lost(self, since_backup: bool) -> bool {
         match self {
-            Self::Nothing => true,
+            Self::Nothing | Self::PresumedSweep => true,
             Self::Request => false,
             Self::Batch { is_built_here, .. } if since_backup => !is_built_here,
             // Another copy's batch looks like a fee bump if it spends the same coin and adds payouts.
@@ -121,6 +123,7 @@ mod tests {
         };
         for case @ (record, since_backup, expected) in [
             (Record::Nothing, false, true),
+            (Record::PresumedSweep, false, true),
             (Record::Request, true, false),
             (batch(false, false), false, false),
             (batch(false, true), false, true),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
-use synod_wallet_core::bitcoin::{Script, Txid, hashes::Hash as _};
+use synod_wallet_core::bitcoin::{Address, Script, Txid, hashes::Hash as _};
 
 use super::{
     Batch, PaymentState, PayoutRow, Store, StoreError,
@@ -49,11 +49,11 @@ impl Store {
     }
 
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
-    /// The spends in `kept` stay unexplained.
+    /// Presumed sweeps and the spends in `kept` stay unexplained.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
              AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore) \
-             AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
+             AND swept_to IS NULL AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
              UPDATE restore SET is_backup = 0, is_reconciling = 0";
         let query = sqlx::query(update).bind(txid_list(kept));
         query.execute(&mut *self.connection().await?).await?;
@@ -73,7 +73,8 @@ impl Store {
     }
 
     pub(crate) async fn dismiss_spend(&self, txid: Txid) -> Result<(), StoreError> {
-        let query = sqlx::query("REPLACE INTO unexplained_spends VALUES (?, 'dismissed')");
+        let query =
+            sqlx::query("REPLACE INTO unexplained_spends (txid, status) VALUES (?, 'dismissed')");
         query
             .bind(&txid[..])
             .execute(&mut *self.connection().await?)
@@ -82,8 +83,9 @@ impl Store {
     }
 
     pub(crate) async fn expect_spend(&self, txid: Txid) -> Result<(), StoreError> {
-        let query =
-            sqlx::query("INSERT OR IGNORE INTO unexplained_spends VALUES (?, 'reconciled')");
+        let query = sqlx::query(
+            "INSERT OR IGNORE INTO unexplained_spends (txid, status) VALUES (?, 'reconciled')",
+        );
         query
             .bind(&txid[..])
             .execute(&mut *self.connection().await?)
@@ -110,13 +112,14 @@ impl Store {
     }
 
     /// Returns the unexplained spends, and `since_backup` all transactions after the backup, oldest first. With a script, only
-    /// those that contain its bytes.
+    /// those that contain its bytes. Without one, a presumed sweep is left out unless a queued payout has its address.
     pub(crate) async fn find_candidates(
         &self,
         script: Option<&Script>,
         since_backup: bool,
     ) -> Result<Vec<Txid>, StoreError> {
         let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) WHERE status = 'open' \
+             AND (swept_to IS NULL OR ?1 IS NOT NULL OR swept_to IN (SELECT address FROM payouts WHERE stage = 'queued')) \
              UNION SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2) \
              AND txid NOT IN (SELECT txid FROM unexplained_spends WHERE status = 'dismissed')) \
              CROSS JOIN transactions USING (txid) WHERE ?1 IS NULL OR instr(raw, ?1) ORDER BY position";
@@ -129,19 +132,14 @@ impl Store {
             .collect()
     }
 
-    /// Returns the lost spends that count as sweeps, and contain the bytes of a script.
-    pub(crate) async fn find_presumed_sweeps(
-        &self,
-        script: &Script,
-    ) -> Result<Vec<Txid>, StoreError> {
-        let query = "SELECT txid FROM unexplained_spends AS spend CROSS JOIN transactions USING (txid) WHERE status != 'dismissed' \
-             AND (SELECT kind FROM payments CROSS JOIN requests USING (request) WHERE txid = spend.txid ORDER BY id DESC LIMIT 1) = 'surplus' \
-             AND instr(raw, ?)";
-        let query = sqlx::query_scalar(query).bind(script.to_bytes());
-        let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
-        rows.iter()
-            .map(|txid| hash("unexplained_spends", "txid", txid))
-            .collect()
+    /// Records that an unexplained spend is presumed to be a sweep to an address.
+    pub(crate) async fn presume_sweep(&self, txid: Txid, to: &Address) -> Result<(), StoreError> {
+        sqlx::query("UPDATE unexplained_spends SET swept_to = ? WHERE txid = ?")
+            .bind(to.to_string())
+            .bind(&txid[..])
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
     }
 
     /// Returns the addresses and amounts of the payouts that a batch pays.
@@ -248,7 +246,7 @@ impl Store {
 /// Adds the statements that record those of a sync's spends that are new, and have no attempt.
 pub(super) fn record_spends(batch: &mut Batch, spends: &[(Txid, Option<u32>)]) {
     let statement = (
-        "INSERT OR IGNORE INTO unexplained_spends SELECT column1, 'open' FROM restore, (",
+        "INSERT OR IGNORE INTO unexplained_spends (txid, status) SELECT column1, 'open' FROM restore, (",
         ") WHERE coalesce(column2, 1 << 32) > watched_from AND NOT EXISTS (SELECT 1 FROM payments WHERE txid = column1)",
     );
     batch.add_rows(statement, spends, |row, (txid, height)| {
@@ -261,7 +259,7 @@ pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
     batch
         .add("INSERT OR IGNORE INTO unexplained_spends SELECT ")
         .push_bind(&bump[..])
-        .push(", status FROM unexplained_spends WHERE txid = ")
+        .push(", status, swept_to FROM unexplained_spends WHERE txid = ")
         .push_bind(&bumped[..]);
 }
 

@@ -125,5 +125,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "backlog",
             include_str!("../../../../migrations/wallet/0024_backlog.sql"),
         ),
+        (
+            26,
+            "presumed sweeps",
+            include_str!("../../../../migrations/wallet/0026_presumed_sweeps.sql"),
+        ),
     ],
 );

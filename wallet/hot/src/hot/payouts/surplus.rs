@@ -144,7 +144,8 @@ impl Payouts<'_> {
         Ok((missing > 0).then(|| AmountSat::new(missing).unwrap_or(AmountSat::MAX)))
     }
 
-    /// Claims the unexplained spends whose only recipient is the sweep's target. No application repeats their requests.
+    /// Presumes that the unexplained spends whose only recipient is the sweep's target are sweeps, which no application repeats.
+    /// They then raise no alert, but still hold equal requests.
     pub(super) async fn recover_sweeps(self, target: &HotWallet) -> Result<(), HotError> {
         if !self.sweeps_to(target.descriptors()).await? {
             return Ok(());
@@ -161,6 +162,7 @@ impl Payouts<'_> {
                 self.hot
                     .claim_spend(&mut locked, &request, &spend, false)
                     .await?;
+                self.hot.store.presume_sweep(spend.txid, &address).await?;
             }
         }
         Ok(())
