@@ -326,6 +326,24 @@ def test_a_restored_draft_follows_the_payment_that_replaced_it(shop):
     assert [(it["request_id"], it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", "confirmed", paid)]
 
 
+@pytest.mark.parametrize("paid_sat", [50_000, 30_000])
+def test_a_psbt_that_another_program_has_replaced_raises_an_alert(shop, network, paid_sat):
+    shop.post("/psbts", "order")
+    shop.service.call("POST", "/v1/wallets", {"name": "other", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "type": "wpkh"})
+    body = {"recipients": [{"address": shop.payee, "amount_sat": paid_sat}], "fee_rate_sat_vb": 9}
+    paid = shop.service.call("POST", "/v1/wallets/other/payments", body)["txid"]
+    network.mine(6)
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+    shop.copy(shop.files, shop.folder / "copy")
+    await_gauges(shop, withdrawals_suspended=1)
+    if paid_sat == 50_000:
+        assert shop.post("/payments?restored=true", "order")["txid"] == paid
+    else:
+        shop.wallet.call("PUT", f"/payout-queue?dismiss={paid}")
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["confirmed" if paid_sat == 50_000 else "suspended"]
+    await_gauges(shop, withdrawals_suspended=0, unexplained_spends=0)
+
+
 def test_an_unreconciled_queue_is_counted_after_a_restart_without_a_request(shop):
     shop.wallet.call("PUT", "/payout-queue?restored=true")
     shop.program.kill()

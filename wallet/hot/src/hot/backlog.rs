@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::wallet::Location;
 
-use super::{HotError, HotWallet, attempts::Attempt, exposure::CONFLICT_CONFIRMATIONS};
+use super::{
+    HotError, HotWallet,
+    attempts::{Attempt, current},
+    exposure::CONFLICT_CONFIRMATIONS,
+};
 use crate::{
     explorer::Explorer,
     request::{
@@ -126,12 +130,20 @@ impl HotWallet {
             Some(Location::Block(height)) => Some(height) <= deep_height.max(final_height),
             _ => false,
         });
+        let mut may_be_paid = false;
+        if row.request.purpose.batch().is_none()
+            && current(&attempts).is_none()
+            && let Some(payer) = self.find_other_payer(&row.request, &attempts).await?
+        {
+            // A withdrawal that was paid in part stays suspended for good. The dismissal shows that the operator knows.
+            may_be_paid = !self.store.is_dismissed(payer).await?;
+        }
         let facts = attempts.iter().map(|it| it.facts);
-        Ok((state(&row.request, facts, false), is_settled))
+        Ok((state(&row.request, facts, may_be_paid), is_settled))
     }
 
     /// Loads all attempts of the request that one belongs to.
-    async fn attempts_beside(&self, row: &PaymentRow) -> Result<Vec<Attempt>, HotError> {
+    pub(super) async fn attempts_beside(&self, row: &PaymentRow) -> Result<Vec<Attempt>, HotError> {
         let rows = self.store.attempts(&row.request).await?;
         let txids = Vec::from_iter(
             rows.iter()
@@ -139,6 +151,16 @@ impl HotWallet {
                 .map(|(_, txid)| txid),
         );
         let locked = self.lock_about(&txids).await?;
-        self.attempts_of(locked.wallet(), &row.request).await
+        let (wallet, mut attempts) = (locked.wallet(), Vec::new());
+        for attempt in self.attempts_of(wallet, &row.request).await? {
+            // Another program's replacement of a PSBT is a separate withdrawal until the request claims it.
+            if row.request.purpose.batch().is_some()
+                || txids.contains(&attempt.txid)
+                || txids.contains(&self.payment_id(wallet, attempt.txid).await?)
+            {
+                attempts.push(attempt);
+            }
+        }
+        Ok(attempts)
     }
 }

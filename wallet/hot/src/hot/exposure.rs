@@ -7,16 +7,60 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, attempts::Attempt};
+use super::{HotError, HotWallet, attempts::Attempt, restored::outputs};
 use crate::{
     explorer::Explorer,
-    request::{Purpose, state::State},
+    request::{Instruction, Purpose, Request, lost_spend::wanted, state::State},
 };
 
 /// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
 pub(super) const CONFLICT_CONFIRMATIONS: u32 = 6;
 
 impl HotWallet {
+    /// Finds a transaction that may have paid a withdrawal whose attempts have ended: another program's replacement that pays
+    /// one of the recipients, or a retry that a restore has lost.
+    pub(super) async fn find_other_payer(
+        &self,
+        request: &Request,
+        attempts: &[Attempt],
+    ) -> Result<Option<Txid>, HotError> {
+        let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
+        let read = |wallet: &Wallet| {
+            Vec::from_iter(
+                attempts
+                    .iter()
+                    .flat_map(|it| outputs(wallet, &it.transaction)),
+            )
+        };
+        let mut paid = self.read_about(&txids, read).await?;
+        let scripts = paid.iter().map(|it| it.0.clone()).collect();
+        let replacement = self.find_partial_payment(&scripts, attempts).await?;
+        let (None, Some(first), Some(_), Instruction::Pay) = (
+            replacement,
+            txids.first(),
+            &request.key,
+            request.instruction,
+        ) else {
+            return Ok(replacement);
+        };
+        paid.dedup();
+        for output in paid {
+            for spend in self.lost_spends(Some(&output.0), true).await? {
+                let fits = spend.count(&output).is_some()
+                    || spend
+                        .deviation(&wanted(request.purpose.payees()), true)
+                        .is_some();
+                if fits
+                    && spend.recovered_batch().is_none()
+                    && self.store.is_listed_before(*first, spend.txid).await?
+                {
+                    return Ok(Some(spend.txid));
+                }
+            }
+        }
+        Ok(None)
+    }
+
     /// Finds a transaction from another program that has replaced an attempt, and pays one of some scripts.
     pub(super) async fn find_partial_payment(
         &self,

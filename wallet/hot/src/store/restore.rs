@@ -82,6 +82,13 @@ impl Store {
         Ok(())
     }
 
+    pub(crate) async fn is_dismissed(&self, txid: Txid) -> Result<bool, StoreError> {
+        let query = "SELECT 1 FROM unexplained_spends WHERE txid = ? AND status = 'dismissed'";
+        let query = sqlx::query(query).bind(&txid[..]);
+        let row = query.fetch_optional(&mut *self.connection().await?).await?;
+        Ok(row.is_some())
+    }
+
     pub(crate) async fn expect_spend(&self, txid: Txid) -> Result<(), StoreError> {
         let query = sqlx::query(
             "INSERT OR IGNORE INTO unexplained_spends (txid, status) VALUES (?, 'reconciled')",

@@ -9,11 +9,9 @@ use crate::{
     hot::{
         HotError, PaymentFilter,
         attempts::{Attempt, current, newest},
-        restored::outputs,
     },
     request::{
-        Instruction, Request,
-        lost_spend::wanted,
+        Request,
         state::{State, state},
     },
     responses::txid_hex,
@@ -111,7 +109,11 @@ impl<'a> Accounts<'a> {
     async fn report(self, request: &Request, attempts: &mut [Attempt]) -> Result<State, HotError> {
         let mut may_be_paid = false;
         if current(attempts).is_none() {
-            may_be_paid = self.may_be_paid(request, attempts).await?;
+            may_be_paid = self
+                .hot
+                .find_other_payer(request, attempts)
+                .await?
+                .is_some();
             self.hot
                 .mark_excluded(attempts, self.final_height, Some(self.explorer))
                 .await?;
@@ -128,48 +130,6 @@ impl<'a> Accounts<'a> {
             }
             (state, _) => Ok(state),
         }
-    }
-
-    /// Returns whether another program's replacement pays one of the recipients, or a retry that a restore has lost.
-    async fn may_be_paid(self, request: &Request, attempts: &[Attempt]) -> Result<bool, HotError> {
-        let (hot, txids) = (self.hot, Vec::from_iter(attempts.iter().map(|it| it.txid)));
-        let read = |wallet: &Wallet| {
-            Vec::from_iter(
-                attempts
-                    .iter()
-                    .flat_map(|it| outputs(wallet, &it.transaction)),
-            )
-        };
-        let mut paid = hot.read_about(&txids, read).await?;
-        let scripts = paid.iter().map(|it| it.0.clone()).collect();
-        if hot
-            .find_partial_payment(&scripts, attempts)
-            .await?
-            .is_some()
-        {
-            return Ok(true);
-        }
-        let (Some(first), Some(_), Instruction::Pay) =
-            (txids.first(), &request.key, request.instruction)
-        else {
-            return Ok(false);
-        };
-        paid.dedup();
-        for output in paid {
-            for spend in hot.lost_spends(Some(&output.0), true).await? {
-                let fits = spend.count(&output).is_some()
-                    || spend
-                        .deviation(&wanted(request.purpose.payees()), true)
-                        .is_some();
-                if fits
-                    && spend.recovered_batch().is_none()
-                    && hot.store.is_listed_before(*first, spend.txid).await?
-                {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
     }
 }
 
