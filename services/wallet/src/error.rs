@@ -18,8 +18,8 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::WalletsError;
 use crate::problems::{
-    AddressProblem, CreateProblem, PayoutProblem, RestoredPaymentProblem, ScopeProblem,
-    UnlockProblem,
+    AddressProblem, CreateProblem, DismissalProblem, PayoutProblem, RestoredPaymentProblem,
+    ScopeProblem, UnlockProblem,
 };
 
 /// How a wallet of several signers pays.
@@ -111,6 +111,9 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
         HotError::Payout(PayoutError::Foreign(_)) => return ScopeProblem::Insufficient.error(text),
         HotError::Payout(PayoutError::AddressesRestored) => {
             return AddressProblem::Restored.error(text);
+        }
+        HotError::Payout(PayoutError::DuplicateSpend(..)) => {
+            return DismissalProblem::Duplicate.error(text);
         }
         HotError::Payout(PayoutError::AddressIndex(_)) => {
             return AddressProblem::BadIndex.error(text);

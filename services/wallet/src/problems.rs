@@ -115,6 +115,12 @@ synod_service::problems! {
         MaybePaid = 409 => "payment-restored",
     }
 
+    /// Why an unexplained spend is not dismissed.
+    DismissalProblem {
+        /// The spend pays the same as a stored transaction, whose request must claim it
+        Duplicate = 409 => "duplicate-spend",
+    }
+
     /// Why a payout is not queued.
     PayoutProblem {
         /// The queue is full; retry after the time in `Retry-After`

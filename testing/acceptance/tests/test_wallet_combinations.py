@@ -51,18 +51,22 @@ def await_sweep(shop):
     return wait_for("the sweep", lambda: shop.wallet.withdrawals(state="pending"))[0]
 
 
+def dismiss(shop, txid):
+    return shop.wallet.call("PUT", f"/payout-queue?dismiss={txid}")
+
+
 def restore_backup(shop):
     backup = shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
     shop.wallet.call("DELETE", "?confirmed=true")
     shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
 
 
-def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False):
+def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False, key="order"):
     """Returns the evicted transaction of the host, which runs again, and the confirmed one of its standby."""
 
     def pay(coin):
         shop.wallet.call("POST", "/coins/freeze", {"coins": [it["outpoint"] for it in coins if it != coin]})
-        return shop.post(route, "order").get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
+        return shop.post(route, key).get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
 
     network.faucet(shop.wallet.new_address(), 1_000_000)
     network.mine()
@@ -95,8 +99,17 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     restore_backup(shop)
     if route == "/payments":
         assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
-    shop.wallet.call("PUT", f"/payout-queue?dismiss={second}")
-    assert shop.wallet.payment(first)["state"] == "pending"
+    assert refusal(dismiss, shop, second) == "duplicate-spend"
+    assert (shop.wallet.payment(first)["state"], shop.paid()) == ("unsent", [50_000])
+
+
+def test_the_duplicate_of_a_payment_without_a_key_is_dismissed_after_that_is_abandoned(shop, network):
+    first, second = pay_on_both_hosts(shop, network, "/payments", key=None)
+    assert shop.wallet.payment(first)["state"] == "unsent"
+    assert refusal(dismiss, shop, second) == "duplicate-spend"
+    shop.wallet.call("DELETE", f"/payments/{first}")
+    assert "unexplained_spends" not in dismiss(shop, second)
+    assert (shop.wallet.payment(first)["state"], shop.paid()) == ("dropped", [50_000])
 
 
 @pytest.mark.parametrize("case", ["held", "bumped", "abandoned", "invalidated", "backup"])
@@ -112,6 +125,7 @@ def test_a_repeated_request_claims_the_spend_that_holds_it(shop, network, route,
         network.mine(6)
     if case == "backup":
         restore_backup(shop)
+    assert refusal(dismiss, shop, second) == "duplicate-spend"
     shop.wallet.call("PUT", "/payout-queue?restored=true")
     assert [shop.post(route, "order")["txid"] for _ in range(2)] == [second] * 2
     assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
@@ -337,9 +351,10 @@ def test_a_psbt_that_another_program_has_replaced_raises_an_alert(shop, network,
     shop.copy(shop.files, shop.folder / "copy")
     await_gauges(shop, withdrawals_suspended=1)
     if paid_sat == 50_000:
+        assert refusal(dismiss, shop, paid) == "duplicate-spend"
         assert shop.post("/payments?restored=true", "order")["txid"] == paid
     else:
-        shop.wallet.call("PUT", f"/payout-queue?dismiss={paid}")
+        dismiss(shop, paid)
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["confirmed" if paid_sat == 50_000 else "suspended"]
     await_gauges(shop, withdrawals_suspended=0, unexplained_spends=0)
 

@@ -44,6 +44,7 @@ mod restored;
 mod revival;
 mod siblings;
 mod stake;
+mod standby;
 mod statement;
 mod sync;
 mod tracking;

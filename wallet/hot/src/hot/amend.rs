@@ -75,7 +75,7 @@ impl HotWallet {
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
         if request.amendment == Amendment::Bump
-            && let Some(payer) = self.holding_spend(request.txid).await?
+            && let Some(payer) = self.holding_spends(request.txid).await?.pop()
         {
             return Err(HotError::MaybePaid(payer));
         }

@@ -210,7 +210,7 @@ impl Deliveries<'_> {
                 // The order was compared with the unexplained spends before it was signed.
                 Submission::First { .. } => self.withhold(explorer, transaction, None).await?,
                 Submission::Repeated => {
-                    let payer = self.hot.holding_spend(txid).await?;
+                    let payer = self.hot.holding_spends(txid).await?.pop();
                     self.withhold(explorer, transaction, payer).await?
                 }
             };

@@ -100,6 +100,12 @@ pub enum PayoutError {
         "the wallet is not being reconciled; begin with PUT /v1/wallets/{{name}}/payout-queue?restored=true"
     )]
     NotRestored,
+    /// A spend that was to be dismissed repeats this stored transaction.
+    #[error(
+        "transaction {0} cannot be dismissed, because it pays the same as the stored transaction {1}; repeat that request as \
+         in docs/wallet-restore.md, or abandon the stored transaction if its request cannot be matched"
+    )]
+    DuplicateSpend(Txid, Txid),
     /// A restored wallet does not know which addresses customers hold.
     #[error(
         "the wallet was restored, and could issue an address again; give an index above all that were issued, as \
@@ -136,6 +142,7 @@ impl PayoutError {
             Self::Foreign(_) => (Exit::Refused, "insufficient-scope"),
             Self::Restored => (Exit::Refused, "payouts-restored"),
             Self::NotRestored => (Exit::Refused, "not-restored"),
+            Self::DuplicateSpend(..) => (Exit::Refused, "duplicate-spend"),
             Self::AddressesRestored => (Exit::Refused, "addresses-restored"),
             Self::AddressIndex(_) => (Exit::Usage, "address-index"),
             Self::BatchSize => (Exit::Usage, "batch-size"),

@@ -2,23 +2,21 @@
 
 use std::collections::HashMap;
 
-use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
-    wallet::{ChangeSet, Obstacle, Wallet},
+    wallet::{ChangeSet, Wallet},
 };
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 
 use super::{
     HotError, HotWallet, LockedWallet, Order, PayoutError, Preview, View,
-    attempts::{Attempt, RequestOutcome, current},
+    attempts::{Attempt, RequestOutcome},
 };
 use crate::{
     request::{
         Instruction, Purpose, Request,
         lost_spend::{LostSpend, Wanted, match_payment, suspect, wanted},
         restore::{Record, find_payer},
-        state::State,
     },
     store::PaymentState,
 };
@@ -109,45 +107,6 @@ impl HotWallet {
         Ok(true)
     }
 
-    /// Returns those of some unexplained spends that a standby can have made instead of a request's signed attempts, which the
-    /// network lacks. Unlike a retry, such a spend need not conflict with them.
-    pub(super) async fn standby_spends(
-        &self,
-        wallet: &Wallet,
-        attempts: &[Attempt],
-        spends: Vec<LostSpend>,
-    ) -> Result<Vec<LostSpend>, HotError> {
-        let is_stopped = current(attempts).is_none_or(|it| it.facts.state() == State::Unsent);
-        let signed = attempts.iter().find(|it| {
-            it.facts.state() != State::Cancelled && wallet.transaction(it.txid).is_some()
-        });
-        let Some(signed) = signed.filter(|_| is_stopped) else {
-            return Ok(Vec::new());
-        };
-        let cancellation = match wallet.obstacle(&signed.transaction) {
-            Some(Obstacle::Conflict(winner)) if !self.store.was_unexplained(winner).await? => {
-                Some(winner)
-            }
-            _ => None,
-        };
-        let mut found = Vec::new();
-        for spend in spends {
-            // A spend that follows the cancellation belongs to a new request.
-            if let Some(cancellation) = cancellation
-                && self
-                    .store
-                    .is_listed_before(cancellation, spend.txid)
-                    .await?
-            {
-                continue;
-            }
-            if self.store.is_listed_before(signed.txid, spend.txid).await? {
-                found.push(spend);
-            }
-        }
-        Ok(found)
-    }
-
     /// Stores a lost spend as an attempt of a request, which `is_retry` if it has earlier ones. The caller has the turn.
     pub(super) async fn claim_spend(
         &self,
@@ -175,18 +134,6 @@ impl HotWallet {
     /// Returns whether the wallet is known to be restored, and has not been reconciled.
     pub async fn needs_reconciliation(&self) -> Result<bool, HotError> {
         Ok(self.store.restore().await?.is_declared)
-    }
-
-    /// Declares that an unexplained spend has paid none of the wallet's requests.
-    pub async fn dismiss_spend(&self, txid: Txid) -> Result<(), HotError> {
-        if self.store.find_listed(txid).await?.is_none() {
-            return Err(HotError::NotFound(format!("transaction {txid}")));
-        }
-        let mut locked = self.lock_recent().await?;
-        self.store.dismiss_spend(txid).await?;
-        // A new revision has suspended withdrawals examined again.
-        locked.committed(Some(self.store.save(None).await?));
-        Ok(())
     }
 
     /// Records a raw transaction that this wallet has signed for its caller to broadcast, so that it suggests no restore.
@@ -237,43 +184,6 @@ impl HotWallet {
             (false, true) => self.review_spends(script).await,
             (false, false) => Ok(Vec::new()),
         }
-    }
-
-    /// Returns the unexplained spend that holds an undelivered transaction: another copy of the wallet may have paid its request.
-    pub(super) fn holding_spend(
-        &self,
-        txid: Txid,
-    ) -> BoxFuture<'_, Result<Option<Txid>, HotError>> {
-        Box::pin(async move {
-            let mut spends = Vec::new();
-            for spend in self.lost_spends(None, false).await? {
-                // The earlier ones were considered when the transaction was signed, and may have been overridden.
-                if self.store.is_listed_before(txid, spend.txid).await? {
-                    spends.push(spend);
-                }
-            }
-            if spends.is_empty() {
-                return Ok(None);
-            }
-            let locked = self.lock_about(&[txid]).await?;
-            let wallet = locked.wallet();
-            let Some(transaction) = wallet
-                .transaction(txid)
-                .filter(|_| wallet.is_undelivered(txid))
-            else {
-                return Ok(None);
-            };
-            let request = self
-                .request_of(self.payment_id(wallet, txid).await?)
-                .await?;
-            let paid = outputs(wallet, &transaction);
-            let is_reduced = wanted(request.purpose.payees())
-                .iter()
-                .any(|it| it.1.is_some() && !paid.contains(it));
-            let find =
-                |fee_from_amount| find_payer(&spends, &request.purpose, &paid, fee_from_amount);
-            Ok(find(false).or_else(|| find(is_reduced)))
-        })
     }
 
     /// Returns the unexplained spends as [`Self::lost_spends`] does, and records which are explained by now.

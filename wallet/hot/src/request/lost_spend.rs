@@ -10,7 +10,7 @@ use super::{BatchRequest, Payee};
 pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
 
 /// A spend of the wallet's coins that no attempt from before the restore has made.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct LostSpend {
     pub(crate) txid: Txid,
     pub(crate) payment_id: Txid,

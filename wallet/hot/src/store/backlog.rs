@@ -4,7 +4,7 @@ use sqlx::{Row as _, sqlite::SqliteRow};
 use synod_wallet_core::bitcoin::Amount;
 
 use super::{PaymentRow, Store, StoreError, payments::select, row::variant};
-use crate::request::{owed::PayoutGroup, state::State};
+use crate::request::{Payee, owed::PayoutGroup, state::State};
 
 macro_rules! select_groups {
     ($condition:literal) => {
@@ -39,6 +39,19 @@ impl Store {
         let query = sqlx::query(select_groups!("stage = 'queued'"));
         let rows = query.fetch_all(&mut *self.connection().await?).await?;
         rows.iter().map(|row| read(row, State::Queued)).collect()
+    }
+
+    /// Returns the addresses and amounts that a retry of this batch would pay.
+    pub(crate) async fn retryable_payees(
+        &self,
+        batch: &PaymentRow,
+    ) -> Result<Vec<Payee>, StoreError> {
+        let query = "SELECT address, amount_sat FROM payouts CROSS JOIN requests USING (request) \
+             WHERE batch = ? AND attempt = ? AND instruction = 'pay'";
+        let query = sqlx::query_as(query)
+            .bind(batch.lineage()[0].0)
+            .bind(batch.id);
+        Ok(query.fetch_all(&mut *self.connection().await?).await?)
     }
 
     /// Returns the payouts whose newest attempt is this batch, which is in a given state.

@@ -14,7 +14,7 @@ use crate::{
     AppState,
     error::of_hot,
     payouts::{describe_queue, finish_reconciliation},
-    problems::WalletProblem,
+    problems::{DismissalProblem, WalletProblem},
 };
 
 /// Options of a new configuration.
@@ -46,6 +46,7 @@ pub(crate) struct ConfigureQuery {
     responses(
         (status = 200, description = "The queue.", body = PayoutQueue),
         WalletProblem,
+        DismissalProblem,
     ),
 )]
 pub(crate) async fn configure(

@@ -12,7 +12,7 @@ use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
 use super::status::BatchStatus;
 use crate::{
     hot::{
-        HotError, HotWallet, Payouts, RecentWallet,
+        HotError, HotWallet, Payouts,
         attempts::{Attempt, current},
         restored::held_by,
     },
@@ -52,16 +52,12 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
+        let kept = Vec::from_iter(self.hot.duplicate_spends().await?.into_keys());
         if let Some(target) = sweep_target {
-            self.recover_sweeps(target).await?;
+            self.recover_sweeps(target, &kept).await?;
         }
         self.hot.review_spends(None).await?;
-        // Correctness: a held payment that was not repeated has not claimed its spend, so ending that hold would pay twice.
-        let mut holding = Vec::new();
-        for transaction in self.hot.read_recent(RecentWallet::undelivered).await? {
-            holding.extend(self.hot.holding_spend(transaction.compute_txid()).await?);
-        }
-        self.hot.store.end_reconciliation(&holding).await?;
+        self.hot.store.end_reconciliation(&kept).await?;
         self.review_holds().await.map(drop)
     }
 

@@ -141,7 +141,7 @@ impl<'w> Rescue<'w> {
     }
 
     async fn raise(self, batch: Txid, rate: FeeRate) -> Result<Vec<Remedy>, HotError> {
-        let is_held = self.hot.holding_spend(batch).await?.is_some();
+        let is_held = !self.hot.holding_spends(batch).await?.is_empty();
         let locked = self.hot.lock_about(&[batch]).await?;
         let wallet = locked.wallet();
         let Some(chain) = stuck_chain(wallet, batch, rate) else {

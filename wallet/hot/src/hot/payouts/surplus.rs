@@ -6,7 +6,7 @@ use synod_api::{
 };
 use synod_wallet_core::{
     NETWORK,
-    bitcoin::{Address, Amount, FeeRate},
+    bitcoin::{Address, Amount, FeeRate, Txid},
     descriptors::Descriptors,
     psbt::Overrides,
     wallet::{BuildError, Funding, Payment, Recipient},
@@ -145,8 +145,12 @@ impl Payouts<'_> {
     }
 
     /// Presumes that the unexplained spends whose only recipient is the sweep's target are sweeps, which no application repeats.
-    /// They then raise no alert, but still hold equal requests.
-    pub(super) async fn recover_sweeps(self, target: &HotWallet) -> Result<(), HotError> {
+    /// They then raise no alert, but still hold equal requests. The spends in `kept` are left as they are.
+    pub(super) async fn recover_sweeps(
+        self,
+        target: &HotWallet,
+        kept: &[Txid],
+    ) -> Result<(), HotError> {
         if !self.sweeps_to(target.descriptors()).await? {
             return Ok(());
         }
@@ -154,6 +158,7 @@ impl Payouts<'_> {
         for spend in self.hot.lost_spends(None, false).await? {
             if spend.batch.is_none()
                 && !spend.is_displaced
+                && !kept.contains(&spend.txid)
                 && let [(script, _)] = spend.recipients()[..]
                 && let Ok(address) = Address::from_script(script, NETWORK)
                 && target.read_recent(|it| it.is_own(&address)).await?

@@ -1,0 +1,185 @@
+//! Unexplained spends that repeat a stored transaction: this wallet and its standby have each built one for the same request.
+
+use std::{collections::HashMap, slice::from_ref};
+
+use futures_util::future::BoxFuture;
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid},
+    wallet::{Obstacle, Wallet},
+};
+
+use super::{
+    HotError, HotWallet, PayoutError, RecentWallet,
+    attempts::{Attempt, current},
+    restored::outputs,
+};
+use crate::{
+    request::{
+        Instruction, Purpose,
+        lost_spend::{LostSpend, match_payment, match_payout, wanted},
+        restore::find_payer,
+        state::State,
+    },
+    store::PaymentRow,
+};
+
+impl HotWallet {
+    /// Declares that an unexplained spend has paid none of the wallet's requests.
+    ///
+    /// # Errors
+    /// When the spend repeats a stored transaction, or the database fails.
+    pub async fn dismiss_spend(&self, txid: Txid) -> Result<(), HotError> {
+        if self.store.find_listed(txid).await?.is_none() {
+            return Err(HotError::NotFound(format!("transaction {txid}")));
+        }
+        if let Some(&stored) = self.duplicate_spends().await?.get(&txid) {
+            return Err(PayoutError::DuplicateSpend(txid, stored).into());
+        }
+        let mut locked = self.lock_recent().await?;
+        self.store.dismiss_spend(txid).await?;
+        // A new revision has suspended withdrawals examined again.
+        locked.committed(Some(self.store.save(None).await?));
+        Ok(())
+    }
+
+    /// Returns the unexplained spends that repeat a held or ended transaction, each with the txid of that transaction.
+    ///
+    /// Correctness: only a claim may explain such a spend. Otherwise the request would be sent, retried or refunded, although
+    /// the spend has paid it.
+    pub(super) fn duplicate_spends(&self) -> BoxFuture<'_, Result<HashMap<Txid, Txid>, HotError>> {
+        Box::pin(async move {
+            let (spends, mut found) = (self.lost_spends(None, false).await?, HashMap::new());
+            for row in self.store.ended_attempts().await? {
+                for spend in self.spends_instead_of(&row, spends.clone()).await? {
+                    found.insert(spend.txid, row.txid);
+                }
+            }
+            for transaction in self.read_recent(RecentWallet::undelivered).await? {
+                let txid = transaction.compute_txid();
+                for spend in self.holding_spends(txid).await? {
+                    found.insert(spend, txid);
+                }
+            }
+            Ok(found)
+        })
+    }
+
+    /// Returns those of some spends that the request of an ended attempt can claim.
+    async fn spends_instead_of(
+        &self,
+        row: &PaymentRow,
+        mut spends: Vec<LostSpend>,
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let (attempts, purpose) = (self.attempts_beside(row).await?, &row.request.purpose);
+        let Some(first) = attempts
+            .first()
+            .filter(|_| row.request.instruction == Instruction::Pay)
+        else {
+            return Ok(Vec::new());
+        };
+        let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
+        let locked = self.lock_about(&txids).await?;
+        if purpose.batch().is_some() {
+            let payouts = wanted(&self.store.retryable_payees(row).await?);
+            spends.retain(|spend| {
+                payouts
+                    .iter()
+                    .any(|it| match_payout(from_ref(spend), it).is_some())
+            });
+        } else {
+            let (wanted, is_reduced) = (
+                wanted(purpose.payees()),
+                is_reduced(purpose, &first.transaction),
+            );
+            spends.retain(|it| match_payment(from_ref(it), &wanted, is_reduced).is_some());
+        }
+        self.standby_spends(locked.wallet(), &attempts, spends)
+            .await
+    }
+
+    /// Returns the unexplained spends that hold an undelivered transaction, because they may have paid its request.
+    pub(super) fn holding_spends(&self, txid: Txid) -> BoxFuture<'_, Result<Vec<Txid>, HotError>> {
+        Box::pin(async move {
+            let mut spends = Vec::new();
+            for spend in self.lost_spends(None, false).await? {
+                // The earlier ones were considered when the transaction was signed, and may have been overridden.
+                if self.store.is_listed_before(txid, spend.txid).await? {
+                    spends.push(spend);
+                }
+            }
+            if spends.is_empty() {
+                return Ok(Vec::new());
+            }
+            let locked = self.lock_about(&[txid]).await?;
+            let wallet = locked.wallet();
+            let Some(transaction) = wallet
+                .transaction(txid)
+                .filter(|_| wallet.is_undelivered(txid))
+            else {
+                return Ok(Vec::new());
+            };
+            let id = self.payment_id(wallet, txid).await?;
+            let purpose = self.request_of(id).await?.purpose;
+            let (paid, is_reduced) = (
+                outputs(wallet, &transaction),
+                is_reduced(&purpose, &transaction),
+            );
+            Ok(Vec::from_iter(spends.iter().filter_map(|spend| {
+                let find =
+                    |fee_from_amount| find_payer(from_ref(spend), &purpose, &paid, fee_from_amount);
+                find(false).or_else(|| find(is_reduced))
+            })))
+        })
+    }
+
+    /// Returns those of some unexplained spends that a standby can have made instead of a request's attempts, which the
+    /// network lacks. Unlike a retry, such a spend need not conflict with them.
+    pub(super) async fn standby_spends(
+        &self,
+        wallet: &Wallet,
+        attempts: &[Attempt],
+        spends: Vec<LostSpend>,
+    ) -> Result<Vec<LostSpend>, HotError> {
+        let is_stopped = current(attempts).is_none_or(|it| it.facts.state() == State::Unsent);
+        let signed = attempts
+            .iter()
+            .find(|it| it.facts.state() != State::Cancelled);
+        let Some(signed) = signed.filter(|_| is_stopped) else {
+            return Ok(Vec::new());
+        };
+        let cancellation = match wallet.obstacle(&signed.transaction) {
+            Some(Obstacle::Conflict(winner)) if !self.store.was_unexplained(winner).await? => {
+                Some(winner)
+            }
+            _ => None,
+        };
+        let mut found = Vec::new();
+        for spend in spends {
+            // A spend that follows the cancellation belongs to a new request.
+            if let Some(cancellation) = cancellation
+                && self
+                    .store
+                    .is_listed_before(cancellation, spend.txid)
+                    .await?
+            {
+                continue;
+            }
+            if self.store.is_listed_before(signed.txid, spend.txid).await? {
+                found.push(spend);
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Returns whether a transaction pays less than was requested, because its fee comes from the amount.
+fn is_reduced(purpose: &Purpose, transaction: &Transaction) -> bool {
+    wanted(purpose.payees())
+        .into_iter()
+        .any(|(script, amount)| {
+            let mut outputs = transaction.output.iter();
+            amount.is_some_and(|amount| {
+                !outputs.any(|it| it.script_pubkey == script && it.value == amount)
+            })
+        })
+}
