@@ -26,12 +26,36 @@
 //!
 //! | term | meaning |
 //! |---|---|
-//! | attempt | one transaction of a request; a retry or a fee bump is another |
-//! | exposed attempt | one that a node may have, so that a retry must conflict with it |
-//! | displaced attempt | one with a conflict in the mempool or a block |
-//! | excluded attempt | one with a conflict that is final or has six confirmations |
-//! | lost spend | a spend whose request a restore has lost; the API calls it unexplained |
-//! | owed payout | one that the spendable coins have yet to pay |
+//! | request | what a caller has asked for, usually under an idempotency key |
+//! | payout | a request that waits in the queue |
+//! | batch | the transaction that pays several payouts |
+//! | withdrawal | an outgoing payment other than a batch, with all its attempts |
+//! | owed payout | a payout that the spendable coins have yet to pay |
+//! | turn | the exclusive right to select coins and to broadcast |
+//! | deep | in a block that has at least six confirmations |
+//! | settled history | the transactions up to the checkpoint, which are read from the database on demand |
+//!
+//! An *attempt* is one transaction of a request. A retry or a fee bump is another attempt.
+//!
+//! | an attempt is | if |
+//! |---|---|
+//! | undelivered | the wallet keeps sending it, and the network lacks it |
+//! | obstructed | a conflict, a stale coinbase or a missing ancestor prevents its submission |
+//! | ended | the wallet no longer sends it; a `Settlement` says how a delivery has ended |
+//! | exposed | a node may have it and it can confirm, so a retry must conflict with it |
+//! | displaced | it has a conflict in the mempool or in a block |
+//! | excluded | it has a conflict that is final or deep, so it cannot confirm |
+//!
+//! A restored wallet finds transactions that it has no request for.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | lost spend | a spend of the wallet's coins without a stored request; unrelated to an attempt that has ended as `Lost` |
+//! | unexplained spend | a lost spend that a sync has detected, and that blocks the requests that it may have paid |
+//! | duplicate spend | an unexplained spend that pays the same as an earlier attempt, which is undelivered or has ended |
+//! | presumed sweep | an unexplained spend to the sweep's target, which raises no alert |
+//! | claim | to make a lost spend an attempt of a repeated request |
+//! | dismiss | to declare that a lost spend has paid no request |
 //!
 //! # Files and dependencies
 //!

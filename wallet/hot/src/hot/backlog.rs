@@ -56,9 +56,10 @@ impl HotWallet {
             let final_height = self.final_height(Some(explorer)).await?;
             let (mut suspended, mut closed) = (BTreeSet::new(), Vec::new());
             for row in ended {
-                let (state, is_settled) = self.examine_ended(&row, final_height, explorer).await?;
+                let (state, is_irreversible) =
+                    self.examine_ended(&row, final_height, explorer).await?;
                 let is_open = if state > State::Suspended {
-                    !is_settled
+                    !is_irreversible
                 } else if row.request.purpose.batch().is_some() {
                     let mut failed = self.store.batch_groups(&row, state).await?;
                     failed.retain(PayoutGroup::has_failed);
@@ -126,7 +127,7 @@ impl HotWallet {
             Err(HotError::Explorer(_)) => {}
             result => result?,
         }
-        let is_settled = attempts.iter().any(|it| match it.facts.location {
+        let is_irreversible = attempts.iter().any(|it| match it.facts.location {
             Some(Location::Block(height)) => Some(height) <= deep_height.max(final_height),
             _ => false,
         });
@@ -139,7 +140,7 @@ impl HotWallet {
             may_be_paid = !self.store.is_dismissed(payer).await?;
         }
         let facts = attempts.iter().map(|it| it.facts);
-        Ok((state(&row.request, facts, may_be_paid), is_settled))
+        Ok((state(&row.request, facts, may_be_paid), is_irreversible))
     }
 
     /// Loads all attempts of the request that one belongs to.

@@ -24,7 +24,7 @@ impl Store {
             .await
     }
 
-    /// Records that the requests of some ended attempts are settled or cancelled.
+    /// Records that the requests of some ended attempts are cancelled, or paid in a final or deep block.
     pub(crate) async fn close_attempts(&self, numbers: &[i64]) -> Result<(), StoreError> {
         sqlx::query(
             "UPDATE payments SET is_closed = 1 WHERE id IN (SELECT value FROM json_each(?))",
