@@ -7,6 +7,7 @@ pub mod check_record;
 pub mod create_network;
 pub mod export;
 pub mod import;
+mod inclusion;
 pub mod network;
 mod new_file;
 pub mod recover;

@@ -11,6 +11,7 @@ use synod_api::problem::Problem;
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
 use synod_node_core::{TrustedMembers, check_certified};
+use synod_payment_text::encoding;
 use synod_primitives::{BlockHash, Header, Height};
 use synod_seal::{ApprovedChange, Certificate, SealKey};
 
@@ -39,15 +40,21 @@ pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
     checked.with_context(|| file.display().to_string())
 }
 
-/// Reads the beginning of a file, or for `-` of standard input, without a byte order mark.
+/// Reads a file, or for `-` standard input, in UTF-8 or UTF-16.
 pub(super) fn read_response(file: &Path, max_bytes: u64) -> Result<String> {
     let input: Box<dyn Read> = if file == Path::new("-") {
         Box::new(stdin())
     } else {
         Box::new(File::open(file)?)
     };
-    let mut text = String::new();
-    input.take(max_bytes).read_to_string(&mut text)?;
+    let mut bytes = Vec::new();
+    input.take(max_bytes + 1).read_to_end(&mut bytes)?;
+    ensure!(
+        bytes.len() as u64 <= max_bytes,
+        "the file is larger than {} MiB, the limit for a proof",
+        max_bytes >> 20
+    );
+    let text = encoding::decode(&bytes)?;
     let text = text.trim_start_matches('\u{feff}');
     if let Ok(problem) = serde_json::from_str::<Problem>(text)
         && problem.status >= 400
@@ -115,18 +122,15 @@ pub(super) fn verify(
     let certificate = Certificate::decode(response.proof.as_bytes())
         .ok()
         .context("the response has no certificate: request it again shortly")?;
-    let headers = response.certificate.iter().flat_map(|it| &it.headers);
-    let headers: Vec<Header> = headers.map(decode_header).collect::<Result<_>>()?;
-    let hash = BlockHash::from_bytes(response.hash.to_internal());
-    check_certified(spec, members, (hash, &headers), &certificate)?;
-    let above = u32::try_from(headers.len())?;
-    let height = certificate.height.0.checked_sub(above);
-    let height = height.context("there are more headers than blocks")?;
-    ensure!(
-        height == response.height,
-        "the block is at height {height}, not {}",
-        response.height
+    let headers = response
+        .certificate
+        .as_ref()
+        .map_or(&[][..], |it| it.headers.as_slice());
+    let (hash, height) = (
+        BlockHash::from_bytes(response.hash.to_internal()),
+        response.height,
     );
+    verify_certificate(spec, members, (hash, height), headers, &certificate)?;
     Ok(format!(
         "block {hash} at height {height} is final: {} members have signed it{}",
         certificate.signatures.len(),
@@ -136,4 +140,24 @@ pub(super) fn verify(
             ", or one above it"
         },
     ))
+}
+
+/// Verifies that a certificate makes a block final at its height. `headers` lead from the block to the one that was signed.
+pub(super) fn verify_certificate(
+    spec: &ChainSpec,
+    members: TrustedMembers<'_>,
+    (hash, stated_height): (BlockHash, u32),
+    headers: &[HexBytes],
+    certificate: &Certificate,
+) -> Result<()> {
+    let headers: Vec<Header> = headers.iter().map(decode_header).collect::<Result<_>>()?;
+    check_certified(spec, members, (hash, &headers), certificate)?;
+    let above = u32::try_from(headers.len())?;
+    let height = certificate.height.0.checked_sub(above);
+    let height = height.context("there are more headers than blocks")?;
+    ensure!(
+        height == stated_height,
+        "the block is at height {height}, not {stated_height}"
+    );
+    Ok(())
 }
