@@ -21,7 +21,7 @@ use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
 use arguments::{Cli, Command, NodeArgs, RunArgs, SnapshotCommand};
 
-/// The exit code of `check-record` for a valid proof that shows only inclusion in a block.
+/// The exit code of `check-payment` and `check-record` for a valid proof that shows only inclusion in a block.
 const INCLUSION_ONLY: u8 = 3;
 
 /// Describes the command line, for man pages and completions.
@@ -107,6 +107,7 @@ pub async fn run() -> Result<ExitCode> {
                 tools::check_finality::run(&without_data(node)?, &file)?
             );
         }
+        Command::CheckPayment { node, options } => return check_payment(node, &options).await,
         Command::CheckRecord {
             node,
             owner,
@@ -266,6 +267,18 @@ async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
     Ok(match report.is_sound() {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,
+    })
+}
+
+async fn check_payment(
+    node: NodeArgs,
+    options: &tools::check_payment::Options,
+) -> Result<ExitCode> {
+    let report = tools::check_payment::run(&without_data(node)?, options).await?;
+    println!("{}", report.text);
+    Ok(match report.is_proven {
+        true => ExitCode::SUCCESS,
+        false => ExitCode::from(INCLUSION_ONLY),
     })
 }
 

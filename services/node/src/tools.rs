@@ -3,6 +3,7 @@
 pub mod amend;
 pub mod backup;
 pub mod check_finality;
+pub mod check_payment;
 pub mod check_record;
 pub mod create_network;
 pub mod export;

@@ -136,6 +136,16 @@ pub(super) enum Command {
         /// The response in a file; - is standard input.
         file: PathBuf,
     },
+    /// Check the proof of a payment, as `synod-wallet tx proof` writes it.
+    ///
+    /// The exit code is 0 if the payment is proven and matches --expect, and 3 if its block is unproven: without --node, under
+    /// pow, pos and dpos and for a bootstrap block. It is 1 if the check fails.
+    CheckPayment {
+        #[command(flatten)]
+        node: NodeArgs,
+        #[command(flatten)]
+        options: crate::tools::check_payment::Options,
+    },
     /// Check the proof of a record, as the explorer returns it with `proof=true`, without any node.
     ///
     /// The exit code is 0 if the write is in a final block, 1 if the proof is invalid, and 3 under pow, pos and dpos, where

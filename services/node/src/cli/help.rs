@@ -13,10 +13,11 @@ pub(super) fn brief(command: Command) -> Command {
             "data network listen peer member payout config prune reindex",
         ),
         "create-network" => show_only(command, "data member payout founder ticker balances terms"),
-        "check-finality" | "check-record" => with_node_options(command, &["network", "member"])
-            .mut_arg("member", |it| {
+        "check-finality" | "check-payment" | "check-record" => {
+            with_node_options(command, &["network", "member"]).mut_arg("member", |it| {
                 it.help("The key of a member that you know, for a proof from a recovered network")
-            }),
+            })
+        }
         "member" => with_node_options(command, &["data", "config"]),
         "amend" => command,
         _ => with_node_options(command, &["data", "network", "config"]),
