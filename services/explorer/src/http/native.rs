@@ -1,8 +1,10 @@
 //! The explorer's own API: faucet, reorganizations, validators, names, webhooks, records, events.
 
+mod certificates;
 mod events;
 pub(crate) mod faucet;
 pub(crate) mod names;
+mod payment_proof;
 pub(crate) mod records;
 pub(crate) mod reorgs;
 mod reward_outputs;
@@ -40,6 +42,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 /// The routes that wallets read beside the Esplora API.
 pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
     records::routes()
+        .routes(routes!(payment_proof::show))
         .routes(routes!(stake::validators))
         .routes(routes!(rewards::show))
         .routes(routes!(reward_outputs::list))

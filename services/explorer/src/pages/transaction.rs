@@ -91,6 +91,7 @@ struct TransactionPage {
     relatives: Option<Relatives>,
     /// The API has it too.
     is_known_to_api: bool,
+    is_confirmed: bool,
     naming: Naming,
 }
 
@@ -156,6 +157,7 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -
         state: state(explorer, &snapshot, &view, &settlement, t),
         receipt: receipt::draw(&view, &settlement, words.clone(), explorer, t),
         summary: progress.sentence(&view, words),
+        is_confirmed: matches!(view.status, TxStatus::Confirmed { .. }),
         is_known_to_api: !receipt::is_gone(&view),
         facts: named.into_iter().chain(channel).chain(facts).collect(),
         more: more(&view, dropped, t),

@@ -179,6 +179,8 @@ catalogue! {
     sequence: "Sequence", "序列号";
     details: "Details", "详细信息";
     hex: "Hex", "十六进制";
+    payment_proof: "Download the proof of payment", "下载付款证明";
+    payment_proof_text: "It discloses all outputs of this transaction, including the change.", "该文件会披露这笔交易的全部输出，包括找零。";
     raw: "Raw", "原始数据";
     balance: "Balance", "余额";
     unconfirmed_change: "Unconfirmed change", "未确认变动";

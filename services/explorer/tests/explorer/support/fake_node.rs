@@ -356,6 +356,13 @@ async fn committed(State(node): State<FakeNode>) -> Response {
 }
 
 async fn finality_proof(State(node): State<FakeNode>, Path(hash): Path<String>) -> Response {
+    if let Some(members) = &node.lock().members {
+        let proof = json!({
+            "hash": hash, "height": 0, "engine": members["engine"], "proof": "c0de",
+            "certificate": { "block": { "height": 0, "hash": hash }, "round": 0, "signatures": [] },
+        });
+        return Json(proof).into_response();
+    }
     of_stake(
         &node,
         |it| json!({ "hash": hash, "height": 0, "engine": it.engine, "proof": "c0de" }),

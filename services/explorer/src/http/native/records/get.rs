@@ -1,7 +1,5 @@
 //! `GET /v1/stores/{store}/record`.
 
-use std::time::Duration;
-
 use axum::extract::State;
 use synod_api::node::DecidedChange;
 use synod_api::records::{FullRecord, InclusionProof, RecordProof, RecordQuery};
@@ -10,12 +8,9 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, check_key, failed};
+use crate::http::native::certificates;
 use crate::http::reply::{TruncatedHeader, truncated_header};
 use crate::http::state::Explorer;
-
-/// How often, and at which interval, a certificate is requested while the members' signatures are in transit.
-const CERTIFICATE_ATTEMPTS: usize = 40;
-const CERTIFICATE_INTERVAL: Duration = Duration::from_millis(50);
 
 synod_service::problems! {
     /// Why there is no record or no proof.
@@ -88,23 +83,7 @@ async fn add_certificate(
 ) -> Result<(), ApiError> {
     let header = inclusion.header.as_bytes().try_into();
     let block = Header::decode(header.map_err(ApiError::internal)?).block_hash();
-    for _ in 0..CERTIFICATE_ATTEMPTS {
-        match explorer.node.finality_proof(block).await {
-            Ok(found) if found.proof.as_bytes().is_empty() => {
-                tokio::time::sleep(CERTIFICATE_INTERVAL).await;
-            }
-            Ok(found) => {
-                inclusion.finality = Some(found);
-                break;
-            }
-            Err(error) if matches!(error.status(), Some(404 | 409)) => break,
-            Err(_) => {
-                return Err(ApiError::unavailable(
-                    "The node, which has the finality certificate, is unreachable.",
-                ));
-            }
-        }
-    }
+    inclusion.finality = certificates::fetch(explorer, block).await?;
     Ok(())
 }
 
@@ -121,16 +100,5 @@ async fn member_changes(
     let Some(highest) = highest else {
         return Ok(Vec::new());
     };
-    match explorer.node.member_history().await {
-        Ok(history) => Ok(history
-            .items
-            .into_iter()
-            .filter(|change| change.height < highest)
-            .collect()),
-        // Nodes of earlier releases lack the route.
-        Err(error) if error.status() == Some(404) => Ok(Vec::new()),
-        Err(_) => Err(ApiError::unavailable(
-            "The node has not returned the membership changes; try again.",
-        )),
-    }
+    certificates::changes_below(explorer, highest).await
 }
