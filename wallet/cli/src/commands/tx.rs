@@ -1,5 +1,6 @@
-//! `tx broadcast|status|wait`, which need no wallet, and `tx show|list|drop`.
+//! `tx broadcast|status|wait|proof`, which need no wallet, and `tx show|list|drop`.
 
+mod proof;
 mod show;
 pub(crate) mod track;
 
@@ -38,6 +39,8 @@ pub(crate) enum TxCommand {
     Wait(WaitArgs),
     /// Explain a payment: its recipients, fee, state and fee bumps
     Show(show::ShowArgs),
+    /// Write the proof of a confirmed payment, for `synod-node check-payment`
+    Proof(proof::ProofArgs),
     /// List this wallet's payments and their states, including rejected and lost ones
     List(ListArgs),
     /// Abandon a signed payment that has not reached the network
@@ -108,6 +111,7 @@ pub(crate) async fn run(hot: &HotSession, command: &TxCommand) -> Result<Output,
         TxCommand::Status(args) => track::status(hot, args).await,
         TxCommand::Wait(args) => track::wait(hot, args).await,
         TxCommand::Show(args) => show::run(hot, args).await,
+        TxCommand::Proof(args) => proof::run(hot, args).await,
         TxCommand::List(args) => list(hot, args).await,
         TxCommand::Drop(args) => give_up(hot, &args.txid).await,
     }

@@ -1,4 +1,4 @@
-//! The explorer's record and search routes, which are beside its Esplora API.
+//! The explorer's record, proof and search routes, which are beside its Esplora API.
 
 use std::time::Duration;
 
@@ -6,6 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use synod_api::{
     HashHex, Problem,
+    proof::PaymentProof,
     records::{
         MAX_WAIT_MS, Record, RecordQuery, RecordState, RecordStorePage, RecordWrite, WriteQuery,
     },
@@ -39,6 +40,12 @@ impl Explorer {
     /// Reads the current version of a key.
     pub async fn record(&self, store: &str, query: &RecordQuery) -> Result<Record, Failure> {
         self.read_store(store, "/record", query).await
+    }
+
+    /// Reads the proof of a confirmed transaction.
+    pub async fn payment_proof(&self, txid: Txid) -> Result<PaymentProof, Failure> {
+        let path = format!("transactions/{txid}/proof");
+        decode(&self.get_native(&path, Value::Null).await?)
     }
 
     /// Reads a write once it has reached a state, or after `wait_ms`.
@@ -125,7 +132,7 @@ fn decode<T: DeserializeOwned>(response: &Response) -> Result<T, Failure> {
     match status {
         200 | 429 | 500.. => response.json(),
         _ => Err(ExplorerError::Invalid(format!(
-            "it serves no records (status {status})"
+            "it serves no records or proofs (status {status})"
         ))),
     }
     .map_err(|error| transport_failure(&error))

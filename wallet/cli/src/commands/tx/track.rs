@@ -22,9 +22,9 @@ use crate::commands::{
 const POLL: Duration = Duration::from_millis(250);
 
 /// Whether and where a transaction is confirmed.
-struct TransactionStatus {
-    txid: Txid,
-    height: Option<u32>,
+pub(super) struct TransactionStatus {
+    pub(super) txid: Txid,
+    pub(super) height: Option<u32>,
     confirmations: u32,
     /// Its block can never be reverted.
     is_final: bool,
@@ -118,12 +118,17 @@ pub(crate) async fn other_attempt(hot: &HotSession, txid: Txid) -> Option<Txid> 
 
 pub(super) async fn status(hot: &HotSession, args: &StatusArgs) -> Result<Output, Failure> {
     let txid = args.txid.anywhere(hot).await?;
+    Ok(output(txid, &find(hot, txid).await?))
+}
+
+/// Returns the status of a transaction, or of the fee bump that the network has in its place.
+pub(super) async fn find(hot: &HotSession, txid: Txid) -> Result<TransactionStatus, Failure> {
     let mut tracker = Tracker::new(hot, txid);
-    let Some(status) = tracker.poll().await? else {
+    let status = tracker.poll().await?;
+    status.ok_or_else(|| {
         let message = format!("transaction {txid} not found");
-        return Err(tracker.explain(Failure::new(Exit::NotFound, "tx-unknown", message)));
-    };
-    Ok(output(txid, &status))
+        tracker.explain(Failure::new(Exit::NotFound, "tx-unknown", message))
+    })
 }
 
 pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
@@ -193,7 +198,10 @@ fn output(requested: Txid, status: &TransactionStatus) -> Output {
         ),
         None => format!("{txid}  unconfirmed"),
     };
-    let replaced = (txid != requested)
-        .then(|| format!("{requested} was replaced by {txid}, which makes the same payment"));
-    Output::new(data, text).warn_all(replaced)
+    Output::new(data, text).warn_all(replacement_warning(requested, txid))
+}
+
+pub(super) fn replacement_warning(requested: Txid, txid: Txid) -> Option<String> {
+    (txid != requested)
+        .then(|| format!("{requested} was replaced by {txid}, which makes the same payment"))
 }
