@@ -47,9 +47,7 @@ pub(crate) fn dispatch(words: &[OsString]) -> Option<ExitCode> {
         _ => return None,
     };
     Some(ended.unwrap_or_else(|(prefix, error)| {
-        // Standard error may be closed; the exit code still reports the failure.
-        let _ = writeln!(std::io::stderr(), "{prefix}: {error:#}");
-        ExitCode::FAILURE
+        synod_service::report_failure(format_args!("{prefix}: {error:#}"))
     }))
 }
 

@@ -116,7 +116,7 @@ pub(crate) async fn examine(url: &str) -> Result<ClientsReport, Failure> {
         }
     });
     Ok(ClientsReport {
-        api: server.url().to_owned(),
+        api: synod_cli_output::redact_passwords(server.url()),
         network: sample.network.to_owned(),
         height: sample.height,
         clients: clients.collect(),

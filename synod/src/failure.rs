@@ -44,7 +44,7 @@ impl Failure {
         Self {
             exit,
             code: code.to_owned(),
-            message: message.to_string(),
+            message: synod_cli_output::redact_passwords(&message.to_string()),
             hint: None,
             output: None,
         }
@@ -85,7 +85,7 @@ impl Failure {
     /// Adds what the user can do about it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
-        self.hint = Some(hint.into());
+        self.hint = Some(synod_cli_output::redact_passwords(&hint.into()));
         self
     }
 

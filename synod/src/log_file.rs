@@ -11,6 +11,7 @@ use std::sync::{Mutex, PoisonError};
 use clap::ValueEnum;
 use serde::Deserialize;
 use synod_service::atomic_file::private;
+use synod_service::logging::Redacted;
 use tokio::sync::watch;
 use tracing::Metadata;
 use tracing_subscriber::EnvFilter;
@@ -85,7 +86,7 @@ pub(crate) fn init(data: &Path, filter: &str, logged: watch::Sender<()>) -> anyh
         .log_internal_errors(false)
         .with_ansi(false)
         .with_env_filter(filter)
-        .with_writer(log)
+        .with_writer(Redacted(log))
         .try_init()
         .map_err(|_| anyhow::anyhow!("logging is set up already"))
 }

@@ -14,9 +14,6 @@ async fn main() -> ExitCode {
         .await
     {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("synod-explorer: {error:#}");
-            ExitCode::FAILURE
-        }
+        Err(error) => synod_service::report_failure(format_args!("synod-explorer: {error:#}")),
     }
 }

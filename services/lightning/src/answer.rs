@@ -41,7 +41,7 @@ impl Failure {
         Self {
             exit,
             code: code.to_owned(),
-            message: message.to_string(),
+            message: synod_cli_output::redact_passwords(&message.to_string()),
             hint: None,
         }
     }

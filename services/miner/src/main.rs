@@ -1,12 +1,21 @@
 //! `synod-miner`: loads the configuration and mines until it is stopped.
 
+use std::process::ExitCode;
+
 use anyhow::Result;
 use clap::CommandFactory as _;
 use synod_miner::config::Arguments;
 use synod_service::{DataDir, Shutdown, bind, help};
 
+fn main() -> ExitCode {
+    match run() {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => synod_service::report_failure(format_args!("Error: {error:?}")),
+    }
+}
+
 #[tokio::main]
-async fn main() -> Result<()> {
+async fn run() -> Result<()> {
     let brief = |command| help::show_only(command, "config data listen node payout policy threads");
     let settings = help::parse::<Arguments>(Arguments::command(), brief).settings()?;
     settings.http.init_logging()?;

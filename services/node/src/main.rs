@@ -12,9 +12,6 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 fn main() -> ExitCode {
     match synod_node::cli::run() {
         Ok(code) => code,
-        Err(error) => {
-            eprintln!("synod-node: {error:#}");
-            ExitCode::FAILURE
-        }
+        Err(error) => synod_service::report_failure(format_args!("synod-node: {error:#}")),
     }
 }

@@ -1,12 +1,21 @@
 //! The validator's program.
 
+use std::process::ExitCode;
+
 use anyhow::Result;
 use clap::CommandFactory as _;
 use synod_service::help;
 use synod_validator::cli::Arguments;
 
+fn main() -> ExitCode {
+    match run() {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => synod_service::report_failure(format_args!("Error: {error:?}")),
+    }
+}
+
 #[tokio::main]
-async fn main() -> Result<()> {
+async fn run() -> Result<()> {
     let brief = |command| {
         help::hide_deployment_options(command).mut_subcommand("run", |run| {
             help::show_only(

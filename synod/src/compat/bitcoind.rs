@@ -21,6 +21,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use synod_service::Shutdown;
 use synod_service::atomic_file::private;
+use synod_service::logging::Redacted;
 use tracing_subscriber::fmt::writer::MakeWriterExt as _;
 
 use super::options::Options;
@@ -143,6 +144,8 @@ fn start_logging(options: &Options, path: &Path) -> Result<()> {
         } else {
             "warn,synod::compat=info,synod_rpc::methods=info"
         })
-        .with_writer(Arc::new(file).and(io::stdout.with_filter(move |_| is_printed)));
+        .with_writer(Redacted(
+            Arc::new(file).and(io::stdout.with_filter(move |_| is_printed)),
+        ));
     logger.try_init().map_err(|error| anyhow!(error))
 }

@@ -5,6 +5,7 @@ use serde::Serialize;
 use synod_api::node::KeyState;
 use synod_api::validator::ValidatorPhase;
 use synod_api::{ClientError, NodeClient, ValidatorClient};
+use synod_cli_output::redact_passwords;
 
 /// The start of a warning that a chain has for good, whether or not it makes progress.
 const LEGACY_RULES: &str = "This chain has stake rules version ";
@@ -20,13 +21,14 @@ pub(super) struct Diagnosis {
 impl Diagnosis {
     fn new(service: &'static str, url: &str, result: Result<Vec<String>, ClientError>) -> Self {
         let problems = result.unwrap_or_else(|error| {
+            let error = redact_passwords(&error.to_string());
             vec![format!(
                 "Cannot read its status ({error}); start it, or check the URL"
             )]
         });
         Self {
             service,
-            url: url.to_owned(),
+            url: redact_passwords(url),
             problems,
         }
     }

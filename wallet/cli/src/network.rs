@@ -229,7 +229,7 @@ impl Network {
 
     fn of_explorer(url: &str) -> Self {
         // Security: the rest of the URL may hold a password or an API key.
-        let first = synod_service::upstreams::split_urls(url)[0];
+        let first = synod_service::redact_passwords(synod_service::upstreams::split_urls(url)[0]);
         let authority = first.split(['/', '?']).nth(2).unwrap_or_default();
         let host = authority.rsplit('@').next().unwrap_or_default();
         Self {

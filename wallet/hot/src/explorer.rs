@@ -25,6 +25,7 @@ use std::{
 
 use bdk_esplora::esplora_client::{self, Tx, TxStatus};
 use synod_api::stake::StakeStatus;
+use synod_service::redact_passwords;
 use synod_wallet_core::{
     bitcoin::{
         FeeRate, Script, ScriptBuf, Transaction, Txid,
@@ -51,7 +52,7 @@ pub const DEFAULT_URL: &str = "http://127.0.0.1:9332/api";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExplorerError {
     /// The explorer is unreachable, or returned a server error.
-    #[error("the explorer at {url} cannot be reached: {reason}")]
+    #[error("the explorer at {shown} cannot be reached: {reason}", shown = redact_passwords(.url))]
     Unreachable {
         /// Its address.
         url: String,
@@ -59,7 +60,7 @@ pub enum ExplorerError {
         reason: String,
     },
     /// The request timed out.
-    #[error("the request to the explorer at {0} timed out")]
+    #[error("the request to the explorer at {shown} timed out", shown = redact_passwords(.0))]
     Timeout(String),
     /// The network refused a transaction.
     #[error("the transaction was rejected: {0}{advice}", advice = transactions::advice(.0))]
@@ -79,7 +80,7 @@ pub enum ExplorerError {
 }
 
 impl ExplorerError {
-    /// Returns the message without the URL, which may hold a password.
+    /// Returns the message without the URL, whose path may hold an API key.
     pub fn cause(&self) -> String {
         match self {
             Self::Unreachable { reason, .. } => reason.clone(),

@@ -86,7 +86,7 @@ pub fn parse<C: FromArgMatches>(
                 return output::print(Err(Failure::new(Exit::Usage, "usage", message)), true);
             }
             // The words of the command line may be names of files, as `*` gives them.
-            let text = error.to_string();
+            let text = synod_cli_output::redact_passwords(&error.to_string());
             if output::plain(&text) != text {
                 eprint!("{}", output::plain(&text));
                 return ExitCode::from(Exit::Usage.number());

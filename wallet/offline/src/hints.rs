@@ -41,7 +41,8 @@ impl Invocation {
     ) -> Self {
         let value = value.map(AsRef::as_ref);
         if let Some(value) = value.filter(|it| std::env::var_os(variable).as_deref() != Some(it)) {
-            self.options.push((option, quote(&value.to_string_lossy())));
+            let value = synod_cli_output::redact_passwords(&value.to_string_lossy());
+            self.options.push((option, quote(&value)));
         }
         self
     }

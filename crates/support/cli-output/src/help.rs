@@ -10,7 +10,7 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 
-use crate::wrap;
+use crate::{redact_passwords, wrap};
 
 /// The deepest indentation of a wrapped description.
 const MAX_INDENT: usize = 40;
@@ -88,11 +88,20 @@ pub fn parse<C: FromArgMatches>(command: Command, shorten: fn(Command) -> Comman
 /// # Errors
 /// When the output is closed.
 pub fn print(error: &Error, is_brief: bool) -> io::Result<()> {
+    // Security: errors quote arguments, and the help shows the values of variables.
+    let original = error.to_string();
+    let redacted = redact_passwords(&original);
     if !is_brief || error.kind() != ErrorKind::DisplayHelp {
-        return error.print();
+        return if redacted == original {
+            error.print()
+        } else if error.use_stderr() {
+            io::stderr().write_all(redacted.as_bytes())
+        } else {
+            io::stdout().write_all(redacted.as_bytes())
+        };
     }
     let mut text = String::new();
-    for line in error.to_string().lines() {
+    for line in redacted.lines() {
         let description = line
             .trim_start()
             .split_once("  ")

@@ -1,10 +1,12 @@
-//! What all commands print in the same way: the JSON document of `--json`, and the short help.
+//! What all commands print in the same way: the JSON document of `--json`, the short help, and URLs without passwords.
 //!
 //! It is a crate of its own because the cold wallet may not depend on `synod-api`.
 
 pub mod help;
+mod redact;
 mod wrap;
 
+pub use redact::{redact_passwords, report_failure};
 use serde_json::{Value, json};
 pub use wrap::{UNBROKEN_SPACE, wrap};
 

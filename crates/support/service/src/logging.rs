@@ -1,9 +1,12 @@
 //! Logging to standard error, as text or JSON.
 
-use std::io::IsTerminal;
+use std::io::{self, IsTerminal, Write};
 
 use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::fmt::MakeWriter;
+
+use crate::redact_passwords;
 
 /// The log format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,12 +55,39 @@ pub fn init(format: LogFormat, filter: &str) -> Result<(), LoggingError> {
         // cannot be written to, would panic whichever task happened to log.
         .log_internal_errors(false)
         .with_env_filter(filter)
-        .with_writer(std::io::stderr);
+        .with_writer(Redacted(io::stderr));
     let result = match format {
-        LogFormat::Text => builder
-            .with_ansi(std::io::stderr().is_terminal())
-            .try_init(),
+        LogFormat::Text => builder.with_ansi(io::stderr().is_terminal()).try_init(),
         LogFormat::Json => builder.json().flatten_event(true).try_init(),
     };
     result.map_err(|_| LoggingError::Twice)
+}
+
+/// A log's destination that hides the passwords of URLs, also in the events of libraries.
+#[derive(Debug)]
+pub struct Redacted<W>(pub W);
+
+impl<'a, M: MakeWriter<'a>> MakeWriter<'a> for Redacted<M> {
+    type Writer = Redacted<M::Writer>;
+
+    fn make_writer(&'a self) -> Self::Writer {
+        Redacted(self.0.make_writer())
+    }
+
+    fn make_writer_for(&'a self, event: &tracing::Metadata<'_>) -> Self::Writer {
+        Redacted(self.0.make_writer_for(event))
+    }
+}
+
+impl<W: Write> Write for Redacted<W> {
+    /// Correctness: the formatter writes each event in one call, so no URL is split.
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let text = redact_passwords(&String::from_utf8_lossy(event));
+        self.0.write_all(text.as_bytes())?;
+        Ok(event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
 }

@@ -39,7 +39,7 @@ fn describe(webhook: Webhook) -> WalletWebhook {
     body.id = webhook.id;
     body.confirmations = webhook.confirmations;
     body.pending = webhook.pending().unsigned_abs();
-    body.url = webhook.url;
+    body.url = synod_service::redact_passwords(&webhook.url);
     body.topics = webhook.topics;
     body
 }

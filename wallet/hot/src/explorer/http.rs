@@ -63,7 +63,7 @@ pub(super) struct Response {
 
 impl Http {
     pub(super) fn new(url: &str, timeout: Duration) -> Result<Self, ExplorerError> {
-        let invalid = || ExplorerError::Url(displayable(url));
+        let invalid = || ExplorerError::Url(displayable(&synod_service::redact_passwords(url)));
         let is_http = (url.starts_with("http://") || url.starts_with("https://"))
             && !url.contains(char::is_whitespace);
         let parsed = Url::parse(url).ok().filter(|_| is_http);

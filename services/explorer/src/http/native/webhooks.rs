@@ -89,7 +89,7 @@ impl WebhookBody {
     fn new(id: i64, subscription: Subscription, pending: i64) -> Self {
         Self {
             id,
-            url: subscription.url,
+            url: synod_service::redact_passwords(&subscription.url),
             address: subscription.subject,
             format: subscription.format,
             confirmations: subscription.confirmations,
