@@ -33,6 +33,8 @@ pub(super) const BEGIN_WRITE: &str = "BEGIN; SET LOCAL tcp_user_timeout = 3000; 
 /// version 14 lack the setting.
 const LIMIT_IDLE_SESSION: &str =
     "SELECT set_config(name, '15s', false) FROM pg_settings WHERE name = 'idle_session_timeout'";
+/// A session without locks blocks no other explorer, and may be idle for as long as the server allows.
+const RESET_IDLE_SESSION: &str = "SELECT set_config(name, reset_val, false) FROM pg_settings WHERE name = 'idle_session_timeout'";
 /// Every statement uses indexes and lists its tables in join order, so the planner is limited to that. With the
 /// keepalives the server ends the session of a vanished machine after about a minute, which releases its locks.
 const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
@@ -226,8 +228,8 @@ impl Session {
             if is_wanted && has_succeeded {
                 self.locks.insert(key);
                 self.connection.execute(LIMIT_IDLE_SESSION).await?;
-            } else {
-                self.locks.remove(&key);
+            } else if self.locks.remove(&key) && self.locks.is_empty() {
+                self.connection.execute(RESET_IDLE_SESSION).await?;
             }
         }
         Ok(self.locks.contains(&key))
