@@ -3,10 +3,11 @@
 import contextlib
 import re
 import signal
+import subprocess
 
 import pytest
 
-from network import SOMEBODY, Process, bearer, free_port, get, post, program, wait_for
+from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, post, program, wait_for
 
 
 class Service:
@@ -183,7 +184,11 @@ def test_a_validator_waits_for_the_token_of_its_node(site, tmp_path):
     closed, token = f"http://127.0.0.1:{free_port()}", tmp_path / "node-2/token"
     (tmp_path / "token").write_text("t" * 32)
     signer = ["--remote-signer", closed, "--remote-signer-token-file", tmp_path / "token"]
-    validator = site.start("validator", "run", "--node", closed, "--node-token-file", token, *signer)
+    options = ["run", "--node", closed, "--node-token-file", token, *signer]
+    command = [program("synod-validator"), *options, "--data", tmp_path / "exiting", "--listen", "127.0.0.1:0"]
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    assert ended.returncode == 1 and str(token) in ended.stderr
+    validator = site.start("validator", *options, "--wait-for-tokens")
     validator.assert_fails("token", "waiting for the token")
     assert str(token) in validator.log.read_text()
     site.node()

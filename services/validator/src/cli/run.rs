@@ -30,7 +30,12 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
     shutdown.listen_for_signals()?;
     let read_tokens = || async { anyhow::Ok((remote(&settings)?, endpoints(&settings)?)) };
     let server = (&listener, || waiting_app(&settings.http));
-    let waited = wait_for_dependency("token", server, &shutdown, read_tokens, is_token_missing);
+    let may_wait: fn(&anyhow::Error) -> bool = if settings.wait_for_tokens {
+        is_token_missing
+    } else {
+        |_| false
+    };
+    let waited = wait_for_dependency("token", server, &shutdown, read_tokens, may_wait);
     let Some((remote_signer, nodes)) = waited.await? else {
         return Ok(());
     };

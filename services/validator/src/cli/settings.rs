@@ -21,6 +21,8 @@ pub(super) struct Settings {
     pub(super) nodes: Vec<String>,
     /// Files with the nodes' operator tokens: one for each node, or one for all.
     pub(super) node_token_files: Vec<PathBuf>,
+    /// Waits for token files that do not exist yet, instead of exiting.
+    pub(super) wait_for_tokens: bool,
     /// The address that sealed blocks pay.
     pub(super) payout: Option<String>,
     /// Another address and the height from which it is paid, written `HEIGHT=ADDRESS`.
@@ -50,6 +52,7 @@ impl Default for Settings {
             listen: SocketAddr::from(([127, 0, 0, 1], VALIDATOR_PORT)),
             nodes: vec![format!("http://127.0.0.1:{NODE_PORT}")],
             node_token_files: Vec::new(),
+            wait_for_tokens: false,
             payout: None,
             payout_from: None,
             watch_slots: None,
@@ -100,6 +103,9 @@ pub(super) struct RunArguments {
     /// A file with a node's operator token: one for each node, or one for all
     #[arg(long, value_name = "FILE")]
     node_token_file: Vec<PathBuf>,
+    /// Wait for token files that do not exist yet, instead of exiting
+    #[arg(long)]
+    wait_for_tokens: bool,
     /// The address that sealed blocks pay
     #[arg(long, value_name = "ADDRESS")]
     payout: Option<String>,
@@ -175,6 +181,10 @@ impl RunArguments {
             flags.insert("node_token_files".to_owned(), Value::Array(tokens));
         }
         let others = [
+            (
+                "wait_for_tokens",
+                self.wait_for_tokens.then_some(Value::Boolean(true)),
+            ),
             ("payout", self.payout.map(Value::String)),
             (
                 "payout_from",
