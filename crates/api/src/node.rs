@@ -45,8 +45,9 @@ pub use evidence::{
 };
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
 pub use members::{
-    CertificateBody, ChangeMembers, DecidedChange, MemberBody, MemberHistory, MemberRole,
-    MemberSignature, MemberStatus, MemberVote, MemberVotes, ProposedChange, VotingRound,
+    ApprovedChange, CertificateBody, ChangeMembers, DecidedChange, MemberBody, MemberHistory,
+    MemberRole, MemberSignature, MemberStatus, MemberVote, MemberVotes, ProposedChange,
+    VotingRound,
 };
 pub use mempool::{FeeEstimates, MempoolEntry, MempoolPage, MempoolStatus, Prioritise, Priority};
 pub use mining::{SubmitWork, Template, TemplateQuery, TemplateTransaction};

@@ -1,12 +1,13 @@
 //! `synod members`: shows and changes the members of a permissioned network.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use reqwest::Method;
 use serde_json::json;
-use synod_api::node::{ChangeMembers, MemberRole, MemberStatus};
+use synod_api::node::{ApprovedChange, ChangeMembers, MemberRole, MemberStatus};
 use synod_api::{HashHex, NodeClient};
 use tokio::time::sleep;
 
@@ -82,8 +83,9 @@ pub async fn run(args: &MembersArgs) -> Result<CommandOutput, Failure> {
     };
     let path = format!("members/changes?force={}", options.force);
     let change = ChangeMembers { joins, leaves };
-    let status = step::request(&options.network, Method::POST, &path, &change).await?;
-    Ok(to_output(&status))
+    let approved: ApprovedChange =
+        step::request(&options.network, Method::POST, &path, &change).await?;
+    Ok(to_output(&approved.status).warn(approved.warnings))
 }
 
 /// Lists the members.
@@ -104,17 +106,17 @@ pub(crate) async fn change(
     network: &NetworkArgs,
     change: &ChangeMembers,
     force: bool,
-) -> Result<CommandOutput, Failure> {
+) -> Result<ApprovedChange, Failure> {
     let network = RunningNetwork::find(network).await?;
     let services = &network.services;
     let before = members(services.first_node()?).await?;
     quorum::check(services).await?;
-    approve(services, change, force).await?;
+    let warnings = approve(services, change, force).await?;
     let started = Instant::now();
     loop {
         let now = members(services.first_node()?).await?;
         if now.changes > before.changes {
-            return Ok(to_output(&now));
+            return Ok(ApprovedChange::new(now, warnings));
         }
         if started.elapsed() > CHANGE_LIMIT {
             let message = format!(
@@ -133,18 +135,21 @@ async fn members(node: &NodeClient) -> Result<MemberStatus, Failure> {
     members.map_err(|error| Failure::of_request("the members cannot be read", &error))
 }
 
-/// Has each node that is a member approve the change.
-async fn approve(network: &Services, change: &ChangeMembers, force: bool) -> Result<(), Failure> {
+/// Has each node that is a member approve the change, and returns their warnings.
+async fn approve(
+    network: &Services,
+    change: &ChangeMembers,
+    force: bool,
+) -> Result<Vec<String>, Failure> {
     let mut refusal = None;
     let mut has_approved = false;
+    let mut warnings = BTreeSet::new();
     for node in &network.nodes {
-        let approved = if force {
-            node.client.force_change_members(change).await
-        } else {
-            node.client.change_members(change).await
-        };
-        match approved {
-            Ok(_) => has_approved = true,
+        match node.client.approve_change(change, force).await {
+            Ok(approved) => {
+                has_approved = true;
+                warnings.extend(approved.warnings);
+            }
             // The change may be decided before the last approvals, and some nodes are not members.
             Err(error) => refusal = refusal.or(Some(error)),
         }
@@ -159,7 +164,7 @@ async fn approve(network: &Services, change: &ChangeMembers, force: bool) -> Res
                 _ => failure,
             })
         }
-        _ => Ok(()),
+        _ => Ok(Vec::from_iter(warnings)),
     }
 }
 

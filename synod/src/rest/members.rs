@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::node::{ChangeMembers, MemberStatus};
+use synod_api::node::{ApprovedChange, ChangeMembers, MemberStatus};
 use synod_service::{ApiError, Json, Query};
 use utoipa::IntoParams;
 
@@ -41,12 +41,14 @@ pub(super) struct ChangeOptions {
     security(("bearer" = [])),
     params(ChangeOptions),
     request_body = ChangeMembers,
-    responses((status = 200, description = "The members after the change", body = MemberStatus), ControlProblem)
+    responses((status = 200, description = "The members after the change", body = ApprovedChange), ControlProblem)
 )]
 pub(super) async fn change(
     State(state): State<ControlState>,
     Query(options): Query<ChangeOptions>,
     Json(request): Json<ChangeMembers>,
-) -> Result<Json<MemberStatus>, ApiError> {
-    body(members::change(&state.network(), &request, options.force).await)
+) -> Result<Json<ApprovedChange>, ApiError> {
+    Ok(Json(
+        members::change(&state.network(), &request, options.force).await?,
+    ))
 }

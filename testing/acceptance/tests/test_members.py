@@ -377,3 +377,19 @@ def test_a_repeated_recovery_discards_the_approvals_of_the_former_members(tmp_pa
         wait_for("a block", lambda: survivor.chain()["height"] > height)
     finally:
         survivor.kill()
+
+
+def test_synod_members_names_a_key_that_the_nodes_lists_lack(tmp_path):
+    network = Network(tmp_path, "--engine", "raft")
+    try:
+        keys = [it["key"] for it in get(f"{network.node()}/v1/members").json["members"]]
+        network.stop()
+        spec = tmp_path / "data/network.toml"
+        spec.write_text(f"members = {json.dumps(keys)}\n{spec.read_text()}")
+        network.start()
+        key = node_program("member", "--data", tmp_path / "new")
+        command = [program("synod"), "members", "add", key, "--force", "--json", "--data", tmp_path / "data"]
+        [warning] = json.loads(subprocess.check_output(command, timeout=PATIENCE_S))["warnings"]
+        assert f"--member {key}" in warning
+    finally:
+        network.stop()

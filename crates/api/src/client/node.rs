@@ -17,13 +17,13 @@ use super::http::{Http, OCTETS, constructors};
 use super::{ClientError, EventStream, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::node::{
-    AddPeer, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock, DevHash,
-    DevMine, DevMined, DevTime, Duties, DutiesAnswer, DutiesQuery, EvidencePage, FeeEstimates,
-    FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus, MempoolEntry,
-    MempoolPage, MempoolStatus, OutputBody, PackageResult, PeerBody, SignedVote, StateDigest,
-    SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
-    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails, ValidatorPage,
-    ValidatorsQuery, mining,
+    AddPeer, ApprovedChange, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock,
+    DevHash, DevMine, DevMined, DevTime, Duties, DutiesAnswer, DutiesQuery, EvidencePage,
+    FeeEstimates, FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus,
+    MempoolEntry, MempoolPage, MempoolStatus, OutputBody, PackageResult, PeerBody, SignedVote,
+    StateDigest, SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence,
+    Template, TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails,
+    ValidatorPage, ValidatorsQuery, mining,
 };
 
 /// A client of the node's routes.
@@ -397,8 +397,7 @@ impl NodeClient {
         &self,
         change: &ChangeMembers,
     ) -> Result<MemberStatus, ClientError> {
-        let request = self.http.post(&["v1", "members", "changes"], change);
-        self.http.json(request).await
+        Ok(self.approve_change(change, false).await?.status)
     }
 
     /// Approves a membership change even if it leaves no live quorum, by `POST /v1/members/changes?force=true` (token).
@@ -409,7 +408,21 @@ impl NodeClient {
         &self,
         change: &ChangeMembers,
     ) -> Result<MemberStatus, ClientError> {
-        let (path, query) = (["v1", "members", "changes"], [("force", "true")]);
+        Ok(self.approve_change(change, true).await?.status)
+    }
+
+    /// Approves a membership change like [`Self::change_members`] or [`Self::force_change_members`], and also returns the
+    /// node's warnings.
+    ///
+    /// # Errors
+    /// The request failed, or the change is invalid.
+    pub async fn approve_change(
+        &self,
+        change: &ChangeMembers,
+        force: bool,
+    ) -> Result<ApprovedChange, ClientError> {
+        let path = ["v1", "members", "changes"];
+        let query = Vec::from_iter(force.then_some(("force", "true")));
         let request = self.http.request(reqwest::Method::POST, &path, &query);
         self.http.json(request.json(change)).await
     }

@@ -39,6 +39,26 @@ pub struct MemberStatus {
     pub proposed: Vec<ProposedChange>,
 }
 
+/// The members after an approval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ApprovedChange {
+    /// The members.
+    #[serde(flatten)]
+    pub status: MemberStatus,
+    /// What the operator still has to do, such as adding the joining key to a node's `--member` list.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+impl ApprovedChange {
+    /// Combines the members with the warnings for the operator.
+    #[must_use]
+    pub fn new(status: MemberStatus, warnings: Vec<String>) -> Self {
+        Self { status, warnings }
+    }
+}
+
 /// A member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MemberBody {

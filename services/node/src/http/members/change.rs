@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use serde::{Deserialize, Serialize};
-use synod_api::node::{ChangeMembers, MemberStatus};
+use serde::Deserialize;
+use synod_api::node::{ApprovedChange, ChangeMembers};
 use synod_engine::{Input, Millis};
 use synod_node_core::missing_for_quorum;
 use synod_seal::{MemberChange, SealKey};
 use synod_service::{ApiError, Json, Query};
 use tokio::time::sleep;
-use utoipa::{IntoParams, ToSchema};
+use utoipa::IntoParams;
 
 use super::list::{body, overview, status};
 use crate::clock;
@@ -33,16 +33,6 @@ pub(crate) struct ChangeQuery {
     /// Approve the change even if too few members respond to form a quorum after it.
     #[serde(default)]
     force: bool,
-}
-
-/// The members after an approval.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct ApprovedChange {
-    #[serde(flatten)]
-    status: MemberStatus,
-    /// What the operator still has to do, such as adding the joining key to this node's `--member` list.
-    #[serde(default)]
-    warnings: Vec<String>,
 }
 
 /// Approves a change of the members.
@@ -98,10 +88,11 @@ pub(crate) async fn change_members(
         return Err(ChangeProblem::Impossible.error(detail));
     }
     let after = overview(&state).await?;
-    Ok(Json(ApprovedChange {
-        status: body(&before.engine, &after),
-        warnings: Vec::from_iter(unlisted_members(&state, &after)),
-    }))
+    let warnings = Vec::from_iter(unlisted_members(&state, &after));
+    Ok(Json(ApprovedChange::new(
+        body(&before.engine, &after),
+        warnings,
+    )))
 }
 
 /// Waits until enough members have responded to go on deciding after a change.
