@@ -43,6 +43,8 @@ pub struct ReindexReport {
     pub damaged: u64,
     /// Blocks that break a rule, or whose ancestors are missing.
     pub refused: u64,
+    /// Whether a block was refused although none of its ancestors is missing.
+    pub has_invalid_block: bool,
     /// Blocks that were taken from another data directory.
     pub copied: usize,
     /// The height of the new chain.
@@ -77,9 +79,8 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
         recover::check_adoption(&stored.recoveries, &spec.recoveries, tip)?;
     }
     let records = Records::load(&mut old, &config.data, &spec).await?;
-    let amended = stored
-        .filter(|_| !config.accept_older)
-        .and_then(|stored| AmendedFinalBlock::find(&old, records.votes.as_ref(), &stored, &spec));
+    let amended = AmendedFinalBlock::find(&old, records.votes.as_ref(), stored.as_ref(), &spec)
+        .filter(|_| !config.accept_older);
     check_unpruned(&old, &config.data, amended)?;
     let before = old.height().map(|it| it.0);
     let built = config.data.join(REINDEX_DIRECTORY);
@@ -94,8 +95,8 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
             report: ReindexReport::default(),
         };
         let done = rebuild.submit_all(&mut old, records);
-        let (chain, has_damage) = (rebuild.node.chain(), rebuild.report.damaged > 0);
-        let kept = done.map(|()| amended.map_or(Ok(()), |it| it.check_kept(chain, has_damage)));
+        let (chain, report) = (rebuild.node.chain(), &rebuild.report);
+        let kept = done.map(|()| amended.map_or(Ok(()), |it| it.check_kept(chain, report)));
         (kept, rebuild, old)
     });
     let (kept, rebuild, old) = work.await.context("rebuilding")?;

@@ -7,43 +7,54 @@ use synod_engine::FinalBlock;
 use synod_node_core::Chain;
 use synod_sqlite::Salvage;
 
+use super::ReindexReport;
 use crate::amendments::first_difference;
 
-/// A final block that was validated under other terms than the new chain spec gives it.
+/// A final block that may have been validated under other terms than the new chain spec gives it.
 #[derive(Clone, Copy)]
 pub(super) struct AmendedFinalBlock {
-    block: FinalBlock,
-    /// The first amendment that only one of the two specs has.
-    amendment: Amendment,
+    /// `None` if not even the tip can be read.
+    block: Option<FinalBlock>,
+    /// The first amendment that only one of the two specs has; `None` if the stored spec cannot be read.
+    amendment: Option<Amendment>,
 }
 
 impl AmendedFinalBlock {
-    /// Returns the last final block of a database, if `spec` changes the terms up to it.
+    /// Returns the last final block of a database, unless `spec` is known to keep the terms up to it.
     pub(super) fn find(
         old: &Salvage,
         engine_records: Option<&Bytes>,
-        stored: &ChainSpec,
+        stored: Option<&ChainSpec>,
         spec: &ChainSpec,
     ) -> Option<Self> {
         let block = match engine_records {
-            Some(records) => Chain::recorded_final_block(records)?,
+            Some(records) => Some(Chain::recorded_final_block(records)?),
             // The records are damaged, so any block may have been final.
-            None if spec.consensus.engine.kind().is_sealed() => FinalBlock {
-                height: old.height()?,
-                hash: old.tip()?,
-            },
+            None if spec.consensus.engine.kind().is_sealed() => old
+                .height()
+                .zip(old.tip())
+                .map(|(height, hash)| FinalBlock { height, hash }),
             None => return None,
         };
-        let amendment = first_difference(stored, spec).filter(|it| it.height <= block.height)?;
+        let is_reached = |it: &Amendment| block.is_some_and(|block| it.height <= block.height);
+        let amendment = match stored {
+            Some(stored) => Some(first_difference(stored, spec).filter(is_reached)?),
+            None => None,
+        };
         Some(Self { block, amendment })
     }
 
-    /// Checks that the rebuilt chain has the block.
-    pub(super) fn check_kept(self, rebuilt: &Chain, has_damage: bool) -> Result<()> {
-        if rebuilt.active_hash(self.block.height)? == Some(self.block.hash) {
+    /// Checks that the rebuilt chain has the block. Without the stored spec, only an invalid block shows that the terms
+    /// differ; a chain that ends at a damaged block is an ordinary repair.
+    pub(super) fn check_kept(self, rebuilt: &Chain, report: &ReindexReport) -> Result<()> {
+        let is_kept = match self.block {
+            Some(block) => rebuilt.active_hash(block.height)? == Some(block.hash),
+            None => false,
+        };
+        if is_kept || (self.amendment.is_none() && !report.has_invalid_block) {
             return Ok(());
         }
-        let repair = if has_damage {
+        let repair = if report.damaged > 0 {
             " Some blocks are also damaged; repair them under the former spec first."
         } else {
             ""
@@ -57,12 +68,17 @@ impl AmendedFinalBlock {
 
     /// Describes the conflict, and how to keep the blocks.
     pub(super) fn advice(self) -> String {
-        let Amendment { height, term } = self.amendment;
+        let conflict = match self.block.zip(self.amendment) {
+            Some((block, Amendment { height, term })) => format!(
+                "the blocks up to height {} became final under a chain spec that differs from this one in the amendment \
+                 {term} at height {height}",
+                block.height
+            ),
+            None => "the stored chain spec cannot be read, and the blocks may have become final under other amendments".to_owned(),
+        };
         format!(
-            "the blocks up to height {} became final under a chain spec that differs from this one in the amendment \
-             {term} at height {height}. Start every node with the spec that this node last ran with, and run \
-             `synod-node amend` on that spec with a later height",
-            self.block.height
+            "{conflict}. Start every node with the spec that this node last ran with, and run `synod-node amend` on that \
+             spec with a later height"
         )
     }
 }

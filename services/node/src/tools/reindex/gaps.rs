@@ -11,10 +11,13 @@ impl Rebuild {
     pub(super) fn submit_with_ancestors(&mut self, raws: &[Bytes]) -> Result<()> {
         let parent_of = |raw: &Bytes| header_of(raw).map(|it| it.previous_block_hash);
         for run in raws.chunk_by(|a, b| header_of(a).map(|it| it.block_hash()) == parent_of(b)) {
+            let (refused, mut has_parent) = (self.report.refused, false);
             if let Some(parent) = run.first().and_then(parent_of) {
                 self.fill_gap(parent)?;
+                has_parent = self.node.chain().has_block(parent)?;
             }
             self.submit(run.to_vec())?;
+            self.report.has_invalid_block |= has_parent && self.report.refused > refused;
         }
         Ok(())
     }
