@@ -13,6 +13,7 @@ mod files;
 mod messages;
 mod node_files;
 mod numbers;
+mod payment_proof;
 mod peers;
 mod scripts;
 mod seals;
@@ -49,6 +50,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("muhash", files::muhash),
     ("news", peers::news),
     ("node_message", agreement::node_message),
+    ("payment_proof", payment_proof::check),
     ("peer_url", text::peer_url),
     ("psbt", wallets::psbt),
     ("registration", seals::registration),
