@@ -14,6 +14,7 @@ mod build;
 mod builder_wallet;
 mod bump;
 mod chain_limits;
+mod change;
 mod checkpoint;
 mod conflicts;
 mod consolidation;
@@ -117,6 +118,8 @@ pub struct Wallet {
     checkpoint: Option<Checkpoint>,
     /// The highest change index that those transactions pay.
     last_settled_change: Option<u32>,
+    /// The change indices of the PSBTs that this process has created.
+    drafted_change: BTreeSet<u32>,
     blocks: KnownBlocks,
     /// The heights of all blocks that ever confirmed a transaction; a reorganization can return to any of them.
     anchor_heights: BTreeSet<u32>,
@@ -206,6 +209,7 @@ impl Wallet {
             graph,
             checkpoint: None,
             last_settled_change: None,
+            drafted_change: BTreeSet::new(),
             blocks,
             position: SyncPosition::default(),
             unsent: Vec::new(),
@@ -348,7 +352,7 @@ impl Wallet {
         self.evict(txid, evicted_at_unix);
     }
 
-    /// Marks the addresses that a transaction of this wallet pays as given out, so that no other uses them.
+    /// Marks the addresses that an unsigned transaction of this wallet pays as given out, so that no other uses them.
     pub fn reveal_outputs(&mut self, transaction: &Transaction) {
         for output in &transaction.output {
             let script = output.script_pubkey.clone();
@@ -359,6 +363,9 @@ impl Wallet {
                 self.record(changes);
             }
             self.graph.index.mark_used(keychain, index);
+            if keychain == KeychainKind::Internal {
+                self.drafted_change.insert(index);
+            }
         }
     }
 

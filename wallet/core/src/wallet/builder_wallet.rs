@@ -10,7 +10,7 @@ use bdk_wallet::{
 };
 
 use super::{BuildError, Wallet, view::Coin};
-use crate::{USUAL_COINBASE_MATURITY, psbt::RECOVERY_GAP};
+use crate::USUAL_COINBASE_MATURITY;
 
 /// A builder's wallet, and what it must leave alone.
 pub(super) struct BuilderWallet {
@@ -95,33 +95,5 @@ impl Wallet {
             excluded,
             change,
         })
-    }
-
-    /// Returns the first change address that nothing has paid to, within the gap limit of a recovery.
-    pub(super) fn change_address(&self) -> Result<(u32, ScriptBuf), BuildError> {
-        self.change_address_within(RECOVERY_GAP)
-    }
-
-    /// Returns the first unused change address among the `gap` that follow the last paid one, or else the last of them.
-    ///
-    /// Correctness: each PSBT uses an address, and any number of PSBTs may never be sent.
-    pub(super) fn change_address_within(&self, gap: u32) -> Result<(u32, ScriptBuf), BuildError> {
-        let index = &self.graph.index;
-        let unused = index.unused_keychain_spks(KeychainKind::Internal).next();
-        let next = index.next_index(KeychainKind::Internal);
-        let last_paid = index
-            .keychain_outpoints(KeychainKind::Internal)
-            .rfind(|(_, outpoint)| self.is_canonical(outpoint.txid))
-            .map(|(number, _)| number)
-            .max(self.last_settled_change);
-        let number = unused
-            .map(|(number, _)| number)
-            .or(next.map(|(number, _)| number))
-            .unwrap_or(0)
-            .min(last_paid.map_or(gap - 1, |last| last + gap));
-        // Security: derived anew, whatever the database has kept of it.
-        let script = self.descriptors.script_at(KeychainKind::Internal, number);
-        let script = script.map_err(|error| BuildError::Other(error.to_string()))?;
-        Ok((number, script))
     }
 }

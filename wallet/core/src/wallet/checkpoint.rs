@@ -106,10 +106,9 @@ impl Wallet {
         if self.checkpoint_height() == previous.checkpoint_height() {
             return;
         }
-        for index in 0..previous.revealed().internal {
-            if previous.graph.index.is_used(KeychainKind::Internal, index) {
-                self.graph.index.mark_used(KeychainKind::Internal, index);
-            }
+        self.drafted_change.clone_from(&previous.drafted_change);
+        for index in &self.drafted_change {
+            self.graph.index.mark_used(KeychainKind::Internal, *index);
         }
     }
 
@@ -152,9 +151,11 @@ impl Wallet {
         let (graph, index) = (self.graph.graph(), &self.graph.index);
         for &txid in &step.settled {
             let own = || index.txouts_in_tx(txid).map(|(_, output)| output);
+            let paid = own().map(|(_, output)| output.script_pubkey.clone());
+            let is_discarded = self.is_discarded(txid);
             step.added
                 .scripts
-                .extend(own().map(|(_, output)| output.script_pubkey.clone()));
+                .extend(paid.filter(|script| !(is_discarded && self.is_change(script))));
             let Some(known) = self.view().get(txid) else {
                 continue;
             };

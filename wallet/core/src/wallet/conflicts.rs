@@ -1,6 +1,8 @@
 //! Tracking of conflicting transactions, which spend the same coins.
 
-use bdk_wallet::bitcoin::{Transaction, Txid};
+use std::collections::BTreeMap;
+
+use bdk_wallet::bitcoin::{Transaction, TxIn, Txid};
 
 use super::Wallet;
 
@@ -52,6 +54,33 @@ impl Wallet {
         }
         self.conflicts.replaced.extend(lost);
         self.conflicts.replacing.push(winner.compute_txid());
+    }
+
+    /// Returns the known transactions that equal an unsigned one except for signatures, lock time and the first sequence
+    /// number, keyed by the last two.
+    pub fn variants(&self, unsigned: &Transaction) -> BTreeMap<(u32, u32), Txid> {
+        let graph = self.graph.graph();
+        let coin = |input: &TxIn| input.previous_output;
+        unsigned
+            .input
+            .iter()
+            .take(1)
+            .flat_map(|input| graph.outspends(input.previous_output))
+            .filter_map(|txid| {
+                let other = graph.get_tx(*txid)?;
+                let is_variant = other.output == unsigned.output
+                    && other
+                        .input
+                        .iter()
+                        .map(coin)
+                        .eq(unsigned.input.iter().map(coin));
+                let key = (
+                    other.lock_time.to_consensus_u32(),
+                    other.input.first()?.sequence.0,
+                );
+                is_variant.then_some((key, *txid))
+            })
+            .collect()
     }
 
     /// Returns whether an input of a transaction is a coin of this wallet.

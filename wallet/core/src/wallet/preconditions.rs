@@ -46,7 +46,7 @@ impl Wallet {
         Preconditions {
             coins: coins.collect(),
             is_change_used: own.any(|(keychain, number)| {
-                *keychain == KeychainKind::Internal && index.is_used(*keychain, *number)
+                *keychain == KeychainKind::Internal && !self.is_change_free(*number)
             }),
             replaced: instead_of
                 .map(|txid| (self.is_unconfirmed(txid), self.dependent_payments(txid))),
@@ -56,6 +56,14 @@ impl Wallet {
     /// Returns whether a transaction is confirmed, unconfirmed or waiting to be sent.
     pub fn is_canonical(&self, txid: Txid) -> bool {
         self.view().get(txid).is_some()
+    }
+
+    /// Returns whether a known transaction never reached the network and will not be sent, such as a refused payment.
+    pub fn is_discarded(&self, txid: Txid) -> bool {
+        let node = self.graph.graph().get_tx_node(txid);
+        node.is_some_and(|node| node.last_seen.is_none() && node.anchors.is_empty())
+            && !self.is_unsent(txid)
+            && !self.is_canonical(txid)
     }
 
     /// Returns whether the network has ever accepted a transaction.

@@ -497,7 +497,6 @@ impl HotWallet {
             created_at: self.now(),
             expires_at: None,
         };
-        wallet.reveal_outputs(&transaction);
         wallet.apply_unsent(transaction.clone());
         let payment =
             self.store_payment(&mut locked, &signed)

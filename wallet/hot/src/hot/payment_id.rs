@@ -31,7 +31,7 @@ impl HotWallet {
     }
 
     /// Changes a new transaction until it differs from the rejected and abandoned ones of other requests, whose ids it would
-    /// take over. Two batches may be equal, since payouts have their own ids.
+    /// take over. Without change, it may equal an earlier attempt of its own request, and a batch may equal another batch.
     pub(super) async fn make_distinct(
         &self,
         wallet: &Wallet,
@@ -46,19 +46,22 @@ impl HotWallet {
             (stored.key.is_none() || stored.key != own.key)
                 && stored.purpose.batch().and(own.purpose.batch()).is_none()
         };
+        let variants = wallet.variants(unsigned);
+        let mut outputs = unsigned.output.iter();
+        // Speed: a loop of refused payments leaves many variants, which are then passed without a query.
+        let mut must_be_new = outputs.any(|it| wallet.is_change(&it.script_pubkey));
         loop {
-            let txid = unsigned.compute_txid();
-            let signed = wallet
-                .conflicts(unsigned)
-                .into_iter()
-                .find(|other| wallet.transaction(*other).map(unsigned_txid) == Some(txid));
-            if !self
-                .newest_row(signed.unwrap_or(txid))
-                .await?
-                .is_some_and(is_foreign)
-            {
-                return Ok(());
+            let sequence = unsigned.input.first().map_or(0, |it| it.sequence.0);
+            let signed = variants
+                .get(&(unsigned.lock_time.to_consensus_u32(), sequence))
+                .copied();
+            if signed.is_none() || !must_be_new {
+                let txid = signed.unwrap_or_else(|| unsigned.compute_txid());
+                if !self.newest_row(txid).await?.is_some_and(is_foreign) {
+                    return Ok(());
+                }
             }
+            must_be_new = true;
             // Some payments have a backdated lock time anyway, so this one does not stand out.
             match (
                 unsigned.lock_time.to_consensus_u32().checked_sub(1),

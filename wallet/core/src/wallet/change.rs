@@ -1,0 +1,46 @@
+//! Choosing change addresses, so that a scan of the chain finds all change.
+
+use bdk_wallet::{KeychainKind::Internal, bitcoin::ScriptBuf};
+
+use super::{BuildError, Wallet};
+use crate::psbt::RECOVERY_GAP;
+
+impl Wallet {
+    /// Returns the first free change address, within the gap limit of a recovery.
+    pub(super) fn change_address(&self) -> Result<(u32, ScriptBuf), BuildError> {
+        self.change_address_within(RECOVERY_GAP)
+    }
+
+    /// Returns the first free change address among the `gap` that follow the last paid one, or else the last of them.
+    ///
+    /// Correctness: each PSBT uses an address, and any number of PSBTs may never be sent.
+    pub(super) fn change_address_within(&self, gap: u32) -> Result<(u32, ScriptBuf), BuildError> {
+        let index = &self.graph.index;
+        let unused = index.unused_keychain_spks(Internal).next();
+        let unused = unused.map_or(self.revealed().internal, |(number, _)| number);
+        let first_unpaid = index
+            .keychain_outpoints(Internal)
+            .rfind(|(_, outpoint)| self.is_canonical(outpoint.txid))
+            .map(|(number, _)| number)
+            .max(self.last_settled_change)
+            .map_or(0, |last| last + 1);
+        let number = (first_unpaid..unused)
+            .find(|number| self.is_change_free(*number))
+            .unwrap_or(unused)
+            .min(first_unpaid + gap - 1);
+        // Security: derived anew, whatever the database has kept of it.
+        let script = self.descriptors.script_at(Internal, number);
+        let script = script.map_err(|error| BuildError::Other(error.to_string()))?;
+        Ok((number, script))
+    }
+
+    /// Returns whether a change address is unused, or was used only by transactions that never reached the network.
+    pub(super) fn is_change_free(&self, number: u32) -> bool {
+        let (index, key) = (&self.graph.index, (Internal, number));
+        let mut outputs = index.inner().outputs_in_range(key..=key);
+        !index.is_used(Internal, number)
+            || (Some(number) > self.last_settled_change
+                && !self.drafted_change.contains(&number)
+                && outputs.all(|(_, outpoint)| self.is_discarded(outpoint.txid)))
+    }
+}
