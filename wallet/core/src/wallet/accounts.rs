@@ -14,10 +14,16 @@ use super::{
 
 impl Wallet {
     /// Returns each known transaction with the number of its inputs and outputs that are the wallet's. A scan can raise it.
-    pub fn involvement(&self) -> impl Iterator<Item = (Txid, usize)> {
+    /// Discarded transactions are left out, and so are those confirmed at or below `settled_height`.
+    pub fn involvement(&self, settled_height: Option<u32>) -> impl Iterator<Item = (Txid, usize)> {
+        let view = self.view();
         self.graph
             .graph()
             .full_txs()
+            .filter(move |node| match view.get(node.txid) {
+                Some(known) => known.height.is_none() || known.height > settled_height,
+                None => !self.is_discarded(node.txid),
+            })
             .map(|node| (node.txid, self.involvement_in(node.txid, &node.tx)))
     }
 

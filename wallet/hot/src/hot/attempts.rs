@@ -289,7 +289,7 @@ impl HotWallet {
         let original = newest(&attempts).and_then(|row| row.request.purpose.bumped());
         let mut next = 0;
         while next < attempts.len() {
-            for txid in wallet.conflicts(&attempts[next].transaction) {
+            for txid in self.possible_bumps(wallet, &attempts[next]).await? {
                 if Some(txid) == original || attempts.iter().any(|attempt| attempt.txid == txid) {
                     continue;
                 }
@@ -310,6 +310,25 @@ impl HotWallet {
             next += 1;
         }
         Ok(attempts)
+    }
+
+    /// Returns the conflicts of an attempt that may be its fee bumps.
+    ///
+    /// Speed: all payments that are refused before the next block spend the same coin. None of them bumps another.
+    pub(super) async fn possible_bumps(
+        &self,
+        wallet: &Wallet,
+        attempt: &Attempt,
+    ) -> Result<Vec<Txid>, HotError> {
+        let (discarded, mut others): (Vec<Txid>, Vec<Txid>) = wallet
+            .conflicts(&attempt.transaction)
+            .into_iter()
+            .partition(|txid| wallet.is_discarded(*txid));
+        if attempt.facts.was_accepted || !attempt.facts.is_rejected {
+            others.extend(self.store.without_refused(&discarded).await?);
+            others.sort_unstable();
+        }
+        Ok(others)
     }
 
     /// Returns whether a transaction from elsewhere can be the fee bump of an attempt. After one that was rejected or cancelled,

@@ -169,7 +169,7 @@ impl HotWallet {
         Ok(txids)
     }
 
-    /// Returns the stored attempts that a filter names, and all that conflicts with them, which includes their fee bumps.
+    /// Returns the stored attempts that a filter names, and all that may be their fee bumps.
     async fn related(
         &self,
         wallet: &Wallet,
@@ -181,9 +181,8 @@ impl HotWallet {
             if visited.insert(txid)
                 && let Some(listed) = self.store.find_listed(txid).await?
             {
-                if let Some(transaction) = wallet.transaction(txid).or_else(|| listed.draft.clone())
-                {
-                    waiting.extend(wallet.conflicts(&transaction));
+                if let Some(attempt) = self.attempt(wallet, txid).await? {
+                    waiting.extend(self.possible_bumps(wallet, &attempt).await?);
                 }
                 related.push(listed);
             }

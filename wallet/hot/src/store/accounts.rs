@@ -69,6 +69,8 @@ pub(crate) struct Revision {
     pub(crate) position: i64,
     pub(crate) snapshot: Snapshot,
     pub(crate) is_open: bool,
+    /// Whether it is a cancelled withdrawal that no node ever had.
+    pub(crate) is_refused: bool,
     pub(crate) event: Option<AccountEvent>,
 }
 
@@ -149,7 +151,8 @@ impl AccountStore<'_> {
         const MARK: &str = "REPLACE INTO account_transactions (txid, stage, involvement) VALUES (?, ?, ?); \
              UPDATE account_entries SET is_open = 1 WHERE txid = ?";
         const FINISH: &str = "UPDATE account_progress SET payment = max(payment, ?); \
-             UPDATE account_entries SET is_open = 1 WHERE ? AND kind = 'withdrawal' AND state = 'cancelled'";
+             UPDATE account_entries INDEXED BY revivable_withdrawals SET is_open = 1 \
+             WHERE ? AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
         self.0
             .write_unversioned(async |connection| {
                 for (kind, id) in &found.entries {
@@ -176,6 +179,18 @@ impl AccountStore<'_> {
                 Ok(())
             })
             .await
+    }
+
+    /// Opens the withdrawals whose current attempt is one of these.
+    pub(crate) async fn open_withdrawals(self, txids: &[Txid]) -> Result<(), StoreError> {
+        let update = "UPDATE account_entries INDEXED BY account_entries_by_txid SET is_open = 1 \
+             WHERE txid IN (SELECT value FROM json_each(?)) AND kind = 'withdrawal' AND NOT is_open";
+        let shown = Vec::from_iter(txids.iter().map(Txid::to_string));
+        sqlx::query(update)
+            .bind(json!(shown).to_string())
+            .execute(&mut *self.0.connection().await?)
+            .await?;
+        Ok(())
     }
 
     /// Returns the open entries after a position, without the payouts that are still queued as reported. If the wallet
@@ -295,7 +310,8 @@ async fn revise(
     revision: &Revision,
     now: i64,
 ) -> Result<(), StoreError> {
-    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_waiting = ?, is_open = ? WHERE position = ? AND is_open";
+    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_waiting = ?, is_open = ?, is_refused = ? \
+         WHERE position = ? AND is_open";
     let append = "UPDATE account_events SET superseded_at = ? WHERE entry = ? AND superseded_at IS NULL; \
          INSERT INTO account_events (entry, body) VALUES (?, ?)";
     let Revision {
@@ -307,6 +323,7 @@ async fn revise(
         .bind(&snapshot.reference)
         .bind(snapshot.is_waiting)
         .bind(revision.is_open)
+        .bind(revision.is_refused)
         .bind(position)
         .execute(&mut *connection)
         .await?;

@@ -40,6 +40,23 @@ impl Store {
         .await
     }
 
+    /// Returns those of some transactions that are not new payments, records or stamps which the network refused at once.
+    pub(crate) async fn without_refused(&self, txids: &[Txid]) -> Result<Vec<Txid>, StoreError> {
+        if txids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let query = "SELECT unhex(value) FROM json_each(?) WHERE ( \
+             SELECT min(end_reason IS 'rejected' AND kind IN ('payment', 'record', 'stamp')) \
+             FROM payments CROSS JOIN requests USING (request) WHERE txid = unhex(value)) IS NOT 1";
+        let rows: Vec<Vec<u8>> = sqlx::query_scalar(query)
+            .bind(txid_list(txids))
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
+        rows.iter()
+            .map(|txid| hash("payments", "txid", txid))
+            .collect()
+    }
+
     /// Takes the lost payments that have not been reported yet, with the reasons.
     ///
     /// # Errors

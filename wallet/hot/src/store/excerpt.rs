@@ -28,10 +28,10 @@ impl Store {
             wallet,
             connection: &mut connection,
             excerpt: Excerpt::default(),
-            waiting: txids.to_vec(),
+            waiting: txids.iter().copied().collect(),
         };
         loop {
-            let mut next = std::mem::take(&mut reader.waiting);
+            let mut next = Vec::from_iter(std::mem::take(&mut reader.waiting));
             next.retain(|txid| {
                 !wallet.has_recalled(*txid) && !reader.excerpt.subjects.contains(txid)
             });
@@ -72,7 +72,7 @@ struct Reader<'a> {
     connection: &'a mut SqliteConnection,
     excerpt: Excerpt,
     /// The transactions that were found to be related.
-    waiting: Vec<Txid>,
+    waiting: BTreeSet<Txid>,
 }
 
 impl Reader<'_> {
@@ -147,7 +147,7 @@ impl Reader<'_> {
                 vout,
             )) {
                 self.waiting
-                    .push(hash("checkpoint_spends", "spender", &spender)?);
+                    .insert(hash("checkpoint_spends", "spender", &spender)?);
             }
         }
         Ok(())

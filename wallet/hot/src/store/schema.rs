@@ -126,6 +126,11 @@ pub(super) static SCHEMA: Schema = Schema::new(
             include_str!("../../../../migrations/wallet/0024_backlog.sql"),
         ),
         (
+            25,
+            "load",
+            include_str!("../../../../migrations/wallet/0025_load.sql"),
+        ),
+        (
             26,
             "presumed sweeps",
             include_str!("../../../../migrations/wallet/0026_presumed_sweeps.sql"),

@@ -10,13 +10,15 @@ use futures_util::future::BoxFuture;
 use serde::Serialize;
 use synod_api::{
     HashHex,
-    wallet::{AccountEvent, DepositState as Stage, Payout, PayoutState, WithdrawalState},
+    wallet::{
+        AccountEvent, DepositState as Stage, Payout, PayoutState, Withdrawal, WithdrawalState,
+    },
 };
 use synod_wallet_core::bitcoin::{OutPoint, Txid, hashes::Hash as _};
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, exposure::CONFLICT_CONFIRMATIONS},
+    hot::{HotError, RecentWallet, exposure::CONFLICT_CONFIRMATIONS},
     responses::{count, txid_hex},
     store::{
         accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
@@ -45,13 +47,19 @@ impl AccountIndex {
         Box::pin(async move {
             let was_completed = self.marks.is_some();
             let marks = self.marks.take().unwrap_or_default();
-            let mut update = Update { accounts, marks };
             let version = Some((accounts.hot.revision().await?, accounts.final_height));
             // The refusal of an evicted payment changes its state, but not the revision.
-            let is_delivered = accounts
-                .hot
-                .read_recent(|wallet| wallet.undelivered().is_empty());
-            let is_unchanged = is_delivered.await? && was_completed && self.compared == version;
+            let undelivered = accounts.hot.read_recent(RecentWallet::undelivered).await?;
+            let undelivered = Vec::from_iter(undelivered.iter().map(|it| it.compute_txid()));
+            if !undelivered.is_empty() {
+                accounts.store().open_withdrawals(&undelivered).await?;
+            }
+            let is_unchanged = undelivered.is_empty() && was_completed && self.compared == version;
+            let mut update = Update {
+                accounts,
+                marks,
+                undelivered,
+            };
             if self.compared != version {
                 update.open_changed().await?;
                 update.open_new_payments().await?;
@@ -68,6 +76,8 @@ impl AccountIndex {
 struct Update<'a> {
     accounts: Accounts<'a>,
     marks: HashMap<Txid, Mark>,
+    /// The transactions that the network lacks. Their states can change while their marks stay.
+    undelivered: Vec<Txid>,
 }
 
 impl Update<'_> {
@@ -121,7 +131,7 @@ impl Update<'_> {
                 cursor = Some(summaries.end().await?);
             }
         }
-        for (txid, involvement, location) in wallet.involvement() {
+        for (txid, involvement, location) in wallet.involvement(locked.checkpoint_height) {
             let stage = location.and_then(|it| accounts.stage(wallet.height(), it));
             let involvement = count(involvement);
             marks.insert(txid, Mark { stage, involvement });
@@ -245,18 +255,30 @@ impl Update<'_> {
             return Ok(None);
         };
         let (state, txid) = (withdrawal.state, withdrawal.txid);
-        let is_closed = state == WithdrawalState::Cancelled
-            || (state == WithdrawalState::Confirmed && self.is_in_block(txid).await?);
+        let is_closed = match state {
+            WithdrawalState::Cancelled => true,
+            WithdrawalState::Confirmed => self.is_in_block(txid).await?,
+            WithdrawalState::Pending => txid.map(txid_of).is_some_and(|txid| {
+                self.stage(txid) == Some(Stage::Pending) && !self.undelivered.contains(&txid)
+            }),
+            _ => false,
+        };
+        let is_refused =
+            state == WithdrawalState::Cancelled && self.is_refused(&withdrawal).await?;
         let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
-        Ok(revision(
-            entry,
-            snapshot,
-            is_closed,
-            self.accounts.hot.now(),
-            |event| {
-                event.withdrawal = Some(withdrawal);
-            },
-        ))
+        let now = self.accounts.hot.now();
+        let revision = revision(entry, snapshot, is_closed, now, |event| {
+            event.withdrawal = Some(withdrawal);
+        });
+        Ok(revision.map(|it| Revision { is_refused, ..it }))
+    }
+
+    /// Returns whether the network has refused each attempt of a withdrawal, and never had any.
+    async fn is_refused(&mut self, withdrawal: &Withdrawal) -> Result<bool, HotError> {
+        let txids = Vec::from_iter(withdrawal.attempts.iter().map(|it| txid_of(it.txid)));
+        self.load_marks(txids.clone()).await?;
+        let others = self.accounts.hot.store.without_refused(&txids).await?;
+        Ok(others.is_empty() && txids.iter().all(|txid| self.stage(*txid).is_none()))
     }
 
     async fn revise_payout(
@@ -285,11 +307,15 @@ impl Update<'_> {
     }
 
     async fn is_in_block(&mut self, txid: Option<HashHex>) -> Result<bool, HotError> {
-        let txid = txid.map(|txid| Txid::from_byte_array(txid.to_internal()));
+        let txid = txid.map(txid_of);
         self.load_marks(Vec::from_iter(txid)).await?;
         let stage = txid.and_then(|txid| self.stage(txid));
         Ok(matches!(stage, Some(Stage::Confirmed | Stage::Settled)))
     }
+}
+
+fn txid_of(hash: HashHex) -> Txid {
+    Txid::from_byte_array(hash.to_internal())
 }
 
 fn snapshot(state: impl Serialize, txid: Option<HashHex>, reference: Option<String>) -> Snapshot {
@@ -324,6 +350,7 @@ fn revision(
         position: entry.position,
         snapshot,
         is_open: !is_closed,
+        is_refused: false,
         event,
     })
 }

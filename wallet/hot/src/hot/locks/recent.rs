@@ -120,10 +120,13 @@ impl RecentWallet {
             .collect()
     }
 
-    /// Returns each transaction in memory with its [`Wallet::involvement`] and its [`Wallet::network_location`].
-    pub(crate) fn involvement(&self) -> impl Iterator<Item = (Txid, usize, Option<Location>)> {
+    /// Returns each transaction of [`Wallet::involvement`] with its [`Wallet::network_location`].
+    pub(crate) fn involvement(
+        &self,
+        settled_height: Option<u32>,
+    ) -> impl Iterator<Item = (Txid, usize, Option<Location>)> {
         self.0
-            .involvement()
+            .involvement(settled_height)
             .map(|(txid, count)| (txid, count, self.0.network_location(txid)))
     }
 }
