@@ -50,7 +50,9 @@ pub(super) async fn address(
     let wallet = synced(&state, &name).await?;
     let parsed = parse_address(&address);
     let parsed = parsed.map_err(|e| ApiError::unprocessable(e.code(), e.message()))?;
-    let found = wallet.hot().read(|it| it.key_of(&parsed.script_pubkey()));
+    let found = wallet
+        .hot()
+        .read_recent(|it| it.key_of(&parsed.script_pubkey()));
     let (key, used) = found.await.map_err(of_hot)?.ok_or_else(|| {
         let detail = "The address does not belong to this wallet.";
         ApiError::new(StatusCode::NOT_FOUND, "address-not-found", detail)

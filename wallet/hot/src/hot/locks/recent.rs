@@ -7,8 +7,11 @@ use std::{
 
 use synod_wallet_core::{
     bdk_wallet::chain::BlockId,
-    bitcoin::{Address, Amount, BlockHash, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, Txid},
+    bitcoin::{
+        Address, Amount, BlockHash, FeeRate, OutPoint, Psbt, Script, ScriptBuf, Transaction, Txid,
+    },
     keystore::Revealed,
+    psbt::KeychainPosition,
     stake::StakeOwner,
     wallet::{
         Balance, BuildError, ChainSize, CoinView, Consolidation, HistoryEntry, IndexedAddress,
@@ -48,6 +51,7 @@ impl RecentWallet {
         fn revealed(self: &Self) -> Revealed;
         fn address_gap(self: &Self) -> usize;
         fn is_own(self: &Self, address: &Address) -> bool;
+        fn key_of(self: &Self, script: &Script) -> Option<(KeychainPosition, bool)>;
         fn is_change(self: &Self, script: &ScriptBuf) -> bool;
         fn has_sibling(self: &Self, sibling: &Sibling) -> bool;
         fn stake_scripts(self: &Self, owner: &StakeOwner) -> BTreeSet<ScriptBuf>;
