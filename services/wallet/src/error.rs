@@ -10,6 +10,7 @@ use synod_wallet_core::{
     wallet::BuildError,
 };
 use synod_wallet_hot::{
+    explorer::ExplorerError,
     failure::failure,
     hot::{HotError, PayoutError},
     store::StoreError,
@@ -123,6 +124,11 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
                 .error(text)
                 .with_retry_after(Duration::from_secs(1))
                 .with_hint("GET /v1/wallets/{name}/payout-queue shows why it is delayed.");
+        }
+        HotError::Explorer(ExplorerError::Rejected(reason))
+            if reason.contains("too-long-mempool-chain") =>
+        {
+            "With the header `Prefer: wait=30`, POST /v1/wallets/{name}/payments waits up to 30 seconds for that block. For many recipients, use POST /v1/wallets/{name}/payouts."
         }
         HotError::Held(..) => {
             "DELETE /v1/wallets/{name}/psbts/{payment} abandons a PSBT, DELETE .../payments/{txid} an unsent payment, and POST .../coins/unfreeze releases frozen coins."

@@ -8,6 +8,7 @@
 //! each finishes its current wallet; payments that are signed and not yet sent are durable and sent at the next start.
 
 mod auth;
+mod block_wait;
 mod bodies;
 mod coins;
 mod contracts;
@@ -135,6 +136,8 @@ pub(crate) struct AppState {
     pub(crate) wallets: Arc<Wallets>,
     pub(crate) shutdown: Shutdown,
     pub(crate) request_timeout: Duration,
+    /// Limits the payments that wait for a block, so that they leave request slots to others.
+    pub(crate) waiting_payments: Arc<tokio::sync::Semaphore>,
     pub(crate) payouts: Arc<payouts::Scheduler>,
     /// Held while a hardware signer is in use.
     pub(crate) device: Arc<tokio::sync::Mutex<()>>,
@@ -236,6 +239,7 @@ async fn sync_and_serve(
         wallets: Arc::clone(&wallets),
         shutdown: shutdown.clone(),
         request_timeout: config.limits.request_timeout,
+        waiting_payments: Arc::new(tokio::sync::Semaphore::new(config.limits.max_requests / 2)),
         device: Arc::default(),
         payouts: Arc::default(),
     };

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{
     AppState, OpenWallet,
+    block_wait::BlockWait,
     bodies::{broadcast_deadline, paid_body},
     dry_run::preview,
     error::of_hot,
@@ -23,6 +24,7 @@ pub(crate) struct Spend<'a> {
     explorer: &'a Explorer,
     request: Request,
     pub(crate) deadline: Instant,
+    wait: Option<BlockWait<'a>>,
 }
 
 impl<'a> Spend<'a> {
@@ -32,12 +34,18 @@ impl<'a> Spend<'a> {
             explorer: state.wallets.explorer(),
             request,
             deadline: broadcast_deadline(state).deadline(),
+            wait: None,
         }
     }
 
     /// Syncs and pays through another client, such as that of [`Explorer::expecting_fee_rate`].
     pub(crate) fn with_explorer(self, explorer: &'a Explorer) -> Self {
         Self { explorer, ..self }
+    }
+
+    /// Lets the payment wait for a block.
+    pub(crate) fn with_wait(self, wait: Option<BlockWait<'a>>) -> Self {
+        Self { wait, ..self }
     }
 
     /// Responds with the payment, or in a dry run with its preview.
@@ -68,6 +76,10 @@ impl<'a> Spend<'a> {
             match order.await {
                 Ok(order) => {
                     let order = order.with_request(self.request);
+                    if let Some(wait) = self.wait {
+                        let paid = wait.pay(self.wallet, self.explorer, order, self.deadline);
+                        return Ok(Box::pin(paid).await?);
+                    }
                     Ok(self
                         .wallet
                         .pay(self.explorer, &order, sleep_until(self.deadline))

@@ -357,6 +357,7 @@ impl Wallets {
             synced: Mutex::default(),
             feed: Arc::clone(&self.feed),
             needs_sync: false.into(),
+            block_poll: Mutex::default(),
             merge_queue: crate::records::MergeQueue::default(),
             request_locks: NameLocks::default(),
             outputs: Default::default(),

@@ -16,7 +16,7 @@ pub fn failure(error: HotError) -> Failure {
     match error {
         HotError::Build(e) => e.into(),
         HotError::Held(cause, holds) => held_failure(&cause.into(), &holds),
-        e @ HotError::Busy => Failure::new(Exit::Timeout, code, e),
+        e @ (HotError::Busy | HotError::ChainFull) => Failure::new(Exit::Timeout, code, e),
         HotError::Payout(e) => Failure::new(e.codes().0, code, e),
         HotError::Psbt(e) => e.into(),
         HotError::Wallet(e) => e.into(),

@@ -113,6 +113,11 @@ pub enum HotError {
     /// The request timed out before its transaction was signed.
     #[error("timed out waiting for the wallet's other payments; this request stored nothing")]
     Busy,
+    /// An order that can wait was not signed, because nodes would refuse it until the next block.
+    #[error(
+        "the payment needs the next block, since it depends on too many unconfirmed transactions; this request stored nothing"
+    )]
+    ChainFull,
     /// A retry would not conflict with an earlier attempt that may be in the network.
     #[error(
         "the earlier attempt {0} of this request can still confirm, and none of its coins is available; retry after more blocks"
@@ -173,7 +178,7 @@ impl HotError {
         match self {
             Self::Store(e) => e.code(),
             Self::Build(e) | Self::Held(e, _) => e.code(),
-            Self::Busy => "wallet-busy",
+            Self::Busy | Self::ChainFull => "wallet-busy",
             Self::RetryUnsafe(_) => "payment-undecided",
             Self::Psbt(e) => e.code(),
             Self::Explorer(e) => e.code(),

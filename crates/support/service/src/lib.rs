@@ -80,7 +80,7 @@ pub use metrics::Metrics;
 pub use origin::{InvalidOrigin, WebOrigin};
 pub use problem_kind::{ProblemKind, document_problems};
 pub use proxy::TrustedProxy;
-pub use query::{QueryRules, refuse_dry_run, report_ignored};
+pub use query::{QueryRules, preference, refuse_dry_run, report_ignored};
 pub use rate::{Rate, RateLimiter};
 pub use reload::{Reloadable, reload_on_sighup};
 pub use request_id::RequestId;

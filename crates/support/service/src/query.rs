@@ -208,6 +208,11 @@ fn is_same(field: &Value, text: &str) -> bool {
 
 /// Returns whether the request has `Prefer: handling=strict` (RFC 7240).
 fn prefers_strict(headers: &HeaderMap) -> bool {
+    preference(headers, "handling") == Some("strict")
+}
+
+/// Returns the first value that the `Prefer` headers of a request give a preference (RFC 7240).
+pub fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
     let lines = headers
         .get_all("prefer")
         .iter()
@@ -215,8 +220,8 @@ fn prefers_strict(headers: &HeaderMap) -> bool {
     lines
         .flat_map(|it| it.split(','))
         .filter_map(|it| it.split(';').next()?.split_once('='))
-        .find(|(name, _)| name.trim().eq_ignore_ascii_case("handling"))
-        .is_some_and(|(_, value)| value.trim().trim_matches('"') == "strict")
+        .find(|(name, _)| name.trim().eq_ignore_ascii_case(wanted))
+        .map(|(_, value)| value.trim().trim_matches('"'))
 }
 
 /// Lists the names, percent-encoded.

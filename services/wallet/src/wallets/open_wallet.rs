@@ -40,6 +40,8 @@ pub struct OpenWallet {
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
+    /// Held by the payment that polls for the next block.
+    pub(crate) block_poll: Mutex<()>,
     pub(crate) merge_queue: MergeQueue,
     /// The idempotency keys of the requests that are running.
     pub(crate) request_locks: NameLocks,

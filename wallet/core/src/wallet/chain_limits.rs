@@ -78,8 +78,13 @@ impl<'a> ChainLimits<'a> {
 }
 
 impl Wallet {
-    /// Returns the first transactions of the unconfirmed chains that one extends, each with its size; none unless confirmed
-    /// coins cover its recipients. Syncs do not see how many descendants others have added to them.
+    /// Returns whether the known unconfirmed chains that a transaction of this size extends have capacity for it.
+    pub fn fits_chains(&self, transaction: &Transaction, size_vb: u64) -> bool {
+        ChainLimits::new(&self.ancestry())
+            .admit(parents(transaction), ChainSize { count: 1, size_vb })
+    }
+
+    /// As [`Self::extended_chains`]; none unless confirmed coins cover the transaction's recipients.
     pub fn avoidable_chains(&self, transaction: &Transaction) -> Vec<(Txid, u64)> {
         if !parents(transaction).any(|txid| self.is_unconfirmed(txid)) {
             return Vec::new();
@@ -96,6 +101,12 @@ impl Wallet {
         if confirmed.map(|coin| coin.output.value).sum::<Amount>() < paid.map(|it| it.value).sum() {
             return Vec::new();
         }
+        self.extended_chains(transaction)
+    }
+
+    /// Returns the first transactions of the unconfirmed chains that one extends, each with its size. Syncs do not see how many
+    /// descendants others have added to them.
+    pub fn extended_chains(&self, transaction: &Transaction) -> Vec<(Txid, u64)> {
         let Ancestry(package) = self.ancestry();
         ancestors(&package, parents(transaction))
             .into_iter()

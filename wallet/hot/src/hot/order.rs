@@ -38,6 +38,8 @@ pub struct Order {
     pub ignores_restore: bool,
     /// Whether it raises a fee that no caller has asked for, so that the limits of tokens apply.
     pub is_automatic: bool,
+    /// Whether it fails with [`HotError::ChainFull`] before it is signed, if nodes would refuse it until the next block.
+    pub can_wait: bool,
     pub(super) fee_from_amount: bool,
     /// The key under which the response to a PSBT or a batch is stored with it.
     pub response_key: Option<RequestKey>,
@@ -69,6 +71,7 @@ impl Order {
             request: Request::new(None, purpose),
             ignores_restore: false,
             is_automatic: false,
+            can_wait: false,
             fee_from_amount: false,
             response_key: None,
             notes: Vec::new(),
@@ -95,6 +98,16 @@ impl Order {
             self.extent
         } else {
             Extent::Complete
+        }
+    }
+
+    /// Returns the unconfirmed chains of its transaction that are worth looking up, because others may have filled them.
+    fn chains_to_check(&self, wallet: &Wallet, review: &Review) -> Vec<(Txid, u64)> {
+        let unsigned = &review.psbt().unsigned_tx;
+        if self.can_wait {
+            wallet.extended_chains(unsigned)
+        } else {
+            wallet.avoidable_chains(unsigned)
         }
     }
 
@@ -262,22 +275,30 @@ impl HotWallet {
                 let built = self.build(&locked, order, &earlier).await;
                 check_unpaid(&suspects, order, wallet, built.as_ref().ok())?;
                 let mut preview = built?;
-                let chains =
-                    unasked.map(|_| wallet.avoidable_chains(&preview.review.psbt().unsigned_tx));
+                let review = &preview.review;
+                let chains = unasked.map(|_| order.chains_to_check(wallet, review));
                 if let Some((explorer, chains)) =
                     unasked.take().zip(chains.filter(|it| !it.is_empty()))
                 {
                     drop(locked);
-                    is_crowded = has_full_chain(explorer, chains, preview.review.size_vb).await;
+                    is_crowded = has_full_chain(explorer, chains, review.size_vb).await;
                     locked = self.lock_for_request(extent, request).await?;
                     continue;
                 }
+                let unsigned = &review.psbt().unsigned_tx;
+                if order.can_wait {
+                    is_crowded |= !wallet.fits_chains(unsigned, review.size_vb);
+                    if is_crowded && wallet.avoidable_chains(unsigned).is_empty() {
+                        return Err(HotError::ChainFull);
+                    }
+                }
                 if is_crowded {
                     locked.hold_unconfirmed();
-                    preview = self
-                        .build(&locked, order, &earlier)
-                        .await
-                        .unwrap_or(preview);
+                    match self.build(&locked, order, &earlier).await {
+                        Ok(from_confirmed) => preview = from_confirmed,
+                        Err(_) if order.can_wait => return Err(HotError::ChainFull),
+                        Err(_) => {}
+                    }
                 }
                 return Ok(Prepared::Ready(Box::new(Ready {
                     preview,

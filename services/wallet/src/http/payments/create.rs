@@ -13,6 +13,7 @@ use synod_wallet_hot::{
 
 use crate::{
     AppState, OpenWallet,
+    block_wait::BlockWait,
     bodies::{given_fee_rate, idempotency_key, label, pay_request, recipients},
     coins::funding,
     dry_run::SpendBody,
@@ -94,6 +95,7 @@ pub(crate) struct PaymentQuery {
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: if the payment would exceed the limit of 25 unconfirmed transactions in a chain, it waits up to N seconds for a block before it is signed. The wait ends after two thirds of the request timeout, by default 40 seconds."),
         PaymentQuery,
     ),
     request_body = PaymentRequest,
@@ -114,6 +116,7 @@ pub(crate) async fn create(
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<PaymentRequest>,
 ) -> Result<Response, ApiError> {
+    let wait = BlockWait::of(&state, &headers);
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
     let request = stored_request(&body, idempotency_key(&headers)?)?.by(&caller);
@@ -134,6 +137,7 @@ pub(crate) async fn create(
     });
     Spend::new(&state, &wallet, request)
         .with_explorer(explorer)
+        .with_wait(wait)
         .respond(order, is_dry_run)
         .await
 }
