@@ -134,6 +134,19 @@ impl Wallet {
         coins
     }
 
+    /// Returns the outpoints of the unspent outputs, in ascending order.
+    pub fn outpoints(&self) -> Vec<OutPoint> {
+        self.view().coins.keys().copied().collect()
+    }
+
+    /// Returns one unspent output.
+    pub fn find_coin(&self, outpoint: OutPoint) -> Option<CoinView> {
+        self.view()
+            .coins
+            .get(&outpoint)
+            .map(|coin| self.coin_view(coin))
+    }
+
     /// Returns the transactions, newest first; if the wallet was loaded from a checkpoint, those after it.
     pub fn history(&self) -> Vec<HistoryEntry> {
         let known = self

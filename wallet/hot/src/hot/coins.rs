@@ -1,21 +1,31 @@
 //! Listing a wallet's coins with their reservations, and freezing them.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     fmt,
 };
 
+use synod_service::page::Page;
 use synod_wallet_core::{
     bitcoin::{OutPoint, Txid},
     wallet::{BuildError, CoinView, MAX_NAMED_COINS},
 };
 
-use super::{HotError, HotWallet, LockedWallet};
+use super::{HotError, HotWallet, LockedWallet, RecentWallet};
 use crate::store::PaymentState;
 
 /// A coin with the payment that holds it: a PSBT that is out to be signed, or the payment that makes the coin and has
 /// not been sent.
 pub type HeldCoin = (CoinView, Option<i64>);
+
+/// The coins in the order in which the wallet learned of their transactions, as last listed.
+#[derive(Debug, Default)]
+pub(super) struct CoinOrder {
+    revision: Option<i64>,
+    coins: Vec<OutPoint>,
+    /// A position never changes, so it is read once. Those of spent coins are dropped at the next checkpoint.
+    positions: HashMap<Txid, i64>,
+}
 
 /// The most payments of each kind that an error names.
 const MAX_NAMED_HOLDERS: usize = 5;
@@ -92,7 +102,52 @@ impl HotWallet {
     /// When the database fails.
     pub async fn coins(&self) -> Result<Vec<HeldCoin>, HotError> {
         let locked = self.lock_recent().await?;
-        let coins = locked.wallet().coins();
+        self.with_holders(locked.wallet().coins()).await
+    }
+
+    /// Describes the page that `select` takes from all unspent outputs, oldest first, or returns its error.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn coin_page<E>(
+        &self,
+        select: impl FnOnce(&[OutPoint]) -> Result<Page<OutPoint>, E>,
+    ) -> Result<Result<Page<HeldCoin>, E>, HotError> {
+        let mut locked = self.lock_recent().await?;
+        self.sort_coins(&mut locked).await?;
+        let Page { items, next_cursor } = match select(&locked.state.coin_order.coins) {
+            Ok(page) => page,
+            Err(error) => return Ok(Err(error)),
+        };
+        let coins = Vec::from_iter(
+            items
+                .into_iter()
+                .filter_map(|it| locked.wallet().find_coin(it)),
+        );
+        let items = self.with_holders(coins).await?;
+        Ok(Ok(Page { items, next_cursor }))
+    }
+
+    async fn sort_coins(
+        &self,
+        locked: &mut LockedWallet<'_, RecentWallet>,
+    ) -> Result<(), HotError> {
+        let revision = Some(locked.state.revision);
+        if locked.state.coin_order.revision == revision {
+            return Ok(());
+        }
+        let mut coins = locked.wallet().outpoints();
+        let order = &mut locked.state.coin_order;
+        let mut new = Vec::from_iter(coins.iter().map(|coin| coin.txid));
+        new.dedup();
+        new.retain(|txid| !order.positions.contains_key(txid));
+        order.positions.extend(self.positions(&new).await?);
+        coins.sort_by_cached_key(|coin| order.positions.get(&coin.txid).copied());
+        (order.revision, order.coins) = (revision, coins);
+        Ok(())
+    }
+
+    async fn with_holders(&self, coins: Vec<CoinView>) -> Result<Vec<HeldCoin>, HotError> {
         let reserved = self.store.reserved().await?;
         let reserved: BTreeMap<OutPoint, i64> = reserved.into_iter().collect();
         let unsent = self.store.payments_in(PaymentState::Signed).await?;

@@ -23,7 +23,7 @@ use synod_wallet_core::{
 use tokio::sync::MutexGuard;
 
 pub use self::recent::RecentWallet;
-use super::{Extent, HotError, HotWallet, load};
+use super::{Extent, HotError, HotWallet, coins::CoinOrder, load};
 use crate::store::Status;
 
 /// How long the settled history stays in memory after its last use.
@@ -45,6 +45,7 @@ pub(super) struct State {
     history_used_at: Option<Instant>,
     /// The height at which the wallet was last examined for a new checkpoint.
     pub(super) examined_height: Option<u32>,
+    pub(super) coin_order: CoinOrder,
 }
 
 impl State {
@@ -56,6 +57,7 @@ impl State {
             held_revision: None,
             history_used_at: None,
             examined_height: None,
+            coin_order: CoinOrder::default(),
         }
     }
 }

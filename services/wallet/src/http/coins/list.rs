@@ -33,11 +33,10 @@ pub(crate) async fn list(
 ) -> Result<Json<CoinPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
-    let mut coins = wallet.hot().coins().await.map_err(of_hot)?;
-    let txids = Vec::from_iter(coins.iter().map(|(coin, _)| coin.outpoint.txid));
-    let positions = wallet.hot().positions(&txids).await.map_err(of_hot)?;
-    coins.sort_by_cached_key(|(coin, _)| (positions.get(&coin.outpoint.txid), coin.outpoint));
-    let Page { items, next_cursor } = query.select(coins, PAGE, |(coin, _)| coin.outpoint)?;
+    let page = wallet
+        .hot()
+        .coin_page(|coins| query.select(coins.iter().copied(), PAGE, |coin| *coin));
+    let Page { items, next_cursor } = page.await.map_err(of_hot)??;
     let references = Vec::from_iter(items.iter().flat_map(|(coin, _)| {
         [
             coin.outpoint.to_string(),

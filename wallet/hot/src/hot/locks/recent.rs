@@ -65,6 +65,8 @@ impl RecentWallet {
     forward! {
         fn balance(self: &Self) -> Balance;
         fn coins(self: &Self) -> Vec<CoinView>;
+        fn outpoints(self: &Self) -> Vec<OutPoint>;
+        fn find_coin(self: &Self, outpoint: OutPoint) -> Option<CoinView>;
         fn has_coin(self: &Self, outpoint: OutPoint) -> bool;
         fn record_marker(self: &Self) -> Option<OutPoint>;
         fn has_changed_writers(self: &Self, store: &str, earlier: Option<OutPoint>) -> bool;
