@@ -11,7 +11,7 @@ use crate::{amount::format_rate, psbt::MAX_PSBT_BYTES, text::counted};
 use super::{
     Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet,
     assemble::{Fee, Parts, in_key_order},
-    funding::output,
+    funding::{by_value, output, split_least},
     view::Coin,
 };
 
@@ -284,7 +284,7 @@ impl Wallet {
         let mut coins = if is_named {
             self.named_coins(&funding.from)?
         } else {
-            self.usable_coins(&payment.reserved, funding.unconfirmed)
+            self.unsorted_coins(&payment.reserved, funding.unconfirmed)
         };
         match self.remove_timelocked(&mut coins, self.timelock(funding.recovery_path)?) {
             Some(locked) if is_named => Err(locked),
@@ -342,6 +342,7 @@ impl Wallet {
         let (funding, everything) = (&payment.funding, payment.sends_everything());
         let is_named = !funding.from.is_empty();
         if funding.fee_from_amount && !everything {
+            coins.sort_by_key(|coin| by_value(coin));
             return self.build_with_fee_from_amount(payment, &coins);
         }
         if !is_named {
@@ -357,13 +358,11 @@ impl Wallet {
         if everything || is_named || coins.len() <= OFFERED {
             return self.build_from(payment, &coins);
         }
-        let (largest, smaller) = coins.split_at(OFFERED / 2);
-        let oldest = smaller.iter().copied();
-        let mut offered: Vec<&Coin> = oldest.collect();
-        offered.sort_by_key(|coin| (coin.height.unwrap_or(u32::MAX), coin.outpoint));
-        offered.truncate(OFFERED / 2);
-        offered.extend(largest);
-        match self.build_from(payment, &offered) {
+        let (_, smaller) = split_least(&mut coins, OFFERED / 2, |coin| by_value(coin));
+        split_least(smaller, OFFERED / 2, |coin| {
+            (coin.height.unwrap_or(u32::MAX), coin.outpoint)
+        });
+        match self.build_from(payment, &coins[..OFFERED]) {
             Err(BuildError::InsufficientFunds { .. }) => self.build_from(payment, &coins),
             built => built,
         }

@@ -134,7 +134,7 @@ impl Wallet {
     pub fn crowded_coins(&self, added: ChainSize) -> BTreeMap<OutPoint, Amount> {
         let ancestry = self.ancestry();
         let limits = ChainLimits::new(&ancestry);
-        let coins = self.spendable_coins(&[]).into_iter();
+        let coins = self.unsorted_coins(&[], false).into_iter();
         let mut is_admitted = BTreeMap::new();
         coins
             .filter(|coin| {

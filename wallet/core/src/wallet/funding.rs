@@ -1,6 +1,6 @@
 //! Coin control: the coins that a payment may or must spend, and who pays its fee.
 
-use std::{collections::BTreeSet, num::NonZeroUsize};
+use std::{cmp::Reverse, collections::BTreeSet, num::NonZeroUsize};
 
 use bdk_wallet::{
     IsDust as _, KeychainKind,
@@ -54,24 +54,29 @@ impl Wallet {
 
     /// As `spendable_coins`; with unconfirmed ones from others, where that is wanted.
     pub(super) fn usable_coins(&self, reserved: &[OutPoint], unconfirmed: bool) -> Vec<&Coin> {
-        let reserved: BTreeSet<&OutPoint> = reserved.iter().collect();
-        let coins = self.view().coins.values();
-        let mut coins: Vec<&Coin> = coins
-            .filter(|coin| self.is_usable(coin, unconfirmed) && !reserved.contains(&coin.outpoint))
-            .collect();
-        coins.sort_by_key(|coin| (std::cmp::Reverse(coin.output.value), coin.outpoint));
+        let mut coins = self.unsorted_coins(reserved, unconfirmed);
+        coins.sort_by_key(|coin| by_value(coin));
         coins
     }
 
-    /// Builds a payment from block rewards and settled coins, or else from confirmed ones; `None` if neither suffice. `coins`
-    /// has the largest first.
+    /// As `usable_coins`, in no particular order.
+    pub(super) fn unsorted_coins(&self, reserved: &[OutPoint], unconfirmed: bool) -> Vec<&Coin> {
+        let reserved: BTreeSet<&OutPoint> = reserved.iter().collect();
+        let coins = self.view().coins.values();
+        coins
+            .filter(|coin| self.is_usable(coin, unconfirmed) && !reserved.contains(&coin.outpoint))
+            .collect()
+    }
+
+    /// Builds a payment from block rewards and settled coins, or else from confirmed ones; `None` if neither suffice.
     pub(super) fn build_independent(&self, payment: &Payment, coins: &[&Coin]) -> Option<Psbt> {
         [SETTLED_DEPTH, 0].into_iter().find_map(|depth| {
             let is_deep = |height: u32| self.height().saturating_sub(height) >= depth;
             let mut coins = coins.to_vec();
             coins.retain(|coin| coin.is_coinbase || coin.height.is_some_and(is_deep));
-            coins.truncate(MAX_INDEPENDENT_COINS);
-            self.build_from(payment, &coins).ok()
+            let (largest, _) =
+                split_least(&mut coins, MAX_INDEPENDENT_COINS, |coin| by_value(coin));
+            self.build_from(payment, largest).ok()
         })
     }
 
@@ -121,7 +126,7 @@ impl Wallet {
                 });
             }
         }
-        coins.sort_by_key(|coin| (std::cmp::Reverse(coin.output.value), coin.outpoint));
+        coins.sort_by_key(|coin| by_value(coin));
         Ok(coins)
     }
 
@@ -227,6 +232,23 @@ impl Wallet {
     }
 }
 
+/// The key that puts the largest coin first.
+pub(super) fn by_value(coin: &Coin) -> (Reverse<Amount>, OutPoint) {
+    (Reverse(coin.output.value), coin.outpoint)
+}
+
+/// Splits off up to `count` items with the least keys, in linear time. Neither part is sorted.
+pub(super) fn split_least<T, K: Ord>(
+    items: &mut [T],
+    count: usize,
+    key: impl FnMut(&T) -> K,
+) -> (&mut [T], &mut [T]) {
+    if count < items.len() {
+        items.select_nth_unstable_by_key(count, key);
+    }
+    items.split_at_mut(count.min(items.len()))
+}
+
 /// Returns how many of some coins come to a sum; `None` when all of them do not.
 fn coins_needed(coins: &[&Coin], sum: Amount) -> Option<usize> {
     let mut total = Amount::ZERO;
@@ -268,6 +290,21 @@ pub(super) fn take_shares(outputs: &mut [TxOut], fee: Amount) -> Result<(), Buil
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_largest_coins_are_found_with_a_few_comparisons_per_coin() {
+        const COUNT: u64 = 50_000;
+        let mut values = Vec::from_iter((0..COUNT).map(|it| it * 7919 % COUNT));
+        let mut keys = 0;
+        let (largest, _) = split_least(&mut values, 200, |value| {
+            keys += 1;
+            Reverse(*value)
+        });
+        largest.sort_unstable();
+        assert_eq!(largest.to_vec(), Vec::from_iter(COUNT - 200..COUNT));
+        // A comparison takes two keys, and sorting takes about 16 comparisons per coin.
+        assert!(keys < 2 * 5 * COUNT, "{keys}");
+    }
 
     #[test]
     fn a_fee_is_split_equally_and_the_first_output_pays_the_remainder() {

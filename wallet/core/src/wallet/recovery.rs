@@ -61,6 +61,9 @@ impl Wallet {
         coins: &mut Vec<&Coin>,
         timelock: Timelock,
     ) -> Option<BuildError> {
+        if timelock.0 == 0 {
+            return None;
+        }
         let locked = coins.extract_if(.., |coin| self.blocks_left(coin, timelock) > 0);
         let locked: Vec<&Coin> = locked.collect();
         let waits = locked.iter().map(|coin| self.blocks_left(coin, timelock));
