@@ -286,6 +286,9 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
         database.executescript(
             "DROP VIEW ended_attempts; DROP INDEX unclosed_payments; DROP TABLE expected_deposits;"
             "ALTER TABLE payments DROP COLUMN is_closed; ALTER TABLE unexplained_spends DROP COLUMN swept_to;"
+            "DROP TRIGGER charge_added; DROP TRIGGER charge_changing; DROP TRIGGER charge_changed;"
+            "DROP TABLE token_usage; DROP VIEW token_charges; DROP INDEX held_payouts;"
+            "DROP INDEX revivable_withdrawals; ALTER TABLE account_entries DROP COLUMN is_refused;"
             "DELETE FROM _sqlx_migrations WHERE version >= 24"
         )
     shop.program.start()

@@ -70,7 +70,7 @@ impl Store {
                 let counted = fee.max(allowance);
                 let mut total = match used.get(&token) {
                     Some(total) => *total,
-                    None => signed_today(connection, &token, &ids, now).await?,
+                    None => usage(connection, &token, &ids, now).await?.signed_sat,
                 };
                 let cost = row.try_get::<u64, _>("amount_sat")? + counted;
                 let exceeded = excess(&limits, cost, total)
@@ -200,42 +200,43 @@ impl Store {
     }
 }
 
-/// Returns whether the token of a new payout has [`MAX_TOKEN_PAYOUTS`].
-pub(super) async fn is_full(
+/// What a token has used of its limits.
+#[derive(Debug, Default)]
+pub(super) struct Usage {
+    /// The number of its queued payouts, including held ones.
+    pub(super) queued: u32,
+    /// The amount of those that need no approval.
+    queued_sat: u64,
+    /// The cost of its payouts for which anything was signed without approval in the last 24 hours.
+    signed_sat: u64,
+    is_revoked: bool,
+}
+
+/// Returns the usage of a new payout's token; none if that has no limits.
+pub(super) async fn usage_before(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
-) -> Result<bool, StoreError> {
-    let (Some(_), Some(token)) = (&payout.limits, &payout.request.token) else {
-        return Ok(false);
-    };
-    let query = sqlx::query_scalar(
-        "SELECT count(*) >= ? FROM payouts WHERE limited_by = ? AND stage = 'queued'",
-    );
-    Ok(query
-        .bind(MAX_TOKEN_PAYOUTS)
-        .bind(&token.id)
-        .fetch_one(connection)
-        .await?)
+    now: i64,
+) -> Result<Usage, StoreError> {
+    match (&payout.limits, &payout.request.token) {
+        (Some(_), Some(token)) => usage(connection, &token.id, &[], now).await,
+        _ => Ok(Usage::default()),
+    }
 }
 
 /// Applies its token's limits to a payout, in the transaction that has inserted it. Its fee is not known yet.
 pub(super) async fn apply_limits(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
+    usage: &Usage,
     now: i64,
 ) -> Result<Option<PayoutHold>, StoreError> {
     let (Some(mut limits), Some(token)) = (payout.limits.clone(), &payout.request.token) else {
         return Ok(None);
     };
-    let query = "SELECT CAST(total(amount_sat) AS INTEGER), ?1 IN revoked_tokens FROM payouts \
-        WHERE limited_by = ?1 AND stage = 'queued' AND hold IS NULL AND decision IS NULL";
-    let (queued, is_revoked): (u64, bool) = sqlx::query_as(query)
-        .bind(&token.id)
-        .fetch_one(&mut *connection)
-        .await?;
-    let used = queued + signed_today(connection, &token.id, &[], now).await?;
+    let used = usage.queued_sat + usage.signed_sat;
     let reason = match limits.addresses.take() {
-        _ if is_revoked => Some(REVOKED.to_owned()),
+        _ if usage.is_revoked => Some(REVOKED.to_owned()),
         Some(allowed) if !allowed.contains(&payout.address.to_string()) => {
             Some("its token may not pay this address".to_owned())
         }
@@ -254,21 +255,32 @@ pub(super) async fn apply_limits(
     }
 }
 
-/// Returns the cost of a token's payouts, except some, for which anything was signed without approval in the last 24 hours.
-async fn signed_today(
+/// Returns a token's usage without some signed payouts. Single payouts are read only for the hour in which the period begins.
+async fn usage(
     connection: &mut SqliteConnection,
     token: &str,
     except: &[i64],
     now: i64,
-) -> Result<u64, StoreError> {
-    let query = "SELECT CAST(total(amount_sat + max(charged_sat, allowance_sat)) AS INTEGER) FROM payouts WHERE limited_by = ? AND stage = 'batched' \
-        AND charged_at >= ? AND decision IS NULL AND id NOT IN (SELECT value FROM json_each(?))";
-    Ok(sqlx::query_scalar(query)
+) -> Result<Usage, StoreError> {
+    let query = "SELECT coalesce(sum(count), 0), coalesce(sum(sat), 0), \
+        (SELECT coalesce(sum(sat), 0) FROM token_usage WHERE token = ?1 AND hour > ?2 / 3600) \
+        + (SELECT coalesce(sum(sat), 0) FROM token_charges \
+           WHERE token = ?1 AND stage = 'batched' AND charged_at >= ?2 AND charged_at < (?2 / 3600 + 1) * 3600) \
+        - (SELECT coalesce(sum(sat), 0) FROM json_each(?3) CROSS JOIN token_charges ON token_charges.id = value \
+           WHERE token = ?1 AND stage = 'batched' AND charged_at >= ?2), \
+        ?1 IN revoked_tokens FROM token_usage WHERE token = ?1 AND hour = -1";
+    let (queued, queued_sat, signed_sat, is_revoked): (u32, u64, u64, bool) = sqlx::query_as(query)
         .bind(token)
-        .bind(now - i64::from(DAY))
+        .bind((now - i64::from(DAY)).max(0))
         .bind(json!(except).to_string())
         .fetch_one(connection)
-        .await?)
+        .await?;
+    Ok(Usage {
+        queued,
+        queued_sat,
+        signed_sat,
+        is_revoked,
+    })
 }
 
 /// Holds a payout if it is queued. One that is held keeps its expiry, and a rejection.

@@ -128,10 +128,16 @@ impl Store {
         &self,
         payouts: Vec<PayoutRow>,
     ) -> Result<Vec<Admission>, StoreError> {
-        let status = "SELECT (SELECT count(*) FROM payouts WHERE stage = 'queued' AND hold IS NULL), is_reconciling FROM restore";
+        // Speed: the range of the queued ids is at least their number, so they are counted only if the queue may become full.
+        let status = "SELECT iif(span <= ?, span, (SELECT count(*) FROM payouts WHERE stage = 'queued') \
+             - (SELECT count(*) FROM payouts INDEXED BY held_payouts WHERE stage = 'queued' AND hold IS NOT NULL)), is_reconciling \
+             FROM restore, (SELECT coalesce((SELECT max(id) FROM payouts) - min(id) + 1, 0) AS span FROM payouts WHERE stage = 'queued')";
+        let safe_span = MAX_QUEUED_PAYOUTS.saturating_sub(crate::responses::count(payouts.len()));
         self.write_unversioned(async |connection| {
-            let (mut queued, is_restored): (u32, bool) =
-                sqlx::query_as(status).fetch_one(&mut *connection).await?;
+            let (mut queued, is_restored): (u32, bool) = sqlx::query_as(status)
+                .bind(safe_span)
+                .fetch_one(&mut *connection)
+                .await?;
             let mut admissions = Vec::new();
             for payout in payouts {
                 admissions.push(
@@ -308,13 +314,14 @@ async fn admit(
         let query = sqlx::query(select!("WHERE request = ?")).bind(stored.number);
         return read(&query.fetch_one(connection).await?).map(Some);
     }
-    if *queued >= MAX_QUEUED_PAYOUTS || approvals::is_full(connection, &payout).await? {
+    let now = time.as_secs().cast_signed();
+    let usage = approvals::usage_before(connection, &payout, now).await?;
+    if *queued >= MAX_QUEUED_PAYOUTS || usage.queued >= approvals::MAX_TOKEN_PAYOUTS {
         return Ok(None);
     }
     let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), (SELECT max(";
     let rest_of_id = ", coalesce((SELECT max(id) FROM payouts), 0) + 1) \
          FROM restore WHERE backup_position IS NOT NULL OR EXISTS (SELECT 1 FROM unexplained_spends WHERE status = 'open')), ";
-    let now = time.as_secs().cast_signed();
     requests::put(&mut batch, None, request, now);
     batch
         .add(insert)
@@ -326,7 +333,7 @@ async fn admit(
         .push_bind(signed(TABLE, "created_at", payout.created_at)?)
         .push_unseparated(" RETURNING id");
     payout.id = batch.fetch_number(connection).await?;
-    payout.hold = approvals::apply_limits(connection, &payout, now).await?;
+    payout.hold = approvals::apply_limits(connection, &payout, &usage, now).await?;
     *queued += u32::from(payout.hold.is_none());
     Ok(Some(payout))
 }

@@ -1,3 +1,5 @@
+mod intake;
+
 use synod_wallet_core::{
     bdk_wallet::{
         KeychainKind, Update,
