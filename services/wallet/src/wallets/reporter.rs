@@ -28,7 +28,7 @@ pub(super) struct Reporter {
     settled: Option<i64>,
     /// What the event log describes.
     seen: Option<Seen>,
-    /// What each webhook was sent about the transactions that were observed, as stored.
+    /// What each webhook was sent about the transactions that were last observed, as stored.
     pub(super) reported: HashMap<i64, HashMap<Txid, Reported>>,
 }
 

@@ -131,10 +131,15 @@ impl OpenWallet {
         explorer: Option<&Explorer>,
     ) -> Result<(), ApiError> {
         // Correctness: it is loaded again unless this function completes.
-        let Some(mut reported) = reporter.reported.remove(&webhook.id) else {
+        let Some(earlier) = reporter.reported.remove(&webhook.id) else {
             return Ok(());
         };
         let mut unknown = Vec::from_iter(observation.transactions.iter().map(|it| it.txid));
+        // Only what is still observed stays in memory.
+        let mut reported: HashMap<_, _> = unknown
+            .iter()
+            .filter_map(|txid| Some((*txid, *earlier.get(txid)?)))
+            .collect();
         unknown.retain(|txid| !reported.contains_key(txid));
         for txids in unknown.chunks(LOOKUP) {
             let stored = self.hot.webhooks().reported(webhook.id, txids).await;
