@@ -149,7 +149,9 @@ tests:
         eval_time: 9m
         exp_alerts:
           - exp_labels: { severity: warning, job: bad, instance: a }
-            exp_annotations: { summary: the wallets of a lack 4000000 sat for their payouts }
+            exp_annotations:
+              summary: the wallets of a lack 4000000 sat for their payouts
+              runbook: docs/troubleshooting.md#hotwalletshort
 
   - name: a payment waits for an operator
     interval: 1m

@@ -77,6 +77,13 @@ def test_every_alert_fires_when_it_should():
     assert set(tested) == {rule["alert"] for rule in rules()}
 
 
+def test_every_alert_links_to_its_own_entry_in_the_manual():
+    page = "docs/troubleshooting.md"
+    entries = re.findall(r"^### (\w+)\n\n[^#]", (ROOT / page).read_text(), re.M)
+    links = {rule["alert"]: rule["annotations"].get("runbook") for rule in rules()}
+    assert links == {name: f"{page}#{name.lower()}" for name in entries}
+
+
 def test_the_alerts_name_only_metrics_that_services_export(tmp_path):
     exported = set()
     for engine, *more in (["raft"], ["pos", "--nodes", "2", "--validators", "1"]):
