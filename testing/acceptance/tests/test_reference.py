@@ -89,3 +89,10 @@ def test_every_guarantee_names_tests_that_exist():
 def test_the_chinese_readme_has_the_commands_of_the_english_one():
     english, chinese = ({it.text for it in documented.typed(page)} for page in ["README.md", "README.zh.md"])
     assert chinese == english
+
+
+def test_the_chinese_readme_has_the_sections_of_the_english_one():
+    def blocks_by_section(page):
+        return [re.findall(r"```.*?```", section, re.S) for section in (ROOT / page).read_text().split("\n## ")]
+
+    assert blocks_by_section("README.zh.md") == blocks_by_section("README.md")
