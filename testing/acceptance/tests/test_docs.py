@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 import documented
-from network import SOMEBODY, Node
+from network import ROOT, SOMEBODY, Node
 from programs import has_option, help_of
 from reader import LASTING, UP, Reader
 
@@ -111,6 +111,12 @@ def test_a_pasted_block_does_not_hang_or_need_ports_that_are_taken(page):
             are_ports_taken = True
         elif command.text.startswith("synod down"):
             are_ports_taken = False
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_no_command_has_a_comment_for_zsh_to_pass_on(page):
+    lines = (ROOT / page).read_text().splitlines()
+    assert [it.line for it in documented.typed(page) if re.search(r"\s#\s", lines[it.line - 1])] == []
 
 
 @pytest.mark.parametrize("page", PAGES)
