@@ -4,6 +4,14 @@ use bdk_wallet::bitcoin::{Amount, FeeRate};
 pub use synod_payment_text::{AmountError, MAX_MONEY_SAT, SAT_PER_BTC, Ticker, format_btc};
 use synod_payment_text::{parse_decimal, parse_sat};
 
+/// Formats an amount for an error message: in the current [`Ticker`], or without one in satoshis.
+pub fn format_amount(sat: u64) -> String {
+    match Ticker::current() {
+        Some(_) => format_btc(sat),
+        None => format!("{sat} sat"),
+    }
+}
+
 /// Parses an amount: whole numbers and `sat` are satoshis, `btc` are bitcoin with up to 8 decimals. Units
 /// are read in any letter case, with or without a space before them.
 ///

@@ -249,6 +249,7 @@ impl From<BuildError> for Failure {
             BuildError::InsufficientFunds { .. }
             | BuildError::StakeBelowFee
             | BuildError::NothingToSpend
+            | BuildError::Immature { .. }
             | BuildError::Unconfirmed { .. } => Exit::InsufficientFunds,
             BuildError::UnknownTransaction(_)
             | BuildError::Replaced(..)

@@ -6,7 +6,11 @@ use bdk_wallet::{
     error::CreateTxError,
 };
 
-use crate::{amount::format_rate, psbt::MAX_PSBT_BYTES, text::counted};
+use crate::{
+    amount::{format_amount, format_rate},
+    psbt::MAX_PSBT_BYTES,
+    text::counted,
+};
 
 use super::{
     Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet,
@@ -22,7 +26,7 @@ pub const MAX_RECIPIENTS: usize = 1000;
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// The coins do not suffice.
-    #[error("not enough coins: {needed_sat} sat are needed, {available_sat} sat can be spent")]
+    #[error("not enough coins: {} are needed, {} can be spent", format_amount(*needed_sat), format_amount(*available_sat))]
     InsufficientFunds {
         /// What is needed with the fee, in satoshis.
         needed_sat: u64,
@@ -33,12 +37,31 @@ pub enum BuildError {
     #[error("there is nothing to spend")]
     NothingToSpend,
     /// The funds do not suffice while payments from others are unconfirmed.
-    #[error("{cause}; {incoming_sat} sat in incoming payments are still unconfirmed")]
+    #[error("{cause}; {} in incoming payments are still unconfirmed", format_amount(*incoming_sat))]
     Unconfirmed {
         /// The lack of funds.
         cause: Box<BuildError>,
         /// The unconfirmed amount, in satoshis.
         incoming_sat: u64,
+    },
+    /// The funds do not suffice while coinbase outputs are immature.
+    #[error(
+        "{cause}; {} are immature, of which {} can be spent after block {height}, in {}",
+        format_amount(*immature_sat),
+        format_amount(*next_sat),
+        counted(*blocks_left as usize, "block")
+    )]
+    Immature {
+        /// The lack of funds.
+        cause: Box<BuildError>,
+        /// The immature amount, in satoshis.
+        immature_sat: u64,
+        /// The part of it that matures first.
+        next_sat: u64,
+        /// The block with which that part matures.
+        height: u32,
+        /// The blocks until then.
+        blocks_left: u32,
     },
     /// Nodes would not relay the transaction.
     #[error(
@@ -126,7 +149,8 @@ pub enum BuildError {
     },
     /// The payment needs coins that are too recent for the recovery path.
     #[error(
-        "{locked_sat} sat are still timelocked: the recovery path spends only coins with {}; the next coin unlocks in {}",
+        "{} are still timelocked: the recovery path spends only coins with {}; the next coin unlocks in {}",
+        format_amount(*locked_sat),
         counted(usize::from(*confirmations), "confirmation"),
         counted(*blocks_left as usize, "block")
     )]
@@ -202,7 +226,7 @@ impl BuildError {
         match self {
             Self::InsufficientFunds { .. } | Self::StakeBelowFee => "insufficient-funds",
             Self::NothingToSpend => "nothing-to-spend",
-            Self::Unconfirmed { cause, .. } => cause.code(),
+            Self::Unconfirmed { cause, .. } | Self::Immature { cause, .. } => cause.code(),
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
             Self::Dust(_) => "dust",
             Self::Recipients => "recipients",
@@ -292,7 +316,10 @@ impl Wallet {
                 BuildError::InsufficientFunds { .. } | BuildError::NothingToSpend => locked,
                 error => error,
             }),
-            None if is_named || funding.unconfirmed => self.fund(payment, coins),
+            None if is_named => self.fund(payment, coins),
+            None if funding.unconfirmed => self
+                .fund(payment, coins)
+                .map_err(|error| self.with_immature(error)),
             None => self
                 .fund(payment, coins)
                 .map_err(|error| self.with_incoming(error)),

@@ -86,7 +86,32 @@ impl Wallet {
         Ok(rate * Weight::from_wu(weight))
     }
 
-    /// Adds to a lack of funds what others have paid to the wallet and is not confirmed yet.
+    /// Adds to a lack of funds what is immature, and when the first of it can be spent.
+    pub(super) fn with_immature(&self, error: BuildError) -> BuildError {
+        let coins = self.view().coins.values();
+        let immature: Vec<(u32, u64)> = coins
+            .filter(|coin| !self.is_mature(coin))
+            .filter_map(|coin| Some((coin.height?, coin.output.value.to_sat())))
+            .collect();
+        let is_lack = matches!(
+            error,
+            BuildError::InsufficientFunds { .. } | BuildError::NothingToSpend
+        );
+        let Some(&(oldest, _)) = immature.iter().min().filter(|_| is_lack) else {
+            return error;
+        };
+        let blocks_left = self.coinbase_maturity() - self.confirmations(Some(oldest));
+        let next = immature.iter().filter(|(height, _)| *height == oldest);
+        BuildError::Immature {
+            cause: Box::new(error),
+            immature_sat: immature.iter().map(|(_, sat)| sat).sum(),
+            next_sat: next.map(|(_, sat)| sat).sum(),
+            height: self.height().saturating_add(blocks_left),
+            blocks_left,
+        }
+    }
+
+    /// Adds to a lack of funds what is immature, and what others have paid to the wallet and is not confirmed yet.
     pub(super) fn with_incoming(&self, error: BuildError) -> BuildError {
         let coins = self.view().coins.values();
         let incoming = coins.filter(|coin| self.is_usable(coin, true) && !self.is_spendable(coin));
@@ -96,11 +121,11 @@ impl Wallet {
                 if incoming_sat > 0 =>
             {
                 BuildError::Unconfirmed {
-                    cause: Box::new(error),
+                    cause: Box::new(self.with_immature(error)),
                     incoming_sat,
                 }
             }
-            error => error,
+            error => self.with_immature(error),
         }
     }
 

@@ -7,6 +7,7 @@ use std::{
 
 use synod_service::page::Page;
 use synod_wallet_core::{
+    amount::format_amount,
     bitcoin::{OutPoint, Txid},
     wallet::{BuildError, CoinView, MAX_NAMED_COINS},
 };
@@ -52,9 +53,10 @@ impl fmt::Display for Holds {
             .iter()
             .map(|txid| format!("unsent payment {txid}"));
         let holders = Vec::from_iter(drafts.chain(unsent)).join(", ");
-        let held =
-            (self.held_sat > 0).then(|| format!("{} sat are held ({holders})", self.held_sat));
-        let frozen = (self.frozen_sat > 0).then(|| format!("{} sat are frozen", self.frozen_sat));
+        let held = (self.held_sat > 0)
+            .then(|| format!("{} are held ({holders})", format_amount(self.held_sat)));
+        let frozen =
+            (self.frozen_sat > 0).then(|| format!("{} are frozen", format_amount(self.frozen_sat)));
         f.write_str(&Vec::from_iter(held.into_iter().chain(frozen)).join("; "))
     }
 }

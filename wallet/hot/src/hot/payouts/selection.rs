@@ -181,7 +181,9 @@ fn reduction(wallet: &RecentWallet, payment: &Payment) -> Option<Reduction> {
 
 fn reduced_budget(error: &BuildError, sum: Amount) -> Option<Amount> {
     match error {
-        BuildError::Unconfirmed { cause, .. } => reduced_budget(cause, sum),
+        BuildError::Unconfirmed { cause, .. } | BuildError::Immature { cause, .. } => {
+            reduced_budget(cause, sum)
+        }
         BuildError::InsufficientFunds {
             needed_sat,
             available_sat,
