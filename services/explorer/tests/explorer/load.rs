@@ -197,5 +197,14 @@ async fn transactions_that_an_indexed_block_contains_are_not_fetched() {
     let is_shown = |_| async { explorer.json("/api/mempool").await["count"] == 1 };
     explorer.wait_until("the pending payment", is_shown).await;
     assert_eq!(node.requests("/v1/transactions/"), 1);
+
+    // Events can also arrive after a later view has replaced that of the block.
+    let child = pay(&[pending.outpoint(0)], &[(p2wpkh(3), 500)]);
+    for payment in payments.iter().chain([&child]) {
+        node.add_to_mempool(payment);
+    }
+    let is_shown = |_| async { explorer.json("/api/mempool").await["count"] == 2 };
+    explorer.wait_until("its child", is_shown).await;
+    assert_eq!(node.requests("/v1/transactions/"), 2);
     explorer.stop().await.expect("a clean stop");
 }

@@ -112,6 +112,9 @@ impl Follower {
                 self.skip_mined(&mut changes).await?;
             }
             known = found;
+        } else if !changes.added.is_empty() {
+            // Speed: the view knows only the blocks that led to it, and events can lag by several views.
+            changes.added = self.indexer.unconfirmed(changes.added).await?;
         }
         if let Some(update) = changes.fetch(&self.node, known).await? {
             self.apply(update).await?;
