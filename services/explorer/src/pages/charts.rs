@@ -150,8 +150,15 @@ fn of_blocks(block_ranges: &[BlockRange], t: &Texts) -> Vec<Html> {
         let points: Vec<(i64, f64)> = points.collect();
         chart::line(title, &points, t, text)
     };
+    // The oldest range may be shorter, so that its total would look like a drop in the load.
+    let width = |range: &BlockRange| range.bounds.1 - range.bounds.0;
+    let payments: Vec<(i64, f64)> = block_ranges
+        .iter()
+        .filter(|range| range.bounds.1 > 0 && Some(width(range)) == block_ranges.last().map(width))
+        .map(|range| (i64::from(range.time), range.payment_count as f64))
+        .collect();
     vec![
-        line(t.lists.payments, |it| Some(it.payment_count as f64), count),
+        chart::line(t.lists.payments, &payments, t, count),
         line(
             t.interval_title,
             |it| it.interval_s,

@@ -33,16 +33,14 @@ pub struct BlockRange {
 }
 
 impl Snapshot {
-    /// Computes up to 100 block ranges from a height on, the oldest first.
+    /// Computes up to 100 block ranges from a height on, the oldest first. All but the oldest have the same number of blocks.
     pub async fn block_ranges(&mut self, from: u32) -> Result<Vec<BlockRange>, ExploreError> {
         let from = from.min(self.tip.height);
-        let count = self.tip.height - from + 1;
-        let range_count = count.min(RANGES);
-        let begin = |index: u32| {
-            let offset = u64::from(count) * u64::from(index) / u64::from(range_count);
-            from + u32::try_from(offset).unwrap_or(count)
-        };
-        let ends: Vec<u32> = (1..=range_count).map(|index| begin(index) - 1).collect();
+        let width = (self.tip.height - from + 1).div_ceil(RANGES);
+        let ends: Vec<u32> = (from..=self.tip.height)
+            .rev()
+            .step_by(width as usize)
+            .collect();
         // Block 0 is years older than block 1, so intervals begin at block 1.
         let mut before = self.reader.block_at(from.saturating_sub(1).max(1)).await?;
         let (mut ranges, mut first) = (Vec::with_capacity(ends.len()), from);
