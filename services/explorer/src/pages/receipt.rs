@@ -60,15 +60,28 @@ pub(super) fn draw(
     explorer: &Explorer,
     t: &Texts,
 ) -> Html {
-    let (outputs, is_coinbase) = (spendable(view, explorer), view.transaction.is_coinbase());
+    let (mut outputs, is_coinbase) = (spendable(view, explorer), view.transaction.is_coinbase());
+    let fate = Fate::of(view, settlement, explorer);
+    let is_short = |vout: usize| {
+        settlement.outputs[vout].amount_sat < view.transaction.outputs()[vout].value.sat()
+    };
+    outputs.sort_by_key(|&(is_change, vout)| {
+        let is_unpaid = settlement.outputs[vout].status == SettlementStatus::Unpaid;
+        (
+            is_change,
+            !is_unpaid,
+            fate.is_double_spend() && !is_short(vout),
+        )
+    });
     let line = |&(is_change, vout): &(bool, usize)| {
         let output = &view.transaction.outputs()[vout];
         Line {
             who: holder(output, Some(is_coinbase), explorer, t),
             amount: html::amount(output.value.sat()),
             is_change,
-            is_short: !is_change && settlement.outputs[vout].amount_sat < output.value.sat(),
-            outcome: (is_gone(view) && !is_change).then(|| outcome(&settlement.outputs[vout], t)),
+            is_short: !is_change && is_short(vout),
+            outcome: (is_gone(view) && !is_change)
+                .then(|| outcome(&settlement.outputs[vout], fate, t)),
         }
     };
     Html::of(&Receipt {
@@ -85,9 +98,42 @@ pub(super) fn draw(
     })
 }
 
+/// What became of the outputs that are not known to be change.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Fate {
+    has_unpaid: bool,
+    has_reduced: bool,
+    has_repeated: bool,
+}
+
+impl Fate {
+    pub(super) fn of(view: &TxView, settlement: &Settlement, explorer: &Explorer) -> Self {
+        let mut fate = Self::default();
+        for (_, vout) in spendable(view, explorer)
+            .into_iter()
+            .filter(|(is_change, _)| !is_change)
+        {
+            let output = &settlement.outputs[vout];
+            fate.has_unpaid |= output.status == SettlementStatus::Unpaid;
+            fate.has_reduced |= output.status == SettlementStatus::Reduced;
+            fate.has_repeated |= output.amount_sat == view.transaction.outputs()[vout].value.sat();
+        }
+        fate
+    }
+
+    /// Returns whether the replacement does more than a fee bump, which reduces the change and repeats the other outputs.
+    fn is_double_spend(self) -> bool {
+        self.has_unpaid || (self.has_reduced && !self.has_repeated)
+    }
+}
+
 /// The badge of an output of a transaction that is gone. It links to the transaction that pays.
-pub(super) fn outcome(output: &OutputSettlement, t: &Texts) -> Html {
+pub(super) fn outcome(output: &OutputSettlement, fate: Fate, t: &Texts) -> Html {
     let badge = match output.status {
+        // Security: this may be the payer's change, and a payee who sees green hands over the goods.
+        SettlementStatus::Paid if fate.is_double_spend() => {
+            html::badge("quiet", t.lists.in_replacement)
+        }
         SettlementStatus::Paid => html::badge("ok", t.lists.paid_instead),
         SettlementStatus::Pending => html::badge("pending", t.lists.pending_instead),
         SettlementStatus::Reduced => html::badge(
@@ -114,18 +160,9 @@ pub(super) fn overall(
     if !settlement.is_replaced {
         return html::badge("stale", t.not_paid);
     }
-    let (mut has_unpaid, mut has_reduced, mut has_repeated) = (false, false, false);
-    for (_, vout) in spendable(view, explorer)
-        .into_iter()
-        .filter(|(is_change, _)| !is_change)
-    {
-        let output = &settlement.outputs[vout];
-        has_unpaid |= output.status == SettlementStatus::Unpaid;
-        has_reduced |= output.status == SettlementStatus::Reduced;
-        has_repeated |= output.amount_sat == view.transaction.outputs()[vout].value.sat();
-    }
-    match (has_unpaid, has_repeated) {
-        (false, false) if has_reduced => html::badge("pending", t.lists.replaced_with_less),
+    let fate = Fate::of(view, settlement, explorer);
+    match (fate.has_unpaid, fate.has_repeated) {
+        (false, false) if fate.has_reduced => html::badge("pending", t.lists.replaced_with_less),
         (false, _) => html::badge("quiet", t.replaced),
         (true, true) => html::badge("pending", t.lists.partly_replaced),
         (true, false) => html::badge("stale", t.lists.double_spent),

@@ -189,10 +189,11 @@ fn ends(
         format!("/tx/{txid}?inputs={inputs}&outputs={row}#outputs")
     });
     let mut outputs = OutputItem::list(view, spends, outputs_part.first, explorer, t);
+    let fate = receipt::Fate::of(view, settlement, explorer);
     for item in outputs.iter_mut().filter(|_| receipt::is_gone(view)) {
         if !synod_script::is_unspendable(transaction.outputs()[item.index].script_pubkey.as_bytes())
         {
-            item.state = receipt::outcome(&settlement.outputs[item.index], t);
+            item.state = receipt::outcome(&settlement.outputs[item.index], fate, t);
         }
     }
     Ends {
