@@ -169,6 +169,9 @@ pub struct UpArgs {
     /// Those wallets with their first coins.
     #[arg(skip)]
     pub wallet: Vec<(String, AmountSat)>,
+    /// Show the wallets of --wallet by name in the explorer, which reveals their addresses and payments to every visitor; holds for this start only.
+    #[arg(long)]
+    pub name_wallets: bool,
     /// Fixes the keys of a new network, and under pow its first blocks.
     #[arg(long)]
     pub seed: Option<String>,

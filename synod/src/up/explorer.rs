@@ -1,18 +1,19 @@
 //! The explorer of a network, with its faucet.
 
-use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
 use synod_api::endpoints::{CompatEndpoints, TokenEndpoint};
-use synod_api::{AmountSat, MinerClient, Payout, ValidatorClient, WalletClient};
+use synod_api::{AmountSat, KeyHashHex, MinerClient, Payout, ValidatorClient, WalletClient};
 use synod_explorer::{
     Console, ExplorerConfig, Listeners, Names, Operator, Producer, ProducerClient, Retarget,
     WalletFaucet,
 };
 use synod_service::DataDir;
 use synod_service::upstreams::Nodes;
+use synod_wallet_service::Wallets;
 
+use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
 use super::network::Network;
@@ -26,20 +27,17 @@ const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 pub(super) struct ExplorerContext<'a> {
     pub(super) data: &'a DataDir,
     pub(super) network: &'a Network,
-    /// The file of `--labels`.
-    pub(super) labels: Option<&'a Path>,
+    pub(super) names: &'a Arc<Names>,
     /// The nodes whose tips are shown.
     pub(super) nodes: &'a [TokenEndpoint],
     /// The wallet service that the faucet pays from.
     pub(super) wallet: &'a TokenEndpoint,
-    /// Where block rewards go.
-    pub(super) payout: &'a Payout,
 }
 
 /// Starts the explorer, which follows the node that `followed` names. Returns the handle for registering a Lightning node.
 ///
 /// # Errors
-/// A URL, the token or the file of labels cannot be used.
+/// A URL or the token cannot be used.
 pub(super) fn start(
     context: &ExplorerContext<'_>,
     followed: Nodes,
@@ -50,10 +48,9 @@ pub(super) fn start(
     let &ExplorerContext {
         data,
         network,
-        labels,
+        names,
         nodes,
         wallet,
-        payout,
     } = context;
     let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
@@ -73,7 +70,7 @@ pub(super) fn start(
         .access
         .allowed_origins
         .clone_from(&network.allowed_origins);
-    config.names = Arc::new(names(network, labels, payout)?);
+    config.names = Arc::clone(names);
     config.console = Some(Arc::new(console));
     let (stop, lightning) = (group.stop.clone(), Arc::clone(&config.lightning));
     group.spawn(async move { Ok(synod_explorer::run(config, listeners, stop).await?) });
@@ -91,9 +88,30 @@ pub(super) fn stop_main_listener_with(network: &Network, group: &mut Group) {
     });
 }
 
-/// Reads the label file, and adds the names that the commands use for member nodes, validators and miners.
-fn names(network: &Network, labels: Option<&Path>, payout: &Payout) -> Result<Names> {
-    let mut names = labels.map(Names::read).transpose()?.unwrap_or_default();
+/// Reads the label file, and adds the names that the commands use for member nodes, validators, miners and wallets.
+pub(super) async fn names(
+    args: &UpArgs,
+    network: &Network,
+    payout: &Payout,
+    wallets: &Wallets,
+) -> Result<Names> {
+    let mut names = args
+        .labels
+        .as_deref()
+        .map(Names::read)
+        .transpose()?
+        .unwrap_or_default();
+    if args.name_wallets {
+        for (name, _) in &args.wallet {
+            let wallet = wallets.find(name).await?;
+            let descriptors = wallet.hot().descriptors();
+            names.add_user_wallet(name, &[descriptors.external(), descriptors.internal()])?;
+            if network.spec.consensus.engine.settings().stake().is_some() {
+                let owner = KeyHashHex::from_bytes(descriptors.stake_owner()?.hash());
+                names.add_stake_owner(&owner.to_string(), name);
+            }
+        }
+    }
     if network.spec.consensus.engine.kind().has_members {
         for index in 0..network.nodes {
             let key = members::public_key(&network.faucet_seed, index)?;

@@ -96,6 +96,7 @@ impl Services {
             node_group,
         ] = &mut groups;
         let starting = async {
+            let names = Arc::new(explorer::names(args, network, &payout, &wallets).await?);
             let nodes = nodes::start(data, network, opened, listeners.nodes, &payout, node_group);
             let nodes = nodes.await.context("nodes")?;
             tracing::debug!("opened the nodes");
@@ -103,10 +104,9 @@ impl Services {
             let context = ExplorerContext {
                 data,
                 network,
-                labels: args.labels.as_deref(),
+                names: &names,
                 nodes: &nodes.endpoints,
                 wallet: &wallet,
-                payout: &payout,
             };
             let ports = synod_explorer::Listeners {
                 main: listeners.explorer,

@@ -36,6 +36,7 @@ pub struct Names {
     wallets: ArcSwap<Vec<Arc<NamedWallet>>>,
     /// The names of those wallets, by the hash of the key that owns their stake.
     stake_owners: ArcSwap<HashMap<String, String>>,
+    has_user_wallets: bool,
 }
 
 impl Names {
@@ -92,32 +93,54 @@ impl Names {
             .or_else(|| self.stake_owners.load().get(what).cloned())
     }
 
-    /// Replaces the wallet names of stake owners.
-    pub fn set_stake_owners(&self, owners: HashMap<String, String>) {
-        self.stake_owners.store(Arc::new(owners));
+    /// Gives the hash of the key that owns a wallet's stake the name of that wallet.
+    pub fn add_stake_owner(&self, owner: &str, wallet: &str) {
+        self.stake_owners.rcu(|owners| {
+            let mut owners = HashMap::clone(owners);
+            owners.insert(owner.to_owned(), wallet.to_owned());
+            owners
+        });
     }
 
     /// Finds the hash of the key that owns a named wallet's stake.
     pub fn stake_owner(&self, wallet: &str) -> Option<String> {
+        let wallet = self.wallet(wallet)?;
         let owners = self.stake_owners.load();
-        let (owner, _) = owners
-            .iter()
-            .find(|(_, name)| name.eq_ignore_ascii_case(wallet))?;
+        let (owner, _) = owners.iter().find(|(_, name)| **name == wallet.name)?;
         Some(owner.clone())
     }
 
-    /// Replaces the named wallets. An address without a label of its own has the name of its wallet.
-    pub fn set_wallets(&self, wallets: Vec<NamedWallet>) {
-        self.wallets
-            .store(Arc::new(wallets.into_iter().map(Arc::new).collect()));
+    /// Names a wallet. An address without a label of its own has the name of its wallet.
+    pub fn add_wallet(&self, wallet: NamedWallet) {
+        let wallet = Arc::new(wallet);
+        self.wallets.rcu(|wallets| {
+            let others = wallets.iter().filter(|it| it.name != wallet.name);
+            others.chain([&wallet]).cloned().collect::<Vec<_>>()
+        });
     }
 
-    /// Finds a wallet by its name, ignoring case.
+    /// Names a wallet that is not one of the demo's.
+    ///
+    /// # Errors
+    /// A descriptor is invalid.
+    pub fn add_user_wallet(&mut self, name: &str, descriptors: &[String]) -> anyhow::Result<()> {
+        self.add_wallet(NamedWallet::derive(name, descriptors).map_err(anyhow::Error::msg)?);
+        self.has_user_wallets = true;
+        Ok(())
+    }
+
+    /// Returns whether other wallets than the demo's have names.
+    pub fn has_user_wallets(&self) -> bool {
+        self.has_user_wallets
+    }
+
+    /// Finds a wallet by its name, ignoring case unless that is ambiguous.
     pub fn wallet(&self, name: &str) -> Option<Arc<NamedWallet>> {
         let wallets = self.wallets.load();
         wallets
             .iter()
-            .find(|wallet| wallet.name.eq_ignore_ascii_case(name))
+            .filter(|wallet| wallet.name.eq_ignore_ascii_case(name))
+            .min_by_key(|wallet| wallet.name != name)
             .cloned()
     }
 

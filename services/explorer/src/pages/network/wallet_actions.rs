@@ -9,7 +9,7 @@ use synod_api::{AmountSat, HashHex, WalletClient};
 use synod_service::ApiError;
 
 use super::actions::invalid;
-use super::wallets::ACCOUNTS;
+use super::wallets::{ACCOUNTS, shown_accounts};
 use crate::console::Console;
 use crate::http::native::faucet::request_coins;
 use crate::http::state::Explorer;
@@ -43,7 +43,7 @@ pub(super) async fn alice_pays_bob(
     console: &Console,
 ) -> Result<HashHex, ApiError> {
     let wallets = &console.wallets;
-    let [(alice, name), (bob, _), ..] = ACCOUNTS;
+    let [(alice, name), (bob, _), ..] = shown_accounts(explorer);
     if explorer.names.wallet(name).is_none() {
         create(
             explorer,

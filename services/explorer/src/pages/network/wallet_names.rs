@@ -7,7 +7,7 @@ use synod_explorer_index::explore::NamedWallet;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use super::wallets::ACCOUNTS;
+use super::wallets::shown_accounts;
 use crate::http::state::Explorer;
 
 const RETRY_DELAY: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ pub(crate) async fn restore_wallet_names(explorer: Explorer) {
 /// Names the demo wallets, if all of them exist.
 pub(super) async fn load(explorer: &Explorer, client: &WalletClient) -> anyhow::Result<()> {
     let mut wallets = Vec::new();
-    for (wallet, name) in ACCOUNTS {
+    for (wallet, name) in shown_accounts(explorer) {
         let body = match client.wallet(wallet).await {
             Err(error) if error.status() == Some(404) => return Ok(()),
             response => response?,
@@ -41,7 +41,9 @@ pub(super) async fn load(explorer: &Explorer, client: &WalletClient) -> anyhow::
         let derived = spawn_blocking(move || NamedWallet::derive(name, &descriptors)).await?;
         wallets.push(derived.map_err(anyhow::Error::msg)?);
     }
-    explorer.names.set_wallets(wallets);
+    for wallet in wallets {
+        explorer.names.add_wallet(wallet);
+    }
     name_stake_owners(explorer, client).await;
     Ok(())
 }
@@ -55,18 +57,14 @@ async fn name_stake_owners(explorer: &Explorer, client: &WalletClient) {
     {
         return;
     }
-    let mut owners = Vec::new();
-    for (wallet, name) in ACCOUNTS {
+    for (wallet, name) in shown_accounts(explorer) {
         match client.stake_report(wallet).await {
-            Ok(report) => owners.extend(
-                report
-                    .owner
-                    .map(|owner| (owner.to_string(), name.to_owned())),
-            ),
+            Ok(report) => {
+                if let Some(owner) = report.owner {
+                    explorer.names.add_stake_owner(&owner.to_string(), name);
+                }
+            }
             Err(error) => tracing::debug!(%error, wallet, "cannot read the stake of a demo wallet"),
         }
     }
-    explorer
-        .names
-        .set_stake_owners(owners.into_iter().collect());
 }

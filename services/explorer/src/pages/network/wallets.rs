@@ -33,6 +33,14 @@ const SETTLED: u32 = 6;
 /// How long the page waits for the wallet service.
 const WALLET_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Returns [`ACCOUNTS`] as they are shown. Beside a user's `alice`, the demo's Alice is `demo-alice`.
+pub(super) fn shown_accounts(explorer: &Explorer) -> [(&'static str, &'static str); 3] {
+    match explorer.names.has_user_wallets() {
+        true => ACCOUNTS.map(|(wallet, _)| (wallet, wallet)),
+        false => ACCOUNTS,
+    }
+}
+
 #[derive(Default)]
 pub(super) struct DemoWallets {
     /// Empty until they are created.
@@ -150,7 +158,8 @@ impl Report {
 
 impl DemoWallets {
     pub(super) async fn read(explorer: &Explorer, console: &Console, page: &Page) -> Self {
-        let reads = ACCOUNTS.map(|account| Report::read(&console.wallets, account, page));
+        let reads =
+            shown_accounts(explorer).map(|account| Report::read(&console.wallets, account, page));
         let reads = async {
             let reports = try_join_all(reads).await?;
             Ok((reports, validators(explorer, page).await))
