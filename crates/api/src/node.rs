@@ -12,6 +12,7 @@ pub mod event;
 pub mod evidence;
 pub mod finality;
 pub mod frames;
+mod issuance;
 pub mod members;
 pub mod mempool;
 pub mod mempool_lookup;
@@ -44,6 +45,7 @@ pub use evidence::{
     SubmittedEvidence,
 };
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
+pub use issuance::{Allocation, FirstBalance, Issuance};
 pub use members::{
     ApprovedChange, CertificateBody, ChangeMembers, DecidedChange, MemberBody, MemberHistory,
     MemberRole, MemberSignature, MemberStatus, MemberVote, MemberVotes, ProposedChange,

@@ -105,12 +105,11 @@ async fn write_partition(
     (first, last): (u32, u32),
 ) -> anyhow::Result<()> {
     let mut tables = Tables::create(out, first)?;
-    let pool = snapshot.reader.pool_start().await?;
     for from in (first..=last).step_by(STRIDE as usize) {
         let heights: Vec<u32> = (from..=last.min(from + STRIDE - 1)).collect();
         for record in snapshot.reader.blocks_at(&heights).await? {
             let views = snapshot.block_txs(&record, 0, u32::MAX).await?;
-            tables.add(&record, &views, pool)?;
+            tables.add(&record, &views)?;
             for (position, view) in views.iter().enumerate() {
                 let Some(Payload::Batch { changes, .. }) = payload_of(&view.transaction) else {
                     continue;

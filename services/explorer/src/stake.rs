@@ -60,6 +60,9 @@ pub(crate) struct ValidatorReport {
     /// Its own share, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) accrued_sat: Option<u64>,
+    /// The first block that can pay some of that share.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accrued_due_height: Option<u32>,
     /// What its owner and delegators lost to slashing.
     pub(crate) slashed_sat: u64,
     /// The empty slots of the whole chain whose validator is unknown, and which therefore count for none.
@@ -173,6 +176,9 @@ impl History {
             name: explorer.names.of(&delegate.to_string()).or(registered_name),
             current,
             history,
+            accrued_due_height: pool
+                .as_ref()
+                .and_then(|pool| Some(pool.accounts.first()?.due_height)),
             accrued_sat: pool.map(|pool| pool.accrued_sat.to_sat()),
             slashed_sat: reader.slashed_sat(staker).await?,
             unattributed_slots: reader.unattributed_slots().await?,

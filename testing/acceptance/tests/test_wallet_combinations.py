@@ -285,6 +285,7 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
     with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
         database.executescript(
             "DROP VIEW ended_attempts; DROP INDEX unclosed_payments; DROP TABLE expected_deposits;"
+            "ALTER TABLE networks DROP COLUMN allocation;"
             "ALTER TABLE payments DROP COLUMN is_closed; ALTER TABLE unexplained_spends DROP COLUMN swept_to;"
             "DROP TRIGGER charge_added; DROP TRIGGER charge_changing; DROP TRIGGER charge_changed;"
             "DROP TABLE token_usage; DROP VIEW token_charges; DROP INDEX held_payouts;"

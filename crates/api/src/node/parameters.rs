@@ -33,6 +33,9 @@ pub struct ChainParameters {
     /// The hardest target of a development network, whose miners keep the block time by waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardest_bits: Option<crate::hex::BitsHex>,
+    /// The first balances, allocation and emission; absent from nodes up to 0.6.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuance: Option<super::Issuance>,
 }
 
 /// A difficulty adjustment schedule.

@@ -17,8 +17,8 @@ pub struct WalletStakeReport {
     pub rewards_sat: AmountSat,
     /// The first block that can withdraw the oldest of them.
     pub rewards_free_height: Option<u32>,
-    /// The rewards that have accrued, and are not yet in `earned_sat`; absent where each block pays its own, or if the node
-    /// is unreachable.
+    /// The rewards that have accrued to its delegations and to its own validators, and are not yet in `earned_sat`; absent where
+    /// each block pays its own, or if the node is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accrued_sat: Option<AmountSat>,
     /// The first block that can pay some of them.
@@ -88,7 +88,7 @@ pub struct WalletStake {
     pub free_sat: AmountSat,
     /// The sum that was lost to slashing.
     pub slashed_sat: AmountSat,
-    /// The block rewards that were paid to this wallet, as a validator or as a delegator.
+    /// The block rewards that were paid to this wallet, as a validator or as a delegator. First balances do not count.
     pub earned_sat: AmountSat,
     /// The unspent stake outputs, oldest first.
     pub stake: Vec<WalletStakeOutput>,

@@ -8,7 +8,7 @@ use parquet::file::reader::SerializedFileReader;
 use parquet::record::RowAccessor;
 use synod_api::records::RecordWrite;
 use synod_explorer_index::explore::TxView;
-use synod_explorer_index::reward::{PoolStart, Reward};
+use synod_explorer_index::reward::Reward;
 use synod_explorer_index::store::BlockRecord;
 use synod_primitives::TxOut;
 use synod_records::Change;
@@ -128,15 +128,8 @@ impl Tables {
     }
 
     /// Adds a block with its transactions.
-    pub(super) fn add(
-        &mut self,
-        record: &BlockRecord,
-        views: &[TxView],
-        pool: PoolStart,
-    ) -> anyhow::Result<()> {
-        let reward = views
-            .first()
-            .map(|view| pool.reward(record.height, &view.transaction));
+    pub(super) fn add(&mut self, record: &BlockRecord, views: &[TxView]) -> anyhow::Result<()> {
+        let reward = views.first().and_then(TxView::reward);
         self.blocks.row([
             record.height.into(),
             record.hash.to_string().into(),

@@ -46,6 +46,7 @@ pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
         .routes(routes!(stake::validators))
         .routes(routes!(rewards::show))
         .routes(routes!(reward_outputs::list))
+        .merge(stake_history::wallet_routes())
 }
 
 /// The event stream.

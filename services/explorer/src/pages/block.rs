@@ -7,7 +7,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::reward::PoolStart;
+use synod_explorer_index::reward::Origin;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
@@ -21,6 +21,7 @@ use super::html::{self, Html};
 use super::inputs_outputs::owner;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, Tile, TxRow, depth, fact, legend, mono, rich};
+use super::summary::origin_label;
 use super::texts::Texts;
 use super::{proposers, seal};
 use crate::http::state::Explorer;
@@ -128,7 +129,6 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         return Ok(not_found_page(explorer, visit, t.not_found, t.search_none));
     };
     let coinbase = snapshot.block_txs(&record, 0, 1).await?;
-    let pool = snapshot.reader.pool_start().await?;
     let title = format!("{} {}", t.block, record.height);
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
@@ -137,7 +137,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         height: text::grouped(u64::from(record.height)),
         hash: record.hash.to_string(),
         standing: standing(explorer, &mut snapshot, &record, t).await?,
-        facts: facts(&record, &coinbase, pool, &explorer.names, now, t),
+        facts: facts(&record, &coinbase, &explorer.names, now, t),
         more: header_facts(explorer, &record, t),
         seal: seal::facts(explorer, coinbase.first(), t).await,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
@@ -217,7 +217,6 @@ async fn map(
 fn facts(
     record: &BlockRecord,
     coinbase: &[synod_explorer_index::explore::TxView],
-    pool: PoolStart,
     names: &Names,
     now: i64,
     t: &Texts,
@@ -233,7 +232,11 @@ fn facts(
         rich(t.outputs_total, html::amount(record.output_sat)),
     ];
     if let Some(view) = coinbase.first() {
-        let reward = pool.reward(record.height, &view.transaction);
+        let reward = view.layout.reward(&view.transaction);
+        for origin in [Origin::FirstBalance, Origin::PoolPayment] {
+            let sat = reward.paid_sat(origin);
+            facts.extend((sat > 0).then(|| rich(origin_label(origin, t), html::amount(sat))));
+        }
         facts.push(rich(t.reward, html::amount(reward.sat())));
         facts.extend(
             reward
@@ -294,8 +297,9 @@ async fn show_list(explorer: &Explorer, visit: &Visit, filter: &BlockFilter) -> 
     let coinbases = snapshot
         .coinbases_up_to(from, proposers::MAX_SQUARES)
         .await?;
+    let rules = snapshot.reader.coinbase_rules().await?;
     let roster = proposers::fetch_roster(explorer).await.unwrap_or_default();
-    let by_height = proposers::identify(explorer, &coinbases, &roster);
+    let by_height = proposers::identify(explorer, &coinbases, rules, &roster);
     let tile = |record: &BlockRecord| Tile {
         proposer: by_height.get(&record.height).cloned(),
         ..Tile::of(explorer, record, t)

@@ -37,6 +37,7 @@ impl ConsensusCard {
     ) -> Result<Self, ExploreError> {
         let (t, names) = (page.t, &explorer.names);
         let mut votes = Html::default();
+        let rules = snapshot.reader.coinbase_rules().await?;
         let (href, title, step) = if page.has_validators {
             let seals = snapshot.seals(MAX_SQUARES).await?;
             let step = timeout(NODE_TIMEOUT, stake::step(explorer, &seals, t)).await;
@@ -64,7 +65,7 @@ impl ConsensusCard {
                 .reader
                 .blocks_down_from(snapshot.tip.height, MAX_BARS)
                 .await?;
-            let proposers = proposers::miners(&blocks, &coinbases, names, t);
+            let proposers = proposers::miners(&blocks, &coinbases, rules, names, t);
             let mut facts = mining(explorer, recent, page);
             facts.extend(
                 blocks
@@ -77,7 +78,7 @@ impl ConsensusCard {
         if proposers.by_height.is_empty() {
             // The index knows the proposers even if the node does not respond.
             let coinbases = snapshot.coinbases(MAX_SQUARES).await?;
-            proposers.by_height = proposers::identify(explorer, &coinbases, &Roster::new());
+            proposers.by_height = proposers::identify(explorer, &coinbases, rules, &Roster::new());
         }
         Ok(Self {
             href,

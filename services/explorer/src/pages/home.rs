@@ -16,6 +16,7 @@ use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::parts::{Tile, TxRow, fill, legend, level};
 use super::reorgs::ReorgRow;
+use super::stake::compact;
 use super::summary::Progress;
 use super::texts::Texts;
 use crate::http::state::Explorer;
@@ -83,6 +84,8 @@ fn range(block: &ProjectedBlock) -> String {
 struct Home {
     page: Page,
     summary: Summary,
+    /// The issued coins: the whole ones, and the exact amount.
+    supply: Option<(Html, Html)>,
     consensus: ConsensusCard,
     projected: Vec<ProjectedTile>,
     /// The blocks before the finality line, how many more there are, and those behind it.
@@ -164,6 +167,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let consensus = ConsensusCard::of(explorer, &mut snapshot, &page, &recent).await?;
     let latest = snapshot.latest_txs(LATEST).await?;
     let records = snapshot.reader.reorgs(None, REORGS).await?;
+    let issuance = snapshot.reader.issuance().await?;
     let pool = snapshot.pool.clone();
     let projected = ProjectedTile::list(explorer, pool.projection(), t);
     let recent_from = tip.height.saturating_sub(100);
@@ -187,6 +191,12 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let page = Home {
         page,
         consensus,
+        supply: issuance.map(|it| it.supply_sat(tip.height)).map(|sat| {
+            (
+                compact(sat - sat % 100_000_000),
+                html::amount(sat.cast_signed()),
+            )
+        }),
         summary: Summary::of(explorer, &blocks, &recent, &pool, t).await,
         projected: projected.into_iter().take(PROJECTED).rev().collect(),
         tiles,

@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_explorer_index::names::Names;
+use synod_explorer_index::reward::{CoinbaseLayout, CoinbaseRules};
 use synod_primitives::Transaction;
 use synod_seal::{Mode, Seal, find_seal};
 use tokio::time::timeout;
@@ -158,23 +159,23 @@ pub(super) fn signer_id(seal: &Seal) -> String {
     }
 }
 
-/// As on `/miners`, a miner is identified by the largest output of its coinbase.
-fn miner_id(coinbase: &Transaction) -> Option<String> {
-    let largest = coinbase
-        .outputs()
-        .iter()
-        .min_by_key(|output| Reverse(output.value))?;
-    address_of(largest.script_pubkey.as_bytes())
+/// As on `/miners`, a miner is identified by the largest output of its reward.
+fn miner_id(coinbase: &Transaction, layout: &CoinbaseLayout) -> Option<String> {
+    address_of(layout.reward(coinbase).payee()?.script_pubkey.as_bytes())
 }
 
 /// Returns the id of a block's proposer or miner. Bootstrap blocks have none.
-pub(super) fn proposer_id(explorer: &Explorer, coinbase: &Transaction) -> Option<String> {
+pub(super) fn proposer_id(
+    explorer: &Explorer,
+    coinbase: &Transaction,
+    layout: &CoinbaseLayout,
+) -> Option<String> {
     if explorer
         .follower
         .network()
         .is_none_or(|network| !network.is_sealed)
     {
-        return miner_id(coinbase);
+        return miner_id(coinbase, layout);
     }
     let seal = find_seal(coinbase).ok()?;
     (seal.mode != Mode::Bootstrap).then(|| signer_id(&seal))
@@ -189,11 +190,15 @@ pub(super) fn proposer_name(id: &str, roster: &Roster, names: &Names) -> Option<
 pub(super) fn identify(
     explorer: &Explorer,
     coinbases: &[(u32, Transaction)],
+    rules: CoinbaseRules,
     roster: &Roster,
 ) -> BTreeMap<u32, Proposer> {
-    let ids = coinbases
-        .iter()
-        .filter_map(|(height, coinbase)| Some((*height, proposer_id(explorer, coinbase)?)));
+    let ids = coinbases.iter().filter_map(|(height, coinbase)| {
+        Some((
+            *height,
+            proposer_id(explorer, coinbase, &rules.at(*height))?,
+        ))
+    });
     Palette::new(roster, &explorer.names, ids).by_height()
 }
 

@@ -86,10 +86,16 @@ pub(super) fn draw(
     };
     Html::of(&Receipt {
         t,
-        operations: summary::operations(view, explorer, t),
-        sender: match is_coinbase {
-            true => Some(html::text(t.reward)),
-            false => summary::sender(view, &explorer.names, t),
+        operations: match view.reward() {
+            // The lines do not show the reward if it accrues, or if other coins are paid with it.
+            Some(reward) if reward.sat() > 0 && reward.sat() != view.output_sat() => {
+                vec![summary::describe_coinbase(&reward, &explorer.names, t)]
+            }
+            _ => summary::operations(view, explorer, t),
+        },
+        sender: match summary::coinbase_label(view, t) {
+            Some(label) => Some(html::text(label)),
+            None => summary::sender(view, &explorer.names, t),
         },
         lines: outputs.iter().take(MAX_LINES).map(line).collect(),
         omitted: outputs.len().saturating_sub(MAX_LINES),

@@ -121,7 +121,7 @@ struct CompactAmount<'a> {
 }
 
 /// Satoshis as coins, without trailing zeros, for narrow layouts.
-fn compact(sat: u64) -> Html {
+pub(super) fn compact(sat: u64) -> Html {
     Html::of(&CompactAmount {
         sats: text::grouped(sat),
         coins: &trimmed_coins(sat),

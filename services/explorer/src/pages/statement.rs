@@ -218,6 +218,9 @@ impl StatementView<'_> {
         let t = self.page.t;
         match (entry.operation, entry.kind) {
             (Some(operation), _) => operation_label(operation, t),
+            (None, _) if entry.has_first_balance => t.lists.first_balance,
+            // With stake, it may be a payment of what many blocks have earned.
+            (None, "reward") if self.page.has_validators && !self.is_validator => t.staking.rewards,
             (None, "reward") => t.reward,
             (None, "sent") => t.lists.sent,
             (None, _) => t.lists.received,

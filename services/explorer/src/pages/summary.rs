@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use synod_explorer_index::explore::{NamedWallet, TxStatus, TxView};
 use synod_explorer_index::names::Names;
+use synod_explorer_index::reward::{Origin, Reward};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use synod_primitives::TxOut;
@@ -136,8 +137,10 @@ impl<'v> Effects<'v> {
 
     /// Says who is paid how much; `None` if the operations say everything.
     fn transfer(&self, view: &TxView, names: &Names, t: &Texts) -> Option<Html> {
+        if let Some(reward) = view.reward() {
+            return Some(describe_coinbase(&reward, names, t));
+        }
         Some(match (&*self.change, &*self.paid) {
-            (_, paid) if view.transaction.is_coinbase() => amount_to(t.pays_new, paid, names, t),
             (_, []) if !self.operations.is_empty() => return None,
             ([], []) => html::text(t.pays_only_data),
             (change, []) => amount_to(t.pays_itself, change, names, t),
@@ -156,15 +159,8 @@ impl<'v> Effects<'v> {
     }
 
     fn describe(&self, view: &TxView, names: &Names, t: &Texts) -> Html {
-        let payment = self
-            .operations
-            .iter()
-            .cloned()
-            .chain(self.transfer(view, names, t))
-            .reduce(|first, second| {
-                html::sentence(t.clauses, &[("first", first), ("second", second)])
-            })
-            .unwrap_or_default();
+        let clauses = self.operations.iter().cloned();
+        let payment = join(clauses.chain(self.transfer(view, names, t)), t).unwrap_or_default();
         match &self.payer {
             Some(wallet) => {
                 let wallet = super::wallet::link(&wallet.name);
@@ -173,6 +169,46 @@ impl<'v> Effects<'v> {
             None => payment,
         }
     }
+}
+
+fn join(clauses: impl Iterator<Item = Html>, t: &Texts) -> Option<Html> {
+    clauses
+        .reduce(|first, second| html::sentence(t.clauses, &[("first", first), ("second", second)]))
+}
+
+/// Says what a coinbase pays of each origin, and what it leaves in the reward pool.
+pub(super) fn describe_coinbase(reward: &Reward<'_>, names: &Names, t: &Texts) -> Html {
+    let patterns = [
+        (Origin::FirstBalance, t.lists.pays_first),
+        (Origin::PoolPayment, t.lists.pays_accrued),
+        (Origin::BlockReward, t.pays_new),
+    ];
+    let paid = patterns.into_iter().filter_map(|(origin, pattern)| {
+        let mut outputs = reward.paid(origin);
+        outputs.retain(|output| output.value.sat() > 0);
+        (!outputs.is_empty()).then(|| amount_to(pattern, &outputs, names, t))
+    });
+    let credited_sat = reward.sat() - reward.paid_sat(Origin::BlockReward);
+    let credited = (credited_sat > 0)
+        .then(|| html::sentence(t.lists.accrues, &[("amount", html::amount(credited_sat))]));
+    join(paid.chain(credited), t).unwrap_or_else(|| html::text(t.lists.no_reward))
+}
+
+pub(super) fn origin_label(origin: Origin, t: &Texts) -> &'static str {
+    match origin {
+        Origin::FirstBalance => t.lists.first_balance,
+        Origin::BlockReward => t.reward,
+        Origin::PoolPayment => t.lists.pool_payment,
+    }
+}
+
+/// Names what a coinbase pays beside its block reward, or else that reward; `None` for other transactions.
+pub(super) fn coinbase_label(view: &TxView, t: &Texts) -> Option<&'static str> {
+    let reward = view.reward()?;
+    let origin = [Origin::FirstBalance, Origin::PoolPayment]
+        .into_iter()
+        .find(|origin| reward.paid_sat(*origin) > 0);
+    Some(origin_label(origin.unwrap_or(Origin::BlockReward), t))
 }
 
 /// Describes a transaction's stake operations and record writes.

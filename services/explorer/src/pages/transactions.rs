@@ -175,7 +175,8 @@ async fn show(
     let progress = Progress::of(explorer, &snapshot, t);
     let row = |view: &TxView| Row {
         link: html::link("tx", &view.transaction.txid().to_string()),
-        kind: kind_label(TxKind::of(view, filter.has_stake), t),
+        kind: summary::coinbase_label(view, t)
+            .unwrap_or_else(|| kind_label(TxKind::of(view, filter.has_stake), t)),
         sender: summary::sender(view, &explorer.names, t),
         payment: summary::payment_without_payer(view, explorer, t),
         when: view

@@ -40,6 +40,7 @@ async fn the_esplora_listener_has_every_extension_that_wallets_use() {
         "/v1/stores/{store}/records",
         "/v1/stores/{store}/watch",
         "/v1/validators",
+        "/v1/validators/{validator}",
         "/v1/writes/{txid}",
     ] {
         assert!(document["paths"][path].is_object(), "{path}");

@@ -373,13 +373,21 @@ impl Wallet {
             .collect()
     }
 
-    /// Returns what blocks that were sealed or mined for this wallet paid it, in satoshis.
-    pub fn earned_sat(&self) -> u64 {
+    /// Returns what blocks that were sealed or mined for this wallet paid it, in satoshis. `allocated` returns the outputs of the
+    /// coinbase at a height that are first balances, which do not count.
+    pub fn earned_sat(&self, allocated: impl Fn(u32) -> std::ops::Range<u32>) -> u64 {
         let index = &self.graph.index;
         let known = self.view().transactions.values();
         let coinbases = known.filter(|known| known.transaction.is_coinbase());
         coinbases
-            .map(|known| index.sent_and_received(&known.transaction, ..).1.to_sat())
+            .flat_map(|known| {
+                let allocated = known.height.map(&allocated).unwrap_or_default();
+                (0_u32..)
+                    .zip(&known.transaction.output)
+                    .filter(move |(vout, _)| !allocated.contains(vout))
+            })
+            .filter(|(_, output)| index.index_of_spk(output.script_pubkey.clone()).is_some())
+            .map(|(_, output)| output.value.to_sat())
             .fold(0, u64::saturating_add)
     }
 }

@@ -1,6 +1,7 @@
 //! Which network an explorer serves (ADR 29).
 
 use serde::Deserialize;
+use synod_api::node::Allocation;
 use synod_wallet_core::amount::Ticker;
 use synod_wallet_core::bitcoin::{
     BlockHash,
@@ -21,6 +22,8 @@ pub struct NetworkIdentity {
     pub(crate) instance: Option<Instance>,
     /// The name of its coin, which distinguishes nothing.
     pub(crate) ticker: Option<String>,
+    /// Its first balances, which follow from the chain id and the first block.
+    pub(crate) allocation: Option<Allocation>,
 }
 
 /// A data directory of `synod up`. Two of them can have identical blocks.
@@ -70,6 +73,7 @@ impl NetworkIdentity {
             first_block: None,
             instance: Some(instance),
             ticker: None,
+            allocation: None,
         }
     }
 

@@ -7,7 +7,7 @@ use synod_api::{
     stake::OwnerRewards,
     wallet::UnspentRewards,
 };
-use synod_wallet_core::stake::StakeOwner;
+use synod_wallet_core::stake::{Delegate, StakeOwner};
 
 use super::{Explorer, ExplorerError, pool::Base};
 
@@ -80,7 +80,27 @@ struct Page {
     next_cursor: Option<String>,
 }
 
+/// A validator's own share of its rewards that is not yet paid.
+#[derive(Deserialize)]
+pub(crate) struct OwnShare {
+    pub(crate) current: Option<Validator>,
+    pub(crate) accrued_sat: Option<AmountSat>,
+    pub(crate) accrued_due_height: Option<u32>,
+}
+
 impl Explorer {
+    /// Looks up what has accrued to a validator itself; `None` if the explorer does not know the key.
+    pub(crate) async fn own_share(
+        &self,
+        delegate: Delegate,
+    ) -> Result<Option<OwnShare>, ExplorerError> {
+        let path = format!("/v1/validators/{delegate}");
+        let response = self.http.get_from(Base::Origin, &path).await?;
+        (response.status != 404)
+            .then(|| response.json())
+            .transpose()
+    }
+
     /// Looks up a delegator's rewards; none if the explorer lacks the route.
     pub(crate) async fn rewards(&self, owner: &StakeOwner) -> Result<OwnerRewards, ExplorerError> {
         let path = format!("/v1/rewards/{}", KeyHashHex::from_bytes(owner.hash()));

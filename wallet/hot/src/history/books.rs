@@ -1,7 +1,7 @@
 //! The statement: one row for each change of a wallet's balance or stake.
 
 use serde::Serialize;
-use synod_api::{HashHex, wallet::WalletPaymentState};
+use synod_api::{HashHex, node::Allocation, wallet::WalletPaymentState};
 use synod_wallet_core::{
     NETWORK,
     bitcoin::{Address, Transaction, TxOut, Txid},
@@ -63,7 +63,7 @@ pub struct StatementEntry {
 }
 
 /// The kind of a row. `cancellation` is the fee of one, `release` is withdrawn stake, and `signed` is a payment that has changed
-/// nothing: it was replaced or abandoned, or spends a contract.
+/// nothing: it was replaced or abandoned, or spends a contract. A first balance or allocation is a `deposit`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[expect(missing_docs, reason = "the schema shows only the comment of the type")]
@@ -193,20 +193,27 @@ pub(crate) struct Movement<'a> {
 
 impl Movement<'_> {
     /// Returns rows that add up to what the transaction changes.
-    pub(crate) fn rows(&self, blank: &StatementEntry) -> Vec<StatementEntry> {
+    pub(crate) fn rows(
+        &self,
+        blank: &StatementEntry,
+        allocation: Allocation,
+    ) -> Vec<StatementEntry> {
         use StatementKind as Kind;
         if self.spent.balance_sat == 0 && self.spent.stake_sat == 0 {
-            let kind = if self.transaction.is_coinbase() {
-                Kind::Reward
-            } else {
-                Kind::Deposit
+            let allocated = allocation.vouts(blank.height.unwrap_or(0));
+            let kind = |vout: u32| {
+                if self.transaction.is_coinbase() && !allocated.contains(&vout) {
+                    Kind::Reward
+                } else {
+                    Kind::Deposit
+                }
             };
             let coins = self
                 .outputs(Account::Balance)
-                .map(|(vout, it)| blank.change(kind, sat(it), 0).of_output(vout, it));
+                .map(|(vout, it)| blank.change(kind(vout), sat(it), 0).of_output(vout, it));
             let stake = self
                 .outputs(Account::Stake)
-                .map(|(vout, it)| blank.change(kind, 0, sat(it)).of_output(vout, it));
+                .map(|(vout, it)| blank.change(kind(vout), 0, sat(it)).of_output(vout, it));
             return coins.chain(stake).collect();
         }
         let sum = |account| self.outputs(account).map(|(_, it)| sat(it)).sum::<i64>();

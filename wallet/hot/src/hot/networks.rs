@@ -3,6 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use futures_util::future::BoxFuture;
+use synod_api::node::Allocation;
 use synod_wallet_core::{amount::Ticker, descriptors::Descriptors};
 
 use super::{HotError, HotWallet, SyncScope, lock_file};
@@ -44,6 +45,26 @@ impl HotWallet {
     /// Returns the name of the coin: the current one, or else that of the network on which the wallet was opened.
     pub fn ticker(&self) -> Option<Ticker> {
         Ticker::current().or(self.ticker)
+    }
+
+    /// Returns the coinbase outputs that are first balances; none if no explorer has reported them.
+    pub(super) async fn allocation(
+        &self,
+        explorer: Option<&Explorer>,
+    ) -> Result<Allocation, HotError> {
+        let mut allocation = self
+            .store
+            .network()
+            .await?
+            .and_then(|it| it.identity.allocation);
+        // A service may have opened the wallet before its explorer knew them.
+        if let (None, Some(explorer)) = (allocation, explorer)
+            && let Ok(Ok(Some(identity))) =
+                tokio::time::timeout(IDENTITY_TIMEOUT, explorer.identity()).await
+        {
+            allocation = identity.allocation;
+        }
+        Ok(allocation.unwrap_or_default())
     }
 
     /// Opens a wallet on a network. If that cannot be identified, it is the one that was last used with its explorer.
@@ -135,6 +156,7 @@ impl NetworkSource<'_> {
         if identity.chain_id.is_some() {
             stored.ticker.clone_from(&identity.ticker);
         }
+        stored.allocation = identity.allocation.or(stored.allocation);
         stored.chain_id = identity.chain_id.clone().or(stored.chain_id.take());
         stored.first_block = stored
             .first_block

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use futures_util::future::BoxFuture;
-use synod_api::wallet::WalletPaymentState as State;
+use synod_api::{node::Allocation, wallet::WalletPaymentState as State};
 use synod_wallet_core::{
     bitcoin::{OutPoint, Transaction, TxOut, Txid},
     stake::{Delegate, StakeKind, StakeProgram},
@@ -27,6 +27,7 @@ struct Sources {
     owner: Option<[u8; 20]>,
     /// The transactions that pay or spend that stake, each with a row that changes nothing.
     stake: HashMap<Txid, (Transaction, StatementEntry)>,
+    allocation: Allocation,
     signed: BTreeSet<Txid>,
     cancellations: HashSet<Txid>,
     /// The transaction that each fee bump replaces.
@@ -46,6 +47,7 @@ impl HotWallet {
         Box::pin(async move {
             let (mut sources, now) = (Sources::default(), self.now());
             sources.add_stake(self, explorer).await?;
+            sources.allocation = self.allocation(explorer).await?;
             sources.add_payments(self).await?;
             let (mut rows, others) = self.read(|wallet| sources.rows(wallet, now)).await?;
             for txid in others {
@@ -180,7 +182,7 @@ impl Sources {
                 let sent_sat = entry.map_or(0, |it| it.sent_sat);
                 rows.extend(
                     self.movement(wallet, txid, &transaction, sent_sat)
-                        .rows(&blank),
+                        .rows(&blank, self.allocation),
                 );
             }
         }

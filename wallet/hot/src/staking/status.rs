@@ -1,5 +1,7 @@
 //! A wallet's stake as REST returns it and `stake status --json` prints it.
 
+use std::collections::BTreeSet;
+
 use synod_api::KeyHashHex;
 use synod_api::wallet::{
     WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
@@ -9,6 +11,7 @@ use synod_wallet_offline::exit::Failure;
 
 use super::Staking;
 use crate::{
+    failure::explorer_failure,
     hot::{SlashedStake, Stake, StakeEntry},
     responses::{OutOfRange, amount, txid_hex},
 };
@@ -16,7 +19,8 @@ use crate::{
 impl Staking<'_> {
     /// Looks up the wallet's stake and rewards.
     pub async fn status(&self) -> Result<WalletStakeReport, Failure> {
-        let stake = self.find().await?;
+        let mut stake = self.find().await?;
+        self.add_own_shares(&mut stake).await?;
         let mut report = WalletStakeReport::from(self.summary(&stake)?);
         report.owner = Some(KeyHashHex::from_bytes(self.owner.hash()));
         report.is_amended = self.terms.is_amended;
@@ -30,6 +34,33 @@ impl Staking<'_> {
             .first()
             .map(|(_, height)| *height);
         Ok(report)
+    }
+
+    /// Adds what has accrued to the validators that the wallet has bonded. It goes to their payout addresses, which may be
+    /// of another wallet, so the balance does not count it.
+    async fn add_own_shares(&self, stake: &mut Stake) -> Result<(), Failure> {
+        let Some(accrued_sat) = &mut stake.accrued_sat else {
+            return Ok(());
+        };
+        let delegates: BTreeSet<Delegate> = stake
+            .entries
+            .iter()
+            .filter(|it| it.coin.is_registration())
+            .map(|it| it.coin.program.delegate)
+            .collect();
+        for delegate in delegates {
+            let share = self.explorer.own_share(delegate).await;
+            // Anyone can bond for a key, but only one registration counts.
+            if let Some(share) = share.map_err(|error| explorer_failure(&error))?
+                && share.current.and_then(|it| it.owner)
+                    == Some(KeyHashHex::from_bytes(self.owner.hash()))
+            {
+                *accrued_sat += share.accrued_sat.unwrap_or_default().to_sat();
+                let heights = [stake.accrued_due_height, share.accrued_due_height];
+                stake.accrued_due_height = heights.into_iter().flatten().min();
+            }
+        }
+        Ok(())
     }
 
     fn summary(&self, stake: &Stake) -> Result<WalletStake, Failure> {

@@ -135,5 +135,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "presumed sweeps",
             include_str!("../../../../migrations/wallet/0026_presumed_sweeps.sql"),
         ),
+        (
+            27,
+            "allocation",
+            include_str!("../../../../migrations/wallet/0027_allocation.sql"),
+        ),
     ],
 );

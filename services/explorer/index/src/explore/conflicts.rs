@@ -5,6 +5,7 @@ use std::collections::{HashSet, VecDeque};
 use synod_primitives::{OutPoint, Transaction, Txid};
 
 use super::{ExploreError, TxStatus, TxView};
+use crate::reward::CoinbaseLayout;
 use crate::snapshot::Snapshot;
 use crate::store::{Dropped, LeftTransaction};
 
@@ -67,6 +68,7 @@ impl Snapshot {
                 prevouts: prevouts.into_iter().map(Some).collect(),
                 fee_sat: left.fee_sat,
                 status: Conflict::of_left(&left).status,
+                layout: CoinbaseLayout::default(),
             }));
         }
         let Some(dropped) = dropped else {

@@ -18,7 +18,7 @@ use crate::store::{StoreError, TxNumber};
 /// The subject of a statement.
 #[derive(Debug)]
 pub struct Account {
-    /// The scripts for which a coinbase output is a reward.
+    /// The scripts for which a coinbase output is a reward, unless it is a first balance.
     earning: Vec<[u8; 32]>,
     /// Those and the scripts of stake, which only a bootstrap coinbase pays.
     scripts: Vec<[u8; 32]>,
@@ -40,11 +40,11 @@ impl Account {
 pub struct StatementTotals {
     /// The balance before the period.
     pub opening_sat: i64,
-    /// What coinbases paid, including fees.
+    /// Block rewards including fees, and payments of accrued rewards.
     pub rewards_sat: i64,
     /// The part of a validator's rewards that went to delegators.
     pub shared_sat: i64,
-    /// Everything else that was received, less what was sent and its fees.
+    /// Everything else that was received, including first balances, less what was sent and its fees.
     pub transfers_sat: i64,
     /// What was lost to slashing.
     pub slashed_sat: i64,
@@ -55,7 +55,7 @@ pub struct StatementTotals {
 /// A confirmed transaction in a statement.
 #[derive(Debug, Default, Serialize, ToSchema)]
 pub struct StatementEntry {
-    /// `reward`, `received`, `sent`, or the kind of a stake operation.
+    /// `reward`, `received`, `sent`, or the kind of a stake operation. A first balance is `received`.
     pub kind: &'static str,
     /// The time of its block, in Unix seconds.
     pub time: i64,
@@ -63,7 +63,7 @@ pub struct StatementEntry {
     pub height: u32,
     /// Its id.
     pub txid: String,
-    /// What it paid as a coinbase.
+    /// What it paid as a reward.
     pub reward_sat: i64,
     /// The part of a validator's reward that went to delegators.
     pub shared_sat: i64,
@@ -76,6 +76,9 @@ pub struct StatementEntry {
     /// Its stake operation.
     #[serde(skip)]
     pub operation: Option<StakeEventKind>,
+    /// Whether it pays the account a first balance or an allocation.
+    #[serde(skip)]
+    pub has_first_balance: bool,
     /// Its outputs to the account.
     #[serde(skip)]
     pub funded_sat: i64,
@@ -85,11 +88,13 @@ pub struct StatementEntry {
 }
 
 impl StatementEntry {
-    fn classify(&mut self, is_coinbase: bool) {
-        self.transfer_sat = self.funded_sat - self.spent_sat + self.slashed_sat;
+    fn classify(&mut self, is_coinbase: bool, earned_sat: i64) {
+        self.has_first_balance = is_coinbase && earned_sat < self.funded_sat;
+        self.reward_sat += earned_sat;
+        self.transfer_sat = self.funded_sat - earned_sat - self.spent_sat + self.slashed_sat;
         self.kind = match self.operation {
             Some(operation) => operation.name(),
-            None if is_coinbase => "reward",
+            None if is_coinbase && !self.has_first_balance => "reward",
             None if self.transfer_sat > 0 || self.spent_sat == 0 => "received",
             None => "sent",
         };
@@ -159,6 +164,14 @@ impl Snapshot {
                 .funded_sat;
             sum_sat -= self.reader.paid_sat(script, range).await?;
         }
+        let heights = range.start.height()..range.end.height().saturating_add(1);
+        for output in self.reader.allocated(heights).await? {
+            if range.contains(&TxNumber::new(output.height, 0))
+                && account.earning.contains(&script_key(&output.script))
+            {
+                sum_sat -= output.value_sat;
+            }
+        }
         Ok(sum_sat)
     }
 
@@ -214,22 +227,23 @@ impl Snapshot {
                 self.reader.txids(&numbers).await?,
                 self.reader.stamps(&heights).await?,
             );
+            let allocation = self.reader.allocation().await?.unwrap_or_default();
             let mut entries = Vec::with_capacity(numbers.len());
             for (number, mut entry) in found.into_iter().take(numbers.len()) {
                 let (txid, (_, time)) = txids
                     .get(&number)
                     .zip(stamps.get(&number.height()))
                     .ok_or_else(|| StoreError::bad_row("history", "tx_id", number.column()))?;
-                entry.classify(number.position() == 0);
-                if number.position() == 0 {
-                    let earned_sat = match entry.operation {
-                        // A bootstrap coinbase creates bonds, which are no rewards.
-                        Some(_) => self.rewards_sat(account, &(number..number.next())).await?,
-                        None => entry.funded_sat,
-                    };
-                    entry.reward_sat += earned_sat;
-                    entry.transfer_sat -= earned_sat;
-                }
+                let is_coinbase = number.position() == 0;
+                let earned_sat = if !is_coinbase {
+                    0
+                } else if entry.operation.is_none() && allocation.vouts(number.height()).is_empty()
+                {
+                    entry.funded_sat
+                } else {
+                    self.rewards_sat(account, &(number..number.next())).await?
+                };
+                entry.classify(is_coinbase, earned_sat);
                 balance_sat += entry.funded_sat - entry.spent_sat;
                 entries.push(StatementEntry {
                     time: (*time).into(),

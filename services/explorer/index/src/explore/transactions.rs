@@ -7,6 +7,7 @@ use synod_primitives::{Block, BlockHash, OutPoint, Transaction, TxOut, Txid};
 
 use super::ExploreError;
 use crate::pool::PoolEntry;
+use crate::reward::{CoinbaseLayout, Reward};
 use crate::snapshot::Snapshot;
 use crate::store::{BlockRecord, Spender, StoredTransaction, TxNumber};
 
@@ -49,6 +50,8 @@ pub struct TxView {
     pub fee_sat: i64,
     /// Where the transaction is.
     pub status: TxStatus,
+    /// What its outputs are, if it is a coinbase.
+    pub layout: CoinbaseLayout,
 }
 
 /// The input that spends an output.
@@ -68,6 +71,7 @@ impl TxView {
             transaction: entry.transaction.clone(),
             prevouts: entry.prevouts.iter().cloned().map(Some).collect(),
             fee_sat: entry.fee_sat,
+            layout: CoinbaseLayout::default(),
             status: TxStatus::Mempool {
                 seen_at: entry.seen_at,
             },
@@ -80,6 +84,13 @@ impl TxView {
             TxStatus::Confirmed { number, .. } => Some(number),
             _ => None,
         }
+    }
+
+    /// Classifies the outputs of a coinbase; `None` for other transactions.
+    pub fn reward(&self) -> Option<Reward<'_>> {
+        self.transaction
+            .is_coinbase()
+            .then(|| self.layout.reward(&self.transaction))
     }
 
     /// The sum of the outputs.
@@ -161,6 +172,10 @@ impl Snapshot {
                 .filter(|outpoint| !outpoint.is_null())
                 .collect();
             let outputs = self.reader.outputs(&spent).await?;
+            let rules = match numbers.iter().any(|number| number.position() == 0) {
+                true => Some(self.reader.coinbase_rules().await?),
+                false => None,
+            };
             Ok(stored
                 .into_iter()
                 .map(|row| TxView {
@@ -175,6 +190,9 @@ impl Snapshot {
                         .copied()
                         .unwrap_or(TxStatus::Stale),
                     fee_sat: row.fee_sat,
+                    layout: rules
+                        .map(|it| it.at(row.number.height()))
+                        .unwrap_or_default(),
                     transaction: row.transaction,
                 })
                 .collect())
@@ -202,7 +220,7 @@ impl Snapshot {
                     .await?;
                 self.views(stored).await
             }
-            Some((_, block)) => self.stale_txs(block, from, limit).await,
+            Some((_, block)) => self.stale_txs(block, record.height, from, limit).await,
         }
     }
 
@@ -211,6 +229,7 @@ impl Snapshot {
     async fn stale_txs(
         &mut self,
         block: &Block,
+        height: u32,
         from: u32,
         limit: u32,
     ) -> Result<Vec<TxView>, ExploreError> {
@@ -231,6 +250,7 @@ impl Snapshot {
             .iter()
             .map(|tx| (tx.txid(), tx))
             .collect();
+        let layout = self.reader.coinbase_rules().await?.at(height);
         let pool = self.pool.clone();
         let find = |outpoint: &OutPoint| {
             let output = |tx: &Transaction| tx.outputs().get(outpoint.vout as usize).cloned();
@@ -264,6 +284,7 @@ impl Snapshot {
                     transaction,
                     prevouts,
                     fee_sat,
+                    layout: layout.clone(),
                     status: TxStatus::Stale,
                 }
             })
@@ -287,6 +308,7 @@ impl Snapshot {
         let spent: Option<i64> = spent.sum();
         let paid: i64 = transaction.outputs().iter().map(|it| it.value.sat()).sum();
         Ok(TxView {
+            layout: CoinbaseLayout::default(),
             transaction,
             prevouts,
             fee_sat: spent.map_or(0, |spent| spent - paid),

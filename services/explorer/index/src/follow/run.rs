@@ -38,6 +38,8 @@ pub struct Follower {
     shared: Arc<Shared>,
     submitted: mpsc::Receiver<Submitted>,
     prefetched: Option<PrefetchedBatch>,
+    /// The node may have been upgraded since its parameters were read.
+    are_parameters_stale: bool,
     /// The index may be behind the node.
     is_behind: bool,
     /// The index has reached the node's tip since the start.
@@ -80,6 +82,7 @@ impl Follower {
             shared,
             submitted,
             prefetched: None,
+            are_parameters_stale: false,
             is_behind: true,
             is_at_tip: false,
             is_pool_stale: true,
@@ -281,6 +284,7 @@ impl Follower {
         let (event_id, change) = match updates {
             NodeUpdate::Connected { node_id, newest } => {
                 self.node_id = node_id;
+                self.are_parameters_stale = true;
                 self.change_progress(|progress| progress.reports_newest_event = newest.is_some());
                 (newest.unwrap_or(0), Change::Unknown)
             }

@@ -15,7 +15,7 @@ fn start(row: &Row) -> Result<PoolStart, StoreError> {
 
 impl Reader {
     /// Reads the height from which rewards accrue.
-    pub async fn pool_start(&mut self) -> Result<PoolStart, StoreError> {
+    pub(crate) async fn pool_start(&mut self) -> Result<PoolStart, StoreError> {
         let row = query(SELECT).fetch_optional(&mut self.tx).await?;
         row.as_ref().map_or(Ok(NEVER), start)
     }

@@ -13,7 +13,7 @@ const SEGMENT_BLOCKS: u32 = 1024;
 /// What blocks paid to their miners.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct RewardSums {
-    /// The outputs of the coinbases: new coins and fees.
+    /// Subsidies and fees.
     pub reward_sat: i64,
     pub fees_sat: i64,
     pub tx_count: i64,
@@ -183,6 +183,9 @@ impl Reader {
             total.reward_sat += sums.reward_sat;
             total.fees_sat += sums.fees_sat;
             total.tx_count += sums.tx_count;
+        }
+        for output in self.allocated(first..last + 1).await? {
+            total.reward_sat -= output.value_sat;
         }
         Ok(total)
     }

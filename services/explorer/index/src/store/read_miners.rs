@@ -3,22 +3,39 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
+use sqlx::AssertSqlSafe;
+use synod_api::node::Allocation;
 use synod_primitives::Script;
 
 use super::query::query;
 use super::segments::Segment;
 use super::value::number_column;
 use super::{HashPrefix, Reader, StoreError, TxNumber};
+use crate::pool::script_key;
 
 /// The blocks whose miners are cached together.
 const SEGMENT_BLOCKS: u32 = 4096;
 /// A segment with more miners is not cached, so that a new address in each block cannot fill the memory.
 const MAX_CACHED_MINERS: usize = 256;
 
+/// Returns [`crate::reward::Reward::payee`] as SQL over a row of `blocks`. A founding block has none, and gets the empty script.
+fn payee(allocation: Allocation) -> String {
+    let vouts = allocation.vouts(1);
+    // The coinbase is the first transaction of its block.
+    format!(
+        "coalesce((SELECT script FROM pool_payees WHERE pool_payees.height = blocks.height),
+                  (SELECT script FROM outputs WHERE tx_id = height << 20
+                       AND NOT (height BETWEEN 1 AND {} AND vout >= {} AND vout < {})
+                   ORDER BY value_sat DESC, vout LIMIT 1),
+                  substr(header, 1, 0))",
+        allocation.last_height, vouts.start, vouts.end
+    )
+}
+
 /// A script that coinbases paid or credited most to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MinerShare {
-    /// The output script.
+    /// The output script; empty for the founding blocks.
     pub script: Script,
     /// How many blocks.
     pub blocks: u32,
@@ -40,8 +57,9 @@ impl Reader {
     /// Adds up the blocks from `first` to `last` by whom they paid, those with the most blocks first.
     pub async fn miners(&mut self, first: u32, last: u32) -> Result<Vec<MinerShare>, StoreError> {
         let mut by_script: HashMap<Vec<u8>, MinerShare> = HashMap::new();
+        let allocation = self.allocation().await?.unwrap_or_default();
         for segment in self.segments(first, last, SEGMENT_BLOCKS).await? {
-            for share in self.segment_miners(&segment).await? {
+            for share in self.segment_miners(&segment, allocation).await? {
                 if let Some(total) = by_script.get_mut(share.script.as_bytes()) {
                     total.blocks += share.blocks;
                     total.empty += share.empty;
@@ -57,22 +75,31 @@ impl Reader {
         Ok(miners)
     }
 
-    async fn segment_miners(&mut self, segment: &Segment) -> Result<Vec<MinerShare>, StoreError> {
-        if let Some(miners) = self.totals.miners.get(segment) {
+    async fn segment_miners(
+        &mut self,
+        segment: &Segment,
+        allocation: Allocation,
+    ) -> Result<Vec<MinerShare>, StoreError> {
+        // The first blocks may have been cached before the allocation was known.
+        if allocation.vouts(segment.first.max(1)).is_empty()
+            && let Some(miners) = self.totals.miners.get(segment)
+        {
             return Ok(miners);
         }
-        // The coinbase is the first transaction of its block. `MATERIALIZED` looks it up once, not for each use.
-        let sql = "WITH mined AS MATERIALIZED (
-                       SELECT height, tx_count, fees_sat,
-                           coalesce((SELECT script FROM pool_payees WHERE pool_payees.height = blocks.height),
-                                    (SELECT script FROM outputs WHERE tx_id = height << 20
-                                     ORDER BY value_sat DESC, vout LIMIT 1)) AS script
+        // `MATERIALIZED` looks the payee up once, not for each use.
+        let payee = payee(allocation);
+        let sql = format!(
+            "WITH mined AS MATERIALIZED (
+                       SELECT height, tx_count, fees_sat, {payee} AS script
                        FROM blocks WHERE height >= $1 AND height <= $2)
                    SELECT script, count(*) AS blocks, CAST(sum(fees_sat) AS BIGINT) AS fees_sat,
                           CAST(sum(CASE WHEN tx_count = 1 THEN 1 ELSE 0 END) AS BIGINT) AS empty,
                           max(height) AS last_height
-                   FROM mined WHERE script IS NOT NULL GROUP BY script";
-        let rows = query(sql).bind(segment.first).bind(segment.last);
+                   FROM mined GROUP BY script"
+        );
+        let rows = query(AssertSqlSafe(sql))
+            .bind(segment.first)
+            .bind(segment.last);
         let rows = rows.fetch_all(&mut self.tx).await?;
         let miners = rows
             .iter()
@@ -117,12 +144,18 @@ impl Reader {
             .bind(limit)
             .fetch_all(&mut self.tx)
             .await?;
-        credited
-            .iter()
-            .chain(&rows)
-            .take(limit as usize)
-            .map(|row| number_column(row, "history", "height"))
-            .collect()
+        let allocation = self.allocation().await?.unwrap_or_default();
+        let mut heights = Vec::new();
+        for row in credited.iter().chain(&rows).take(limit as usize) {
+            let height: u32 = number_column(row, "history", "height")?;
+            let is_payee = |miner: &MinerShare| script_key(&miner.script) == *script_hash;
+            if allocation.vouts(height).is_empty()
+                || self.miners(height, height).await?.iter().any(is_payee)
+            {
+                heights.push(height);
+            }
+        }
+        Ok(heights)
     }
 
     /// Lists the heights from one on at which the blocks paid most to a script, the lowest first.
@@ -131,11 +164,13 @@ impl Reader {
         height: u32,
         script: &Script,
     ) -> Result<Vec<u32>, StoreError> {
-        let sql = "SELECT height FROM blocks WHERE height >= $1
-                   AND coalesce((SELECT script FROM pool_payees WHERE pool_payees.height = blocks.height),
-                                (SELECT script FROM outputs WHERE tx_id = height << 20
-                                 ORDER BY value_sat DESC, vout LIMIT 1)) = $2 ORDER BY height";
-        let rows = query(sql).bind(height).bind(script.as_bytes());
+        let payee = payee(self.allocation().await?.unwrap_or_default());
+        let sql = format!(
+            "SELECT height FROM blocks WHERE height >= $1 AND {payee} = $2 ORDER BY height"
+        );
+        let rows = query(AssertSqlSafe(sql))
+            .bind(height)
+            .bind(script.as_bytes());
         let rows = rows.fetch_all(&mut self.tx).await?;
         rows.iter()
             .map(|row| number_column(row, "blocks", "height"))

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_api::node::Allocation;
 use synod_primitives::{OutPoint, Script, Transaction};
 use synod_seal::{DelegateHash, Mode, OwnerHash, StakeKind, find_seal};
 
@@ -9,7 +10,7 @@ use super::bulk::Bulk;
 use super::value::{Row, Value, bytes_column};
 use super::{HashPrefix, StoreError, TxNumber, WriteTx};
 use crate::pool::script_key;
-use crate::reward::PoolStart;
+use crate::reward::{CoinbaseRules, PoolStart};
 use crate::stake::events::{
     StakeInput, may_have_stake, may_spend_stake, operations, program, stake_outputs,
 };
@@ -40,7 +41,11 @@ impl Payout {
         for (_, stake, sat) in stake_outputs(coinbase) {
             *shares.entry(stake.owner).or_default() += sat;
         }
-        let reward = pool.reward(number.height(), coinbase);
+        // Validators seal no founding block.
+        let allocation = Allocation::default();
+        let reward = CoinbaseRules { pool, allocation }
+            .at(number.height())
+            .reward(coinbase);
         let (delegate, record) = (seal.key.delegate_hash(), reward.record.as_ref());
         Some(Self {
             height: number.height(),

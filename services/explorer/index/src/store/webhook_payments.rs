@@ -9,6 +9,7 @@ use super::query::query;
 use super::value::{Row, bytes_column, number_column};
 use super::{Reader, StoreError, WriteTx};
 use crate::explore::{TxStatus, TxView};
+use crate::reward::CoinbaseLayout;
 
 /// Where a transaction was at the last scan. Its JSON is stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -85,6 +86,7 @@ fn payment(row: &Row) -> Result<TrackedPayment, StoreError> {
             transaction,
             fee_sat: row.try_get("fee_sat")?,
             status: TxStatus::Stale,
+            layout: CoinbaseLayout::default(),
         },
         state: serde_json::from_str(row.try_get("state")?).map_err(|_| bad("state"))?,
         height: number_column(row, "webhook_payments", "height")?,

@@ -31,9 +31,13 @@ synod_service::problems! {
     }
 }
 
+/// The route from which wallets read a validator's own share.
+pub(super) fn wallet_routes() -> OpenApiRouter<Explorer> {
+    OpenApiRouter::new().routes(routes!(validator::show))
+}
+
 pub(super) fn routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
-        .routes(routes!(validator::show))
         .routes(routes!(validator::blocks))
         .routes(routes!(validator::missed_slots))
         .routes(routes!(validator::income))

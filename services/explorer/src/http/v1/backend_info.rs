@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::response::IntoResponse;
 use serde::Serialize;
+use synod_api::node::Allocation;
 use synod_explorer_index::snapshot::Snapshot;
 use utoipa::ToSchema;
 
@@ -35,6 +36,12 @@ pub(crate) struct BackendBody {
     /// The data directory, under `synod up`.
     #[serde(skip_serializing_if = "Option::is_none")]
     instance: Option<NetworkInstance>,
+    /// The coinbase outputs that are first balances; absent until the index knows them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    allocation: Option<Allocation>,
+    /// The coins issued so far, including burned ones; absent if the node is of 0.6.0 or earlier.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    supply_sat: Option<u64>,
     /// The height of the last block.
     height: u32,
     /// True when the index has reached the node's tip.
@@ -72,6 +79,8 @@ pub(super) async fn describe(
     let network = explorer.follower.network();
     let genesis = snapshot.reader.block_at(0).await?;
     let first = snapshot.reader.block_at(1).await?;
+    let issuance = snapshot.reader.issuance().await?;
+    let allocation = snapshot.reader.allocation().await?;
     Ok(BackendBody {
         backend: "synod-explorer",
         version: env!("CARGO_PKG_VERSION"),
@@ -82,6 +91,8 @@ pub(super) async fn describe(
         genesis_hash: genesis.map(|record| record.hash.to_string()),
         first_block_hash: first.map(|record| record.hash.to_string()),
         instance: explorer.instance.as_deref().cloned(),
+        allocation,
+        supply_sat: issuance.map(|it| it.supply_sat(snapshot.tip.height)),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
     })

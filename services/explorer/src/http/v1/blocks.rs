@@ -35,7 +35,7 @@ pub(crate) struct ExtendedBody {
 pub(crate) struct Extras {
     /// Fees in satoshis.
     total_fees: i64,
-    /// The total output of the coinbase transaction, in satoshis.
+    /// The subsidy and fees, without first balances, in satoshis.
     reward: i64,
     /// The average fee per transaction, excluding the coinbase, in satoshis.
     avg_fee: i64,
@@ -191,8 +191,8 @@ pub(super) async fn extended(
     let virtual_size = record.weight.div_ceil(4);
     let orphans = snapshot.reader.stale_at(record.height).await?;
     let orphans = orphans.into_iter().filter(|hash| *hash != record.hash);
-    let pool = snapshot.reader.pool_start().await?;
-    let reward = pool.reward(record.height, &coinbase.transaction);
+    let reward = coinbase.layout.reward(&coinbase.transaction);
+    let payee = reward.payee().map(|output| output.script_pubkey);
     let mut outputs = reward.outputs().into_iter();
     let audit = snapshot.reader.audit(record.hash).await?;
     let rates = record.rates.unwrap_or_default();
@@ -217,9 +217,7 @@ pub(super) async fn extended(
             .collect(),
         median_fee: rates.median(),
         fee_range: rates.0.to_vec(),
-        pool: reward
-            .payee()
-            .map(|output| PoolBody::of(&output.script_pubkey, names)),
+        pool: Some(PoolBody::of(&payee.unwrap_or_default(), names)),
         match_rate: audit.as_ref().map(Audit::match_rate),
         expected_fees: audit.as_ref().map(|it| it.expected_fees_sat),
         expected_weight: audit.as_ref().map(|it| it.expected_weight),

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use axum::extract::State;
 use serde::Serialize;
 use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::reward::PoolStart;
+use synod_explorer_index::reward::CoinbaseRules;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, TxNumber};
 use synod_explorer_index::text;
@@ -73,7 +73,7 @@ pub(crate) struct ChainBlock {
     fees_sat: i64,
     /// The sum of its outputs.
     output_sat: i64,
-    /// The outputs of the coinbase: subsidy and fees.
+    /// The subsidy and fees, without first balances.
     reward_sat: i64,
     /// Null for an empty or stale block.
     median_fee_rate_sat_vb: Option<f64>,
@@ -111,7 +111,7 @@ pub(super) struct Coinbases<'e> {
     roster: Roster,
     /// Correctness: it is the snapshot's, since the index may have switched branches meanwhile.
     final_height: Option<u32>,
-    pool: PoolStart,
+    rules: CoinbaseRules,
     by_height: HashMap<u32, Transaction>,
 }
 
@@ -127,7 +127,7 @@ impl<'e> Coinbases<'e> {
             .map(|height| TxNumber::new(*height, 0))
             .collect();
         let stored = snapshot.reader.transactions(&numbers).await?;
-        let pool = snapshot.reader.pool_start().await?;
+        let rules = snapshot.reader.coinbase_rules().await?;
         // Speed: waiting for a node that hangs would occupy one of the few database connections.
         let roster = if heights.is_empty() || !explorer.follower.is_connected() {
             Roster::new()
@@ -142,7 +142,7 @@ impl<'e> Coinbases<'e> {
             explorer,
             roster,
             final_height: snapshot.pool.final_height,
-            pool,
+            rules,
             by_height,
         })
     }
@@ -152,11 +152,11 @@ impl<'e> Coinbases<'e> {
     }
 
     pub(super) fn proposer_at(&self, height: u32) -> Option<BlockProposer> {
-        self.proposer(self.by_height.get(&height)?)
+        self.proposer(height, self.by_height.get(&height)?)
     }
 
-    fn proposer(&self, coinbase: &Transaction) -> Option<BlockProposer> {
-        let id = proposer_id(self.explorer, coinbase)?;
+    fn proposer(&self, height: u32, coinbase: &Transaction) -> Option<BlockProposer> {
+        let id = proposer_id(self.explorer, coinbase, &self.rules.at(height))?;
         let name = proposer_name(&id, &self.roster, &self.explorer.names);
         Some(BlockProposer { id, name })
     }
@@ -183,7 +183,7 @@ impl<'e> Coinbases<'e> {
             is_stale: record.stale.is_some(),
             confirmations,
             is_final: record.stale.is_none() && self.is_final(record.height),
-            proposer: coinbase.and_then(|coinbase| self.proposer(coinbase)),
+            proposer: coinbase.and_then(|coinbase| self.proposer(record.height, coinbase)),
             seal: seal.map(|seal| BlockSeal {
                 key: seal.key.to_string(),
                 is_bootstrap: seal.mode == Mode::Bootstrap,
@@ -195,7 +195,7 @@ impl<'e> Coinbases<'e> {
             weight: record.weight,
             fees_sat: record.fees_sat,
             output_sat: record.output_sat,
-            reward_sat: coinbase.map_or(0, |it| self.pool.reward(record.height, it).sat()),
+            reward_sat: coinbase.map_or(0, |it| self.rules.at(record.height).reward(it).sat()),
             median_fee_rate_sat_vb: rates.map(|rates| rates.median()),
             coinbase_text: input
                 .map(|input| text::coinbase_note(input.script_sig.as_bytes()))

@@ -44,7 +44,7 @@ pub(crate) struct MinerTotals {
 
 /// List the miners of a period
 ///
-/// A block counts for the largest output of its coinbase.
+/// A block counts for the largest output of its reward. Founding blocks have none, and are left out.
 #[utoipa::path(
     get,
     path = "/v1/miners",

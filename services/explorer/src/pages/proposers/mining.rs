@@ -1,6 +1,7 @@
 //! The diagram under `pow`: how far the hash of each block beats its target.
 
 use synod_explorer_index::names::Names;
+use synod_explorer_index::reward::CoinbaseRules;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::Transaction;
@@ -33,12 +34,13 @@ fn zero_bits(number: [u8; 32]) -> f64 {
 pub(in crate::pages) fn miners(
     newest_first: &[BlockRecord],
     coinbases: &[(u32, Transaction)],
+    rules: CoinbaseRules,
     names: &Names,
     t: &Texts,
 ) -> Proposers {
     let ids = coinbases
         .iter()
-        .filter_map(|(height, coinbase)| Some((*height, miner_id(coinbase)?)));
+        .filter_map(|(height, coinbase)| Some((*height, miner_id(coinbase, &rules.at(*height))?)));
     let roster = Roster::new();
     let palette = Palette::new(&roster, names, ids);
     let blocks: Vec<_> = newest_first

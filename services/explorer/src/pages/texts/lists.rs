@@ -43,5 +43,12 @@ catalogue! {
     validator_balance: "The balance is the bonded and unbonding stake that names this validator. Rewards go to its payout address and its delegators, and do not change it.", "余额是指向该验证者的质押（含正在解除的部分）。奖励支付给其收款地址和委托人，不改变此余额。";
     payments: "Payments", "支付笔数";
     in_replacement: "Also in the replacement", "替换交易中也有此输出";
+    first_balance: "First balance", "初始余额";
+    pool_payment: "Accrued rewards", "累积奖励";
+    pays_first: "First balance of {amount} to {to}", "初始余额 {amount} 归 {to}";
+    pays_accrued: "Accrued rewards of {amount} to {to}", "累积奖励 {amount} 支付给 {to}";
+    accrues: "Block reward of {amount}, to be paid later", "区块奖励 {amount}，稍后支付";
+    no_reward: "No block reward", "无区块奖励";
+    supply: "Supply", "发行总量";
     time_axis: "Time (UTC)", "时间 (UTC)";
 }

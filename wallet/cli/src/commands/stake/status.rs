@@ -12,14 +12,13 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
         ("bonded", btc(stake.bonded_sat)),
         ("unbonding", btc(stake.unbonding_sat)),
     ];
-    for (name, amount) in [
-        ("free", stake.free_sat),
-        ("slashed", stake.slashed_sat),
-        ("earned", stake.earned_sat),
-    ] {
+    for (name, amount) in [("free", stake.free_sat), ("slashed", stake.slashed_sat)] {
         if amount.to_sat() > 0 {
             totals.push((name, btc(amount)));
         }
+    }
+    if stake.earned_sat.to_sat() > 0 || stake.stake.iter().any(|it| it.kind == "bond") {
+        totals.push(("earned", btc(stake.earned_sat)));
     }
     if let Some(height) = report.rewards_free_height {
         let amount = btc(report.rewards_sat);
@@ -28,11 +27,11 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
             format!("{amount} to withdraw, the first from block {height}"),
         ));
     }
-    if let Some((amount, height)) = report.accrued_sat.zip(report.accrued_due_height) {
-        totals.push((
-            "accrued",
-            format!("{}, paid from block {height}", btc(amount)),
-        ));
+    if let Some(amount) = report.accrued_sat.filter(|it| it.to_sat() > 0) {
+        let due = report
+            .accrued_due_height
+            .map(|height| format!(", paid from block {height}"));
+        totals.push(("accrued", btc(amount) + due.as_deref().unwrap_or_default()));
     }
     totals.push(("height", stake.height.to_string()));
     totals.extend(report.owner.map(|owner| ("owner", owner.to_string())));

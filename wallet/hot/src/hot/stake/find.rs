@@ -90,9 +90,12 @@ impl HotWallet {
         owner: &StakeOwner,
     ) -> Result<Stake, HotError> {
         let height = explorer.height().await?;
+        let allocation = self.allocation(Some(explorer)).await?;
         let locked = self.lock().await?;
         let start = locked.wallet().stake_scripts(owner);
-        let earned_sat = locked.wallet().earned_sat();
+        let earned_sat = locked
+            .wallet()
+            .earned_sat(|height| allocation.vouts(height));
         drop(locked);
         let stake = look_up(explorer, owner, start).await?;
         Ok(Stake {

@@ -11,6 +11,7 @@ use crate::follow::identity::{self, FollowError, Network};
 use crate::follow::live::LiveEvent;
 use crate::index::{Adoption, BranchSwitch};
 use crate::node::NodeChain;
+use crate::store::ISSUANCE;
 
 /// The wait before a node is asked again that has moved on meanwhile.
 const MOVED_RETRY: Duration = Duration::from_millis(10);
@@ -158,12 +159,13 @@ impl Follower {
     }
 
     async fn check_identity(&mut self, chain: &NodeChain) -> Result<(), FollowError> {
-        if self
-            .shared
-            .network
-            .load()
-            .as_ref()
-            .is_none_or(|known| **known != Network::of(chain))
+        if self.are_parameters_stale
+            || self
+                .shared
+                .network
+                .load()
+                .as_ref()
+                .is_none_or(|known| **known != Network::of(chain))
         {
             identity::check_network(&self.indexer, chain, &self.node).await?;
             let parameters = self
@@ -171,6 +173,12 @@ impl Follower {
                 .parameters()
                 .await
                 .map_err(crate::node::NodeError::from)?;
+            if let Some(issuance) = &parameters.issuance {
+                // The chain id covers it, so it never changes.
+                let text = serde_json::json!(issuance).to_string();
+                self.indexer.meta_or_set(ISSUANCE, text).await?;
+            }
+            self.are_parameters_stale = false;
             self.shared
                 .retarget
                 .store(parameters.retarget.map(Arc::new));

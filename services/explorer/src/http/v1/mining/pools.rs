@@ -32,7 +32,11 @@ impl PoolBody {
         let slug = address_of(script.as_bytes()).unwrap_or_else(|| hex::encode(key));
         Self {
             id: u32::from_be_bytes([key[0], key[1], key[2], key[3]]) >> 1,
-            name: names.of(&slug).unwrap_or_else(|| slug.clone()),
+            // Clients expect a pool for each block, also for founding blocks. This is mempool.space's name for none.
+            name: match script.as_bytes() {
+                [] => "Unknown".to_owned(),
+                _ => names.of(&slug).unwrap_or_else(|| slug.clone()),
+            },
             slug,
         }
     }
