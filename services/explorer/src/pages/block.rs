@@ -5,9 +5,8 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::names::Names;
-use synod_explorer_index::reward::Origin;
+use synod_explorer_index::explore::{ExploreError, TxView};
+use synod_explorer_index::reward::{Origin, Reward};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
@@ -65,6 +64,8 @@ struct BlockPage {
     height: String,
     hash: String,
     standing: Neighbors,
+    /// What is shown before the transactions; the other facts are folded away.
+    brief: Vec<Fact>,
     facts: Vec<Fact>,
     more: Vec<Fact>,
     seal: Vec<Fact>,
@@ -130,6 +131,21 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
     };
     let coinbase = snapshot.block_txs(&record, 0, 1).await?;
     let title = format!("{} {}", t.block, record.height);
+    let mut seal = seal::facts(explorer, coinbase.first(), t).await;
+    let proposer = (!seal.is_empty()).then(|| seal.remove(0));
+    let reward = coinbase.first().and_then(TxView::reward);
+    let payee = reward
+        .as_ref()
+        .filter(|it| it.sat() > 0)
+        .and_then(Reward::payee);
+    let mut payee = payee.map(|output| rich(t.paid_to, owner(&output, &explorer.names, t)));
+    let mut brief = vec![rich(
+        t.time,
+        html::date_and_age(i64::from(record.header.time), now, t),
+    )];
+    brief.extend(proposer.or_else(|| payee.take()));
+    brief.extend(reward.map(|it| reward_facts(&it, t)).unwrap_or_default());
+    brief.push(rich(t.fees, html::amount(record.fees_sat)));
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
             .in_section("blocks")
@@ -137,9 +153,10 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         height: text::grouped(u64::from(record.height)),
         hash: record.hash.to_string(),
         standing: standing(explorer, &mut snapshot, &record, t).await?,
-        facts: facts(&record, &coinbase, &explorer.names, now, t),
+        brief,
+        facts: facts(&record, &coinbase, payee, now, t),
         more: header_facts(explorer, &record, t),
-        seal: seal::facts(explorer, coinbase.first(), t).await,
+        seal,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
         map: map(&mut snapshot, &record, t).await?,
         audit: AuditPart::of(&mut snapshot, &record, t).await?,
@@ -214,35 +231,29 @@ async fn map(
     Ok(block_map::draw(places.collect(), t))
 }
 
+fn reward_facts(reward: &Reward<'_>, t: &Texts) -> Vec<Fact> {
+    let mut facts = vec![rich(t.reward, html::amount(reward.sat()))];
+    for origin in [Origin::FirstBalance, Origin::PoolPayment] {
+        let sat = reward.paid_sat(origin);
+        facts.extend((sat > 0).then(|| rich(origin_label(origin, t), html::amount(sat))));
+    }
+    facts
+}
+
 fn facts(
     record: &BlockRecord,
-    coinbase: &[synod_explorer_index::explore::TxView],
-    names: &Names,
+    coinbase: &[TxView],
+    payee: Option<Fact>,
     now: i64,
     t: &Texts,
 ) -> Vec<Fact> {
     let mut facts = vec![
-        rich(
-            t.time,
-            html::date_and_age(i64::from(record.header.time), now, t),
-        ),
         fact(t.size, text::bytes(record.size)),
         fact(t.weight, format!("{} WU", text::grouped(record.weight))),
-        rich(t.fees, html::amount(record.fees_sat)),
         rich(t.outputs_total, html::amount(record.output_sat)),
     ];
+    facts.extend(payee);
     if let Some(view) = coinbase.first() {
-        let reward = view.layout.reward(&view.transaction);
-        for origin in [Origin::FirstBalance, Origin::PoolPayment] {
-            let sat = reward.paid_sat(origin);
-            facts.extend((sat > 0).then(|| rich(origin_label(origin, t), html::amount(sat))));
-        }
-        facts.push(rich(t.reward, html::amount(reward.sat())));
-        facts.extend(
-            reward
-                .payee()
-                .map(|output| rich(t.paid_to, owner(&output, names, t))),
-        );
         let script = view
             .transaction
             .inputs()

@@ -11,7 +11,7 @@ use super::proposers::{fetch_roster, signer_id};
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
-/// Returns the facts of the seal in a block's coinbase; none where there is no seal.
+/// Returns the facts of the seal in a block's coinbase, the proposer first; none where there is no seal.
 pub(super) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Texts) -> Vec<Fact> {
     let Some(seal) = coinbase.and_then(|view| find_seal(&view.transaction).ok()) else {
         return Vec::new();

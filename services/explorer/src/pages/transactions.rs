@@ -82,6 +82,7 @@ impl Filters {
         Html::of(&FilterForm {
             t,
             path,
+            is_set: self.kind.is_some() || self.address.is_some() || self.is_unconfirmed(),
             kinds: kind_choices(&self.resolve(dates, explorer), t),
             is_unconfirmed: self.is_unconfirmed(),
             address: self.address.as_ref().map_or("", |address| &address.text),
@@ -95,6 +96,8 @@ impl Filters {
 struct FilterForm<'a> {
     t: &'a Texts,
     path: &'a str,
+    /// Whether the list is filtered by more than dates. A filter in use is not folded away.
+    is_set: bool,
     kinds: Vec<KindChoice>,
     is_unconfirmed: bool,
     address: &'a str,

@@ -50,5 +50,6 @@ catalogue! {
     accrues: "Block reward of {amount}, to be paid later", "区块奖励 {amount}，稍后支付";
     no_reward: "No block reward", "无区块奖励";
     supply: "Supply", "发行总量";
+    filter: "Filter", "筛选";
     time_axis: "Time (UTC)", "时间 (UTC)";
 }
