@@ -95,6 +95,7 @@ async function visit(page, site, wanted, pictures) {
       await page.waitForSelector('.readout:has-text("UTC")');
       await page.mouse.move(0, 0);
     }
+    await page.evaluate(() => document.querySelectorAll('details.fold').forEach(it => { it.open = true; }));
     await page.evaluate(axe.source);
     const hasThemes = await page.evaluate(() => 'theme' in document.documentElement.dataset);
     for (const { width, rules, ...media } of LOOKS) {

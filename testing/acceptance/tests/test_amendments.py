@@ -51,6 +51,11 @@ def check_books(stakers, delegate):
     assert {it["delegate"] for it in payments} <= {delegate}
     state, pool = get(f"{network.node()}/v1/state").json, get(f"{network.node()}/v1/reward-pool").json
     assert (state["accrued_sat"], state["burned_sat"]) == (pool["balance_sat"], 0)
+    # The faucet has the allocation, owns all validators, and gets their shares.
+    founder, validators = stakers.status("faucet"), get(f"{network.pages}/v1/validators").json["validators"]
+    own_sat = sum(it["history"]["rewards_sat"] - it["history"]["shared_sat"] for it in validators)
+    assert founder["accrued_sat"] == pool["balance_sat"] - stake["accrued_sat"]
+    assert founder["earned_sat"] + founder["accrued_sat"] == own_sat
     return stake
 
 
@@ -101,6 +106,8 @@ def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, eng
         stakers.mine(INTERVAL)
         assert check_books(stakers, delegate)["earned_sat"] >= owed["earned_sat"] + owed["accrued_sat"]
         check_payees(network)
+        coinbases = get(f"{network.pages}/transactions?kind=coinbase").text
+        assert "Accrued rewards of" in coinbases and "to be paid later" in coinbases
     finally:
         assert stakers.network.stop() == 0
     assert "has applied the amendment seats=7" in refusal(tmp_path, former)

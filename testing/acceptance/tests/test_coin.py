@@ -7,6 +7,7 @@ import tomllib
 
 import pytest
 from network import PATIENCE_S, SOMEBODY, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
+from test_explorer_figures import text
 from test_members import node_program
 
 COIN = 100_000_000
@@ -32,15 +33,15 @@ class Founder:
         assert done.returncode == code, done.stderr
         return done.stderr
 
-    def start(self):
+    def start(self, miner=SOMEBODY):
         self.node = Node(self.folder, self.spec, "--dev")
         self.running.callback(self.node.kill)
         options = ["--data", self.folder / "explorer", "--node", self.node.url, "--listen", self.listen, "--esplora-listen", "127.0.0.1:0"]
         self.running.callback(Process([program("synod-explorer"), *options], self.folder / "explorer.log").kill)
-        self.mine(1)
+        self.mine(1, miner)
 
-    def mine(self, blocks):
-        self.node.mine(blocks, SOMEBODY)
+    def mine(self, blocks, miner=SOMEBODY):
+        self.node.mine(blocks, miner)
         height = self.node.chain()["height"]
         wait_for("the index", lambda: get(f"{self.api}/block-height/{height}").status == 200)
 
@@ -94,6 +95,37 @@ def test_blocks_mint_the_chosen_emission(founder, engine, options):
     state = founder.node.state()
     assert founder.received(TAPROOT) == 7 * COIN
     assert state["total_sat"] == state["supply_sat"] == (7 + state["height"]) * COIN
+    assert get(f"{founder.api}/v1/backend-info").json["supply_sat"] == state["supply_sat"]
+    totals = get(f"http://{founder.listen}/v1/addresses/{TAPROOT}/statement").json["totals"]
+    assert (totals["rewards_sat"], totals["transfers_sat"]) == (0, 7 * COIN)
+
+
+def test_a_first_balance_is_no_income_even_beside_a_reward_of_the_same_block(founder):
+    person, pages = founder.person, f"http://{founder.listen}"
+    person.hot("--offline", "create", "miner")
+    miner = person.hot("--offline", "address", "new").strip()
+    balances = ["--ticker", "GOLD", "--balance", f"{TAPROOT}=500gold", "--balance", f"{miner}=1gold"]
+    founder.create("pow", "--hash-rate=2", "--block-time=1h", "--emission", "2000gold", "--halving", "1000h", *balances)
+    founder.start(miner)
+    founder.mine(1, miner)
+
+    for address, expected in (TAPROOT, [("received", 0, 500 * COIN)]), (miner, [("received", COIN, COIN), ("reward", COIN, 0)]):
+        statement = get(f"{pages}/v1/addresses/{address}/statement").json
+        assert [(it["kind"], it["reward_sat"], it["transfer_sat"]) for it in statement["items"]] == expected
+        assert statement["totals"]["rewards_sat"] == sum(it[1] for it in expected)
+    block = get(f"{pages}/v1/blocks/1").json
+    assert (block["reward_sat"], block["proposer"]["id"]) == (COIN, miner)
+    assert [(it["address"], it["block_count"]) for it in get(f"{pages}/v1/miners").json["items"]] == [(miner, 2)]
+    assert [len(get(f"{founder.api}/v1/mining/pool/{it}/blocks").json) for it in (miner, TAPROOT)] == [2, 0]
+    assert get(f"{founder.api}/v1/mining/reward-stats/2").json["totalReward"] == str(2 * COIN)
+    assert re.search(r"First balance of 501\..* Block reward of 1\.", text(get(f"{pages}/block/1").text))
+    assert "Supply 503 GOLD" in text(get(f"{pages}/").text)
+
+    for mode in [], ["--offline"]:
+        assert sorted(it["kind"] for it in person.json(*mode, "history", "--statement")["rows"]) == ["deposit", "reward", "reward"]
+    refusal = person.hot("send", "--to", f"{TAPROOT}:1gold", "--yes", "--json", code=6)
+    assert "0.00000000 GOLD can be spent; 3.00000000 GOLD are immature" in refusal
+    assert "2.00000000 GOLD can be spent after block 100, in 98 blocks" in refusal
 
 
 def test_burned_coins_are_part_of_the_supply(tmp_path):

@@ -9,6 +9,7 @@ import pytest
 from browsed import operate
 from edited_spec import network_with
 from embit import compact, hashes
+from embit.networks import NETWORKS
 from embit.transaction import Transaction
 from network import Person, bearer, get, post
 from test_stake_amendment import COIN, Stakers
@@ -25,6 +26,7 @@ class Blocks:
     def __init__(self, network):
         self.height = get(f"{network.node()}/v1/chain").json["height"]
         self.proposed, self.rewards = collections.defaultdict(list), collections.defaultdict(list)
+        self.earned, self.allocated = collections.Counter(), collections.Counter()
         self.unspent, self.lost = {}, collections.Counter()
         for height, transactions in raw_blocks(network, self.height):
             for position, transaction in enumerate(transactions):
@@ -42,6 +44,9 @@ class Blocks:
                 for stake in stakes:
                     self.lost[stake.owner] += sign * stake.sat
         seal = b"".join(output.script_pubkey.data for output in transaction.vout).partition(b"SEAL\x01")[2]
+        for output in transaction.vout if is_coinbase else ():
+            if output.script_pubkey.script_type():
+                (self.earned if seal[0] else self.allocated)[output.script_pubkey.address(NETWORKS["regtest"])] += output.value
         if is_coinbase and seal[0] != 0:
             slot, delegate = int.from_bytes(seal[1:9], "little"), hashes.hash160(b"\x02" + seal[53:85]).hex()
             paid = sum(output.value for output in transaction.vout)
@@ -142,8 +147,20 @@ def check_owner(network, blocks, owner):
         assert shown_sat(html, label) == sums[name]
 
 
+def check_allocation(network, blocks):
+    """What the founding blocks pay is part of the supply, and of no reward."""
+    assert blocks.allocated
+    for address in list(blocks.allocated)[:3]:
+        assert get(f"{network.pages}/v1/addresses/{address}/statement").json["totals"]["rewards_sat"] == blocks.earned[address]
+    rewards = [it[2] for proposed in blocks.proposed.values() for it in proposed]
+    assert get(f"{network.api}/v1/mining/reward-stats/{blocks.height}").json["totalReward"] == str(sum(rewards))
+    assert sum(it["block_count"] for it in get(f"{network.pages}/v1/miners").json["items"]) == len(rewards)
+    assert get(f"{network.api}/v1/backend-info").json["supply_sat"] == get(f"{network.node()}/v1/state").json["supply_sat"]
+
+
 def check_all(network):
     blocks = Blocks(network)
+    check_allocation(network, blocks)
     missed = [slot for listed in validators(network).values() for slot in check_validator(network, blocks, listed)]
     sealed = [it[1] for proposed in blocks.proposed.values() for it in proposed]
     assert sorted(missed + sealed) == list(range(min(sealed), max(sealed) + 1))

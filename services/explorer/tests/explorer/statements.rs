@@ -7,7 +7,7 @@ use synod_explorer_index::ADDRESSES;
 use synod_primitives::Script;
 use synod_script::Address;
 
-use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start};
+use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start, start_in};
 
 const SUBSIDY: i64 = 5_000_000_000;
 const XPUB: &str = "tpubDC8msFGeGuwnKG9Upg7DM2b4DaRqg3CUZa5g8v2SRQ6K4NSkxUgd7HsL2XVWbVm39yBA4LAxysQAm397zwQSQoQgewGiYZqrA9DsP4zbQ1M";
@@ -130,6 +130,35 @@ async fn a_statement_covers_its_period_and_a_long_file_is_complete() {
     ] {
         assert_eq!(explorer.get(path).await.status(), 400, "{path}");
     }
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
+async fn an_existing_index_learns_the_allocation_from_an_upgraded_node() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(5, &p2wpkh(1));
+    let node = FakeNode::serve(chain).await;
+    let data = tempfile::tempdir().expect("a folder");
+    start_in(&node, data.path())
+        .await
+        .stop()
+        .await
+        .expect("a clean stop");
+    node.set_parameters(json!({"issuance": {
+        "balances": [], "allocation_height": 2, "allocation_sat": 1_000, "subsidy_sat": 40, "halving_blocks": 2,
+    }}));
+    let explorer = start_in(&node, data.path()).await;
+    let path = format!("/v1/addresses/{}/statement", address(1));
+    assert_eq!(
+        totals(&explorer, &path).await,
+        json!([0, 3 * SUBSIDY, 2 * SUBSIDY, 0, 5 * SUBSIDY])
+    );
+    let pools = explorer.json("/api/v1/mining/pools/all").await;
+    let shares =
+        [0_usize, 1].map(|rank| ["name", "blockCount"].map(|field| &pools["pools"][rank][field]));
+    assert_eq!(json!(shares), json!([[address(1), 3], ["Unknown", 2]]));
+    let info = explorer.json("/api/v1/backend-info").await;
+    assert_eq!(info["supply_sat"], 2_000 + 40 + 20 + 20 + 10 + 10);
     explorer.stop().await.expect("a clean stop");
 }
 

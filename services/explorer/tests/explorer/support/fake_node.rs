@@ -23,6 +23,8 @@ use super::Chain;
 struct Inner {
     chain: Chain,
     chain_id: String,
+    /// `None` for a release without `/v1/chain/parameters`.
+    parameters: Option<Value>,
     /// The most blocks in a response of `/v1/chain/blocks`; `None` for a release without that route.
     range_blocks: Option<usize>,
     mempool: BTreeMap<Txid, (Transaction, i64)>,
@@ -73,6 +75,7 @@ impl FakeNode {
         let inner = Inner {
             chain,
             chain_id: "ab".repeat(32),
+            parameters: None,
             range_blocks: Some(40),
             mempool: BTreeMap::new(),
             refuse_with: None,
@@ -111,6 +114,7 @@ impl FakeNode {
             .route("/v1/chain", get(chain))
             .route("/v1/chain/headers", get(headers))
             .route("/v1/chain/blocks", get(block_range))
+            .route("/v1/chain/parameters", get(parameters))
             .route("/v1/chain/tips", get(tips))
             .route("/v1/blocks/{hash}/raw", get(block_raw))
             .route("/v1/fees", get(fees))
@@ -157,6 +161,10 @@ impl FakeNode {
 
     pub(crate) fn set_pruned(&self, is_pruned: bool) {
         self.lock().is_pruned = is_pruned;
+    }
+
+    pub(crate) fn set_parameters(&self, parameters: Value) {
+        self.lock().parameters = Some(parameters);
     }
 
     pub(crate) fn set_chain_id(&self, id: &str) {
@@ -500,6 +508,11 @@ async fn entries(State(node): State<FakeNode>) -> Json<Value> {
         })
         .collect();
     Json(json!({ "items": items, "next_cursor": null }))
+}
+
+async fn parameters(State(node): State<FakeNode>) -> Response {
+    let parameters = node.lock().parameters.clone();
+    parameters.map_or_else(|| problem(404, "not-found"), |it| Json(it).into_response())
 }
 
 async fn transaction_raw(State(node): State<FakeNode>, Path(txid): Path<String>) -> Response {
