@@ -76,6 +76,7 @@ lacks node && packages+=(nodejs npm)
 testing/acceptance/postgres.sh --check 2>/dev/null || packages+=(postgresql)
 lacks java && packages+=(default-jre-headless)
 lacks jq && packages+=(jq)
+lacks faketime && packages+=(faketime)
 lacks strace && packages+=(strace)
 lacks openssl && packages+=(openssl)
 # As a pattern, like the browser below: not every distribution has it.

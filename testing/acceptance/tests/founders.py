@@ -5,12 +5,15 @@ import shutil
 import signal
 import time
 
+from machine_faults import Clock, Disk, Link
 from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, post, program, wait_for
 from test_replace_machine import run
 from test_restarts import STAKED, doctor
 
 # How long operators wait for a final block before they follow the doctor: several rounds or epochs.
 STALL_S = {"dpos": 8, "pos": 80}
+# The fewest machines that make progress without one of them.
+TOLERATES_ONE = {"pow": 2, "raft": 3, "paxos": 3, "bft": 4, "pos": 4, "dpos": 4}
 
 
 def each(option, values):
@@ -25,6 +28,7 @@ class Founder:
         self.folder, self.data, self.keys = folder, folder / "node", folder / "validator"
         self.url, self.validator_url = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self.node = self.validator = self.key = self.spec = None
+        self.variables, self.links = {}, []
         self.options, self.key_options = [], ["--data", self.keys, "--passphrase-file", folder / "pass"]
 
     def new_member_key(self):
@@ -45,7 +49,7 @@ class Founder:
         self.stop_node()
         log = self.folder / "node.log"
         command = [program("synod-node"), "run", "--dev", "--data", self.data, "--listen", self.url.removeprefix("http://")]
-        self.node = Process([*command, "--network", spec, *self.options, *options], log)
+        self.node = Process([*command, "--network", spec, *self.options, *options], log, self.variables)
         wait_for("the node", lambda: self.node.child.poll() is not None or get(f"{self.url}/v1/chain").status == 200)
         if self.node.child.poll() is not None:
             return log.read_text().rpartition("synod-node: ")[2]
@@ -64,8 +68,23 @@ class Founder:
     def start_validator(self):
         command = [program("synod-validator"), "run", *self.key_options, "--listen", self.validator_url.removeprefix("http://")]
         command += ["--node", self.url, "--node-token-file", self.data / "token", "--payout", SOMEBODY, "--watch-slots", "0"]
-        self.validator = Process(command, self.folder / "validator.log")
+        self.validator = Process(command, self.folder / "validator.log", self.variables)
         wait_for("the validator", lambda: get(f"{self.validator_url}/health/live").status == 200)
+
+    def reboot(self, variables):
+        self.variables = variables
+        self.start(self.spec)
+        if self.validator:
+            self.validator.stop()
+            self.start_validator()
+
+    def peer_options(self, peers):
+        """Reaches each peer through a link that can be cut. An announced name is never dialed, so there is no other path."""
+        links = [Link(it.url) for it in peers]
+        for peer, link in zip(peers, links, strict=True):
+            peer.links.append(link)
+            self.links.append(link)
+        return ["--announce", self.url.replace("127.0.0.1", "localhost"), *each("--peer", [it.url for it in links])]
 
     def stop_node(self):
         if self.node:
@@ -78,8 +97,14 @@ class Founder:
     def chain(self):
         return get(f"{self.url}/v1/chain").json
 
+    def _authorization(self):
+        return bearer((self.data / "token").read_text().strip())
+
+    def get(self, path):
+        return get(self.url + path, headers=self._authorization())
+
     def post(self, path, body):
-        return post(self.url + path, body, headers=bearer((self.data / "token").read_text().strip()))
+        return post(self.url + path, body, headers=self._authorization())
 
     def mine(self, blocks=1):
         return self.post("/dev/v1/mine", {"blocks": blocks, "payout": SOMEBODY})
@@ -170,7 +195,7 @@ class Founders:
             options += [*listed, "--payout", SOMEBODY]
         run("synod-node", "create-network", "--engine", self.engine, *options, self.spec)
         for founder in founders:
-            founder.options = listed + each("--peer", [it.url for it in founders if it is not founder])
+            founder.options = listed + founder.peer_options([it for it in founders if it is not founder])
             founder.start(self.spec)
         if self.engine in STAKED:
             for founder in founders:
@@ -244,13 +269,17 @@ class Founders:
         printed = run("synod-validator", "key", "restore", "--before-recovery", *place, *backup.glob("*.key"))
         founder.start_validator()
         if self.engine == "dpos":
-            self._recover(*re.search(r"--resume-sealing \d+", printed)[0].split())
+            signed = int(re.search(r"--resume-sealing (\d+)", printed)[1])
+            self._recover("--resume-sealing", signed)
+            # Finality resumes above that height, which is further away the more slots were empty.
+            while (height := self.tip()) < signed:
+                wait_for("the next block", lambda last=height: self.tip() > last)
 
     def admit(self):
         """A member is voted in, and the operators forget their --member lists until they are told."""
         voters, new = list(self.healthy), self._add()
         option = f"--member {new.new_member_key()}"
-        new.options = [*voters[0].options, "--peer", voters[0].url, *option.split()]
+        new.options = [*each("--member", [it.key for it in self.healthy]), *new.peer_options(voters)]
         new.start(self.spec)
         responses = [it.post("/v1/members/changes?force=true", {"joins": new.key}) for it in voters]
         assert option in str(responses[0].json.get("warnings")), responses[0].text
@@ -271,11 +300,66 @@ class Founders:
         self._follow("--reindex")
         founder.start(self.spec, *re.search("`(--reindex.*?)`", report)[1].split())
 
-    def freeze_one(self):
-        """A node keeps its connections open and never responds again. A jailed delegate already is the tolerated fault."""
+    def _choose_faulty(self, at):
+        """Returns the machine for a fault. A jailed delegate already is the tolerated fault."""
         rows = get(f"{self.healthy[0].url}/v1/validators").json["validators"] if self.engine == "dpos" else []
         jailed = [it["delegate"] for it in rows if it["state"] == "jailed"]
-        frozen = max(self.healthy, key=lambda it: it.key in jailed)
+        return next((it for it in self.healthy if it.key in jailed), self.healthy[at])
+
+    def _endure(self, faulty, advice):
+        """The doctor gives the advice for a faulty machine, and the others continue without it if they are enough."""
+        everyone = self.healthy
+        self.healthy = [it for it in everyone if it is not faulty]
+        if self.engine == "pow":
+            faulty.mine()
+        deadline = time.monotonic() + PATIENCE_S
+        while advice not in (report := faulty.report()):
+            assert time.monotonic() < deadline, report
+            time.sleep(1)
+        if len(everyone) >= TOLERATES_ONE[self.engine]:
+            self.settle()
+        self._settled(faulty)
+        self.healthy = everyone
+        self._follow(advice)
+
+    def _recover_from(self, faulty, advice):
+        self.settle()
+        wait_for(f"the end of the advice to {advice}", lambda: advice not in str(faulty.chain()["warnings"]))
+
+    def cut_off(self, at):
+        """A node loses its peers, but its operator and its validator still reach it."""
+        faulty, advice = self._choose_faulty(at), "check the connection"
+        for link in faulty.links:
+            link.is_cut = True
+        self._endure(faulty, advice)
+        for link in faulty.links:
+            link.is_cut = False
+        self._recover_from(faulty, advice)
+
+    def fill_disk(self, at):
+        faulty, advice = self._choose_faulty(at), "free some space"
+        disk = Disk(faulty.data)
+        faulty.reboot(disk.variables)
+        self.settle()
+        disk.fill()
+        self._endure(faulty, advice)
+        disk.free()
+        self._recover_from(faulty, advice)
+
+    def set_wrong_clock(self, at, offset_s):
+        """The clock jumps under a running node and validator, and is later corrected."""
+        faulty, advice = self._choose_faulty(at), "synchronize the clocks"
+        clock = Clock(faulty.folder)
+        faulty.reboot(clock.variables)
+        self.settle()
+        clock.set_offset(offset_s)
+        self._endure(faulty, advice)
+        clock.set_offset(0)
+        self._recover_from(faulty, advice)
+
+    def freeze_one(self):
+        """A node keeps its connections open and never responds again."""
+        frozen = self._choose_faulty(0)
         self.healthy.remove(frozen)
         frozen.node.child.send_signal(signal.SIGSTOP)
 

@@ -8,14 +8,15 @@ import os
 import random
 
 import pytest
-from founders import Founders
+from founders import TOLERATES_ONE, Founders
 from network import wait_for
 from test_restarts import STAKED, doctor
 
 FIRST_SEED = int(os.environ.get("SYNOD_OPERATOR_FIRST_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SYNOD_OPERATOR_SEEDS", "1")))
-# With stake, a plan takes minutes on the real clock.
-ENGINES = ["pow", "raft", *[*STAKED, "bft", "paxos"] * ("SYNOD_OPERATOR_SEEDS" in os.environ)]
+# With stake, or with faults that take time to be reported, a plan takes minutes on the real clock.
+IS_EXTENDED = "SYNOD_OPERATOR_SEEDS" in os.environ
+ENGINES = ["pow", "raft", *[*STAKED, "bft", "paxos"] * IS_EXTENDED]
 
 
 @contextlib.contextmanager
@@ -27,6 +28,8 @@ def founded(folder, engine, count):
     finally:
         for founder in network.all:
             founder.kill()
+        for link in {link for founder in network.all for link in founder.links}:
+            link.close()
 
 
 def random_plan(engine, seed):
@@ -49,8 +52,13 @@ def random_plan(engine, seed):
     else:
         plan, extras = [("admit",)], []
     plan += [step for step in [*extras, ("reindex", draw.randrange(count))] if draw.random() < 0.5]
-    tolerates_one = count >= {"pos": 4, "dpos": 4, "bft": 3}.get(engine, 2)
-    return count, [*plan, draw.choice([("freeze_one",)] * tolerates_one + [("lose_half",)] * (engine != "pow"))]
+    tolerates_one = count + (("admit",) in plan) >= TOLERATES_ONE[engine]
+    last = draw.choice([("freeze_one",)] * tolerates_one + [("lose_half",)] * (engine != "pow"))
+    # A validator whose clock was ahead waits until that time has come. A miner's fast clock has its own step.
+    offsets_s = [-8 * 3600, *{"pow": [], "pos": [30], "dpos": [30]}.get(engine, [8 * 3600])]
+    at = draw.randrange(count)
+    faults = [("fill_disk", at), ("cut_off", at), *[("set_wrong_clock", at, it) for it in offsets_s]]
+    return count, [*plan, *(draw.sample(faults, len(faults)) if IS_EXTENDED else faults[:1]), last]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
