@@ -167,7 +167,11 @@ impl Monitor {
         }
         let isolated_s = now.saturating_sub(self.connected.load(Ordering::Relaxed));
         let cause = match configured {
-            Some(peer) => format!("{}: {}", peer.url.as_ref()?, peer.last_error.as_ref()?),
+            Some(peer) => format!(
+                "{}: {}; start that peer, or check the connection to it",
+                peer.url.as_ref()?,
+                peer.last_error.as_ref()?
+            ),
             None => "all that it had are gone or were dropped; add one with --peer".to_owned(),
         };
         (isolated_s >= MAX_ISOLATED_S).then(|| {

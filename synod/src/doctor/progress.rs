@@ -68,6 +68,7 @@ async fn node_problems(url: &str) -> Result<Vec<String>, ClientError> {
 async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
     let report = ValidatorClient::new(url)?.report().await?;
     let status = report.status;
+    let cause = status.last_error.as_deref().unwrap_or("it is starting");
     let remedy = match status.phase {
         ValidatorPhase::Active => {
             // The error is about a key if one cannot seal or vote, and otherwise about the last seal or vote.
@@ -96,9 +97,11 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
         }
         ValidatorPhase::WaitingForNode => "check its nodes with `synod doctor --node URL`",
         ValidatorPhase::Watching => "wait until it has finished",
+        ValidatorPhase::ClockRefused if cause.contains("set back") => {
+            "if the clock is right now, wait for that long, and signing resumes"
+        }
         ValidatorPhase::ClockRefused => "synchronize its clock and its node's with NTP",
     };
-    let cause = status.last_error.as_deref().unwrap_or("it is starting");
     Ok(vec![format!("It does not sign: {cause}; {remedy}")])
 }
 
