@@ -57,6 +57,10 @@ pub(crate) enum Benchmark {
     WalletCost,
     /// Recipients per second from one wallet, with payments and with payouts.
     WalletRate,
+    /// The cost of requests to a busy wallet, against a quiet one.
+    WalletGrowth,
+    /// Memory and disk use of four separate services through many payments and blocks.
+    Soak,
     /// Thousands of wallets in one service.
     Wallets,
     /// Startup, faucet and snapshots of `synod up`.
@@ -86,6 +90,8 @@ impl Benchmark {
             Self::Records => ("Records", records::METHOD),
             Self::WalletCost => ("Wallet payments", wallet::cost::METHOD),
             Self::WalletRate => ("Wallet throughput", wallet::rate::METHOD),
+            Self::WalletGrowth => ("Busy wallets", wallet::growth::METHOD),
+            Self::Soak => ("Memory in a long run", wallet::soak::METHOD),
             Self::Wallets => ("Many wallets", wallet::many::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
@@ -110,6 +116,8 @@ impl Benchmark {
             Self::Records => records::run,
             Self::WalletCost => wallet::cost::run,
             Self::WalletRate => wallet::rate::run,
+            Self::WalletGrowth => wallet::growth::run,
+            Self::Soak => wallet::soak::run,
             Self::Wallets => wallet::many::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
@@ -120,7 +128,9 @@ impl Benchmark {
         let mut tables: Vec<Table> = builds.iter().map(|_| Table::default()).collect();
         let mut order: Vec<usize> = (0..builds.len()).collect();
         let rounds = match self {
-            Self::WalletCost | Self::Wallets | Self::History => workload.size.long_rounds,
+            Self::WalletCost | Self::WalletGrowth | Self::Soak | Self::Wallets | Self::History => {
+                workload.size.long_rounds
+            }
             _ => workload.size.rounds,
         };
         for _ in 0..rounds {
@@ -157,6 +167,9 @@ pub(crate) struct Size {
     /// How many payments are measured at each of them.
     timed_payments: u32,
     pub(crate) payouts: u32,
+    /// The deposits of a busy wallet, from which its other sizes follow.
+    pub(crate) deposits: u32,
+    pub(crate) soak_payments: u32,
     pub(crate) wallets: u32,
     /// The lengths of the chains of final blocks.
     pub(crate) final_blocks: Vec<u32>,
@@ -177,6 +190,8 @@ impl Size {
             wallet_payments: vec![0, 50_000],
             timed_payments: 500,
             payouts: 10_000,
+            deposits: 10_000,
+            soak_payments: 50_000,
             wallets: 10_000,
             final_blocks: vec![100_000, 1_000_000],
         }
@@ -203,6 +218,8 @@ impl Size {
             wallet_payments: vec![0],
             timed_payments: 2,
             payouts: 20,
+            deposits: 4,
+            soak_payments: 5,
             wallets: 3,
             final_blocks: vec![50],
         }

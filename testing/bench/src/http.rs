@@ -14,7 +14,7 @@ use http_body_util::{BodyExt as _, Collected, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
-use hyper::{Request, StatusCode, Uri};
+use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use synod_harness::TIMEOUT;
@@ -29,8 +29,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A request that is prepared before the measurement.
 pub(crate) struct Call {
+    method: Method,
     path: Uri,
-    /// The media type and the body of a POST.
+    /// The media type and the body of a POST or PUT.
     body: Option<(&'static str, Bytes)>,
     authorization: Option<HeaderValue>,
 }
@@ -39,6 +40,7 @@ impl Call {
     pub(crate) fn get(path: &str) -> Self {
         let path = path.parse().expect("paths are ASCII without spaces");
         Self {
+            method: Method::GET,
             path,
             body: None,
             authorization: None,
@@ -48,6 +50,7 @@ impl Call {
     pub(crate) fn post(path: &str, media_type: &'static str, body: Bytes) -> Self {
         let body = Some((media_type, body));
         Self {
+            method: Method::POST,
             body,
             ..Self::get(path)
         }
@@ -55,6 +58,13 @@ impl Call {
 
     pub(crate) fn json(path: &str, body: &Value) -> Self {
         Self::post(path, "application/json", body.to_string().into())
+    }
+
+    pub(crate) fn into_put(self) -> Self {
+        Self {
+            method: Method::PUT,
+            ..self
+        }
     }
 
     /// Sets the header `Authorization`.
@@ -92,7 +102,9 @@ impl Connection {
             None => Request::get(&call.path)
                 .header(HOST, &self.host)
                 .body(Full::default()),
-            Some((media_type, body)) => Request::post(&call.path)
+            Some((media_type, body)) => Request::builder()
+                .method(&call.method)
+                .uri(&call.path)
                 .header(HOST, &self.host)
                 .header(CONTENT_TYPE, *media_type)
                 .body(Full::new(body.clone())),

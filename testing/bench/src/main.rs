@@ -70,7 +70,7 @@ struct Options {
     /// The program strace, to count the connections and fsyncs of a payment.
     #[arg(long, value_name = "FILE")]
     strace: Option<PathBuf>,
-    /// How often each benchmark runs [default: 3; 1 for wallet-cost, wallets and history, and with --quick].
+    /// How often each benchmark runs [default: 3; 1 for wallet-cost, wallet-growth, soak, wallets and history, and with --quick].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
     /// The number of full blocks in the chain [default: 60].
@@ -86,6 +86,12 @@ struct Options {
     /// The number of payouts for the benchmark `wallet-rate` [default: 10000].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=200_000))]
     payouts: Option<u32>,
+    /// The number of deposits for the benchmark `wallet-growth`, which takes half as many payouts and five times as many coins [default: 10000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(200..=15_000))]
+    deposits: Option<u32>,
+    /// The number of payments for the benchmark `soak` [default: 50000].
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=400_000))]
+    soak_payments: Option<u32>,
     /// The number of wallets for the benchmark `wallets` [default: 10000].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     wallets: Option<u32>,
@@ -157,6 +163,8 @@ impl Options {
         size.final_blocks = self.final_blocks.unwrap_or(size.final_blocks);
         size.wallet_payments = self.wallet_payments.unwrap_or(size.wallet_payments);
         size.payouts = self.payouts.unwrap_or(size.payouts);
+        size.deposits = self.deposits.unwrap_or(size.deposits);
+        size.soak_payments = self.soak_payments.unwrap_or(size.soak_payments);
         size.wallets = self.wallets.unwrap_or(size.wallets);
         let mut results = report::introduction(&programs, &size)?;
         for other in self.anvil.iter().chain(&self.etcd) {

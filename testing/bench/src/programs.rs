@@ -16,7 +16,7 @@ use crate::http::{Call, Client, poll};
 use crate::stats::elapsed_ms;
 
 /// The unit of CPU time in `/proc`, on every Linux.
-const TICKS_PER_SECOND: f64 = 100.0;
+pub(crate) const TICKS_PER_SECOND: f64 = 100.0;
 
 /// A directory with one build of `synod`, `synod-node` and `synod-explorer`.
 pub(crate) struct Programs {
@@ -215,6 +215,12 @@ pub(crate) fn peak_memory_mb(process: &Process) -> Result<f64> {
 /// Returns the present resident memory of a process.
 pub(crate) fn memory_mb(process: &Process) -> Result<f64> {
     status_mb(process, "VmRSS")
+}
+
+/// Returns the size of the files directly in a directory.
+pub(crate) fn disk_mb(folder: &Path) -> Result<f64> {
+    let sizes = fs::read_dir(folder)?.map(|entry| Ok(entry?.metadata()?.len()));
+    Ok(sizes.sum::<Result<u64>>()? as f64 / 1e6)
 }
 
 fn status_mb(process: &Process, field: &str) -> Result<f64> {

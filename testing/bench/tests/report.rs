@@ -24,7 +24,13 @@ fn bench(arguments: &[&str]) -> Result<String, String> {
 /// Returns the directory of the programs, or reports the test as skipped.
 fn programs() -> Option<&'static str> {
     let folder = Path::new(BENCH).parent().expect("a directory");
-    for name in ["synod", "synod-node", "synod-explorer"] {
+    for name in [
+        "synod",
+        "synod-node",
+        "synod-explorer",
+        "synod-miner",
+        "synod-wallet",
+    ] {
         if !folder.join(name).exists() {
             let reason = format!("{name} is not built; `cargo test --workspace` builds it");
             synod_prerequisites::missing(&reason);
@@ -84,6 +90,8 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "after 0 payments",
         "payouts",
         "single payments",
+        "payment, with 20 coins against 1",
+        "payment 5",
         "3 wallets",
         "1 node, 5 blocks",
         "bitcoind",

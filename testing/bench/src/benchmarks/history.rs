@@ -16,7 +16,7 @@ use tempfile::NamedTempFile;
 use super::Workload;
 use crate::chain;
 use crate::http::Call;
-use crate::programs::{Port, Programs, Service, output, peak_memory_mb, scratch, stop};
+use crate::programs::{Port, Programs, Service, disk_mb, output, peak_memory_mb, scratch, stop};
 use crate::stats::{Table, elapsed_ms, grouped};
 
 pub(super) const METHOD: &str = "Empty raft blocks without certificates are imported into a node and indexed by an explorer; that is the build. Both are then restarted.\n\
@@ -212,8 +212,7 @@ impl Run<'_> {
         stop(service.process)?;
         self.add(name, "build, s", started.elapsed().as_secs_f64());
         self.add(name, "peak memory of the build, MB", peak);
-        let sizes = fs::read_dir(data)?.map(|entry| Ok(entry?.metadata()?.len()));
-        self.add(name, "disk, MB", sizes.sum::<Result<u64>>()? as f64 / 1e6);
+        self.add(name, "disk, MB", disk_mb(data)?);
         Ok(())
     }
 

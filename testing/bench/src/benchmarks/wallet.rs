@@ -1,8 +1,10 @@
-//! The wallet service: the cost of a payment, the rate of payouts, and many wallets in one service.
+//! The wallet service: the cost of a payment, the rate of payouts, busy wallets, many wallets, and a long run.
 
 pub(super) mod cost;
+pub(super) mod growth;
 pub(super) mod many;
 pub(super) mod rate;
+pub(super) mod soak;
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -18,6 +20,9 @@ use crate::http::{Call, Client};
 use crate::programs::spawn;
 
 const AMOUNT_SAT: u64 = 10_000;
+/// Fewer than the mempool's limit for a chain of unconfirmed transactions.
+const PAYMENTS_PER_BLOCK: u32 = 20;
+const PASSPHRASE: &str = "only for the benchmark";
 const MANUAL_MINING: &[&str] = &["--mine", "manual"];
 
 /// A durable network of one node, with the funded wallet `shop`.

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::{Context as _, Result};
 
-use super::{MANUAL_MINING, Shop, connect};
+use super::{MANUAL_MINING, PAYMENTS_PER_BLOCK, Shop, connect};
 use crate::benchmarks::Workload;
 use crate::http::{Call, Client};
 use crate::programs::{Programs, cpu_seconds, peak_memory_mb, scratch, stop};
@@ -15,9 +15,6 @@ use crate::stats::{Samples, Table, elapsed_ms, grouped};
 pub(crate) const METHOD: &str = "One client pays through the wallet service of a durable `synod up`, with a block after every 20 payments. CPU and memory are those of the whole\n\
 network, mining included. Balance and first page of the history are each read right after a payment. Requests to node and explorer, and with `--strace`\n\
 new connections and fsyncs, are counted per payment between two blocks. Each history has its own network, and they take turns.";
-
-/// Fewer than the mempool's limit for a chain of unconfirmed transactions.
-const PAYMENTS_PER_BLOCK: u32 = 20;
 
 pub(crate) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -> Result<()> {
     let (size, data) = (&workload.size, scratch()?);
