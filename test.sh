@@ -185,6 +185,7 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
     else
         skip "many open pages" "the hard limit of open files is below 16,500"
     fi
+    suite "payments in a loop" env SYNOD_LOOP_PAYMENTS=200 testing/acceptance/run.sh tests/test_busy_wallet.py -k curl
     suite "a large sweep" env SYNOD_SWEEP_COINS=12000 testing/acceptance/run.sh tests/test_treasury.py -k sweep
     suite "a long sync" env SYNOD_SYNC_BLOCKS=20000 testing/acceptance/run.sh tests/test_standalone_nodes.py -k in_proportion
     suite "a large backup" env SYNOD_BACKUP_CUSTOMERS=100000 testing/acceptance/run.sh tests/test_large_backup.py

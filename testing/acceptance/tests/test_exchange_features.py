@@ -17,7 +17,7 @@ import time
 
 import pytest
 from exchange import scenario
-from exchange.plan import ALWAYS, FEATURES, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
+from exchange.plan import ALWAYS, FEATURES, LOOP, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
 from network import ROOT
 
 # Sweeps with failed batches, restores with limits, and a standby whose old host returns.
@@ -25,7 +25,7 @@ RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20 pos:301:60 raft:49581:4"
 MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
 STEPS = 80
 ENGINES = ("pow", "pos", "raft")
-ACTIONS = {*ALWAYS, *itertools.chain(*FEATURES.values()), *RECOVERIES.values()}
+ACTIONS = {*ALWAYS, *LOOP, *itertools.chain(*FEATURES.values()), *RECOVERIES.values()}
 # A shorter search can miss a rare action by chance.
 RUNS_FOR_ALL_ACTIONS = 40
 

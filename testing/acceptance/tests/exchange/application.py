@@ -17,6 +17,7 @@ DIRECT = ("withdrawal", "psbt")
 MATCHED = (*DIRECT, "payout")
 # It only holds these.
 UNMATCHED = ("stake", "unbond", "redelegate", "record", "stamp")
+MAX_CHAIN = 25
 HELD = "409 payment-restored"
 # More than the fees that a limit counts for one payout: a batch with 40 inputs and its child at 50 sat/vB.
 FEE_ALLOWANCE_SAT = 160_000
@@ -97,6 +98,24 @@ class Application(Client):
         recipient, marks = self.recipient()
         body = {"recipients": [recipient], "raise_fee": self.random.random() < 0.5, "retry": self.random.random() < 0.5}
         return self.submit("withdrawal", "hot", "payments", body, **marks)
+
+    def pay_in_loop(self):
+        """Extends one chain until a payment is refused. The next ones wait: one in vain, and one until a block is mined."""
+
+        def pay(wait_s):
+            recipient, marks = self.recipient()
+            recipient["amount_sat"] = marks["amount_sat"] = 20_000 + marks["amount_sat"] % 10_000
+            coins = sorted(self.deployment.items("hot", "coins"), key=lambda it: (it["confirmations"] == 0, it["amount_sat"]))
+            body = {"recipients": [recipient], "from": [it["outpoint"] for it in coins[-1:]], "retry": self.random.random() < 0.5}
+            return self.submit("withdrawal", "hot", "payments", body, headers={"Prefer": f"wait={wait_s}"}, **marks)
+
+        if all(pay(0).outcome == ACCEPTED for _ in range(MAX_CHAIN + 1)):
+            return False
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(pay, 5)
+            pay(1)
+            self.deployment.control("POST", "mine", {})
+        return waiting.result()
 
     def burst(self):
         with ThreadPoolExecutor() as pool:

@@ -43,6 +43,7 @@ class Spend:
     cancellation: str = REFUSED
     # The secret of a wallet token; None for the operator's token.
     token: str | None = None
+    headers: dict = dataclasses.field(default_factory=dict)
     is_approved: bool = False
     # Whether a restore has come after it.
     is_restored: bool = False

@@ -28,6 +28,8 @@ FEATURES = {
     "standby": {"crash": 1, "back_up": 0.5, "return_old_host": 4},
     "late operator": {},
 }
+# The weight of `pay_in_loop`, which is slow, and so is enabled by every fifth seed only.
+LOOP = {"pay_in_loop": 1}
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}
 RECOVERIES = {"restarts": "restart", **RESTORES}
@@ -113,7 +115,7 @@ class Plan:
         self.settings, self.limits = choose(generator, QUEUE_SETTINGS), choose(generator, LIMITS)
         self.coins = generator.choice([0, 20])
         self.recoveries = [method for feature, method in RECOVERIES.items() if feature in self.features]
-        self.weights = dict(ALWAYS)
+        self.weights = ALWAYS | (LOOP if seed % 5 == 4 else {})
         for feature in self.features:
             for action, weight in FEATURES[feature].items():
                 self.weights[action] = max(weight, self.weights.get(action, 0))

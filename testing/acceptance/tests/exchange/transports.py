@@ -35,7 +35,7 @@ def txid_of(body):
 def send_rest(deployment, spend, timeout_s):
     url = f"{deployment.wallet.url}/v1/wallets/{spend.wallet}/{spend.route}"
     auth = bearer(spend.token) if spend.token else deployment.wallet_auth
-    response = post(url, spend.body, headers={**auth, "Idempotency-Key": spend.key}, timeout=timeout_s)
+    response = post(url, spend.body, headers={**auth, **spend.headers, "Idempotency-Key": spend.key}, timeout=timeout_s)
     body = response.json
     if response.status < 300 and spend.kind == "payout":
         return Response(ACCEPTED, str(response.status), payout=body["id"], hold=(body.get("hold") or {}).get("reason"))
