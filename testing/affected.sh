@@ -47,6 +47,7 @@ select_acceptance() {
     clients/* | examples/* | openapi/*) names=('test_api_*' 'test_*client*' test_kit test_exchange test_surface test_reference) ;;
     README*.md | docs/*) names=(test_docs test_reference test_export) ;;
     *.md) names=(test_reference) ;;
+    testing/released/*) names=('test_release*' test_surface) ;;
     packaging/*) names=('test_machines*') ;;
     Dockerfile | .dockerignore | docker*) names=('test_container*') ;;
     test.sh | testing/*.sh) names=(test_steps) ;;

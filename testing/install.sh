@@ -75,6 +75,7 @@ python3 -c 'import venv, ensurepip' 2>/dev/null || packages+=(python3 python3-ve
 lacks node && packages+=(nodejs npm)
 testing/acceptance/postgres.sh --check 2>/dev/null || packages+=(postgresql)
 lacks java && packages+=(default-jre-headless)
+lacks xz && packages+=(xz-utils)
 lacks jq && packages+=(jq)
 lacks faketime && packages+=(faketime)
 lacks strace && packages+=(strace)

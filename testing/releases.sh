@@ -5,6 +5,7 @@
 #   testing/releases.sh acceptance COMMIT [PYTEST ARGUMENTS]  their acceptance tests, with the Python and JavaScript clients,
 #                                                             pass with today's programs
 #   testing/releases.sh client COMMIT                         so do the tests of their Rust client
+#   testing/releases.sh data COMMIT                           makes testing/released/VERSION with their programs, from $SYNOD_BIN
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
@@ -95,7 +96,14 @@ TOML
     CARGO_BIN_EXE_synod=$SYNOD_BIN/synod CARGO_TARGET_DIR=$work/build CARGO_INCREMENTAL=0 RUSTFLAGS= cargo test --quiet
 }
 
+data() {
+    testing/acceptance/run.sh --install
+    SYNOD_BIN=$(realpath "$SYNOD_BIN")
+    cd testing/acceptance
+    PYTHONPATH=tests "${SYNOD_VENV:-.venv}/bin/python" -m release_data "$1"
+}
+
 case "${1:-} ${2:+COMMIT}" in
-"crates COMMIT" | "acceptance COMMIT" | "client COMMIT") "$@" ;;
-*) echo "usage: testing/releases.sh crates COMMIT... | acceptance COMMIT [PYTEST ARGUMENTS] | client COMMIT" >&2 && exit 2 ;;
+"crates COMMIT" | "acceptance COMMIT" | "client COMMIT" | "data COMMIT") "$@" ;;
+*) echo "usage: testing/releases.sh crates COMMIT... | acceptance COMMIT [PYTEST ARGUMENTS] | client COMMIT | data COMMIT" >&2 && exit 2 ;;
 esac

@@ -1,7 +1,7 @@
-"""What earlier releases offered and stored, from the test vectors.
+"""What earlier releases offered and stored.
 
-They are in the folder that $SYNOD_VECTORS names, else in `../shared/vectors` beside the checkout.
-In a clone without either, tests are skipped.
+The sets named by a version are in `testing/released`. Those named by a commit are in the folder that $SYNOD_VECTORS names,
+else in `../shared/vectors` beside the checkout; the tests of an absent one are skipped.
 """
 
 import contextlib
@@ -19,6 +19,8 @@ from network import PATIENCE_S, ROOT
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
 FOLDERS = {"82bae49": VECTORS / "released" / "82bae49"}
 FOLDERS |= {release: VECTORS / f"released-{release}" for release in ("7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3")}
+COMMITTED = ROOT / "testing" / "released"
+FOLDERS |= {path.name: path for path in sorted(COMMITTED.glob("*.*.*"), key=lambda path: list(map(int, path.name.split("."))))}
 PASSWORD = "fixture passphrase"
 
 
@@ -32,7 +34,8 @@ def file(release, name):
     """The path of a file of a release."""
     path = FOLDERS[release] / name
     if not path.exists():
-        stop = pytest.fail if os.environ.get("SYNOD_VECTORS") or FOLDERS["82bae49"].exists() else pytest.skip
+        is_misspelled = os.environ.get("SYNOD_VECTORS") and not VECTORS.exists()
+        stop = pytest.fail if is_misspelled or FOLDERS[release].exists() else pytest.skip
         stop(f"{path} is missing; SYNOD_VECTORS names another folder of vectors")
     return path
 
@@ -49,8 +52,8 @@ def surface(release):
 
 def unpack(release, archive, folder):
     """Copies an archive of a release, with the modes of its files."""
-    archive = file(release, f"{archive}.tar.gz")
-    subprocess.run(["tar", "-xpzf", archive, "-C", folder], check=True, timeout=PATIENCE_S)
+    archive = file(release, f"{archive}.tar.{'xz' if FOLDERS[release].parent == COMMITTED else 'gz'}")
+    subprocess.run(["tar", "-xpf", archive, "-C", folder], check=True, timeout=PATIENCE_S)
 
 
 @contextlib.contextmanager

@@ -1,0 +1,60 @@
+"""Usage: python -m release_data COMMIT, with that commit's programs in $SYNOD_BIN."""
+
+import functools
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from pathlib import Path
+
+import released
+from network import program
+from release_data import chains, features, surface, wallet_service
+
+MAX_BYTES = 3_000_000
+ARCHIVES = {engine: functools.partial(chains.chain, engine) for engine in chains.ENGINES} | {
+    "cold": chains.cold_wallets,
+    "features": features.features,
+    "service": wallet_service.service,
+    "accounts": wallet_service.accounts,
+    "terms": wallet_service.terms,
+}
+
+
+def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+    return member
+
+
+def make(commit: str, output: Path) -> None:
+    (output / "surface.txt").write_text("".join(f"{line}\n" for line in surface.lines(commit)))
+    facts = {}
+    for name, fill in ARCHIVES.items():
+        print(name, flush=True)
+        with tempfile.TemporaryDirectory() as folder, tarfile.open(output / f"{name}.tar.xz", "w:xz") as archive:
+            facts |= fill(Path(folder)) or {}
+            # The loose files beside the directories are logs, keys in transit and the password.
+            for directory in sorted(filter(Path.is_dir, Path(folder).iterdir())):
+                archive.add(directory, directory.name, filter=anonymous)
+    (output / "facts.json").write_text(json.dumps(facts, sort_keys=True) + "\n")
+
+
+def main(commit: str) -> None:
+    version = subprocess.check_output([program("synod"), "--version"], text=True).split()[1]
+    destination = released.COMMITTED / version
+    if destination.exists():
+        sys.exit(f"{destination} exists, and the data of a release never changes; set SYNOD_BIN to the programs of a new release")
+    with tempfile.TemporaryDirectory() as folder:
+        output = Path(folder, version)
+        output.mkdir()
+        make(commit, output)
+        size = sum(path.stat().st_size for path in output.iterdir())
+        if size > MAX_BYTES:
+            sys.exit(f"the data has {size:,} bytes, but every clone gets it, so the limit is {MAX_BYTES:,}")
+        shutil.copytree(output, destination)
+    print(f"{destination}: {size:,} bytes")
+
+
+main(sys.argv[1])
