@@ -5,6 +5,7 @@ source testing/timeout.sh
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 background=
+reports=${CARGO_TARGET_DIR:-$PWD/target}/reports
 
 heading() { printf '\n=== %s (minute %d) ===\n' "$1" $((SECONDS / 60)); }
 failed() { echo "FAILED: $1" | tee -a "$results/failed-steps"; }
@@ -51,11 +52,14 @@ skip() {
 
 # suite NAME COMMAND...: counts the tests that Cargo, nextest or testing/acceptance/run.sh report.
 # A Rust test that skips itself (see testing/prerequisites) is reported as passed, and writes a line to SYNOD_SKIP_LOG.
+# The JUnit report of nextest or pytest is kept in $reports, under the name of the step.
 suite() {
-    local log skips status
+    local log skips status report
+    mkdir -p "$reports" && report=$(cd "$reports" && pwd)/${1//[^[:alnum:]]/-}.xml && rm -f "$report"
     log=$(mktemp "$results/log.XXXXXX") skips=$(mktemp "$results/skips.XXXXXX")
-    CARGO_TERM_COLOR=never SYNOD_SKIP_LOG=$skips timed "$@" 2>&1 | tee "$log"
+    CARGO_TERM_COLOR=never SYNOD_SKIP_LOG=$skips SYNOD_JUNIT=$report timed "$@" 2>&1 | tee "$log"
     status=${PIPESTATUS[0]}
+    [[ $* != *"nextest run"* ]] || mv target/nextest/default/junit.xml "$report"
     slowest "$log" >>"$results/times"
     awk -v status="$status" -v skips="$skips" '
         FILENAME == skips { if (/^SKIPPED /) { p--; s++ }; next }

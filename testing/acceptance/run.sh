@@ -7,7 +7,7 @@
 #
 # The programs are taken from $SYNOD_BIN, else target/release or target/debug, whichever is
 # newer. Everything runs on loopback, in temporary folders. Where Node.js 18 or later and npm are not installed, the
-# tests that need them are skipped.
+# tests that need them are skipped. $SYNOD_JUNIT is the absolute path of a JUnit report to keep.
 set -uo pipefail
 cd "$(dirname "$0")"
 
@@ -31,8 +31,9 @@ if command -v node >/dev/null && command -v npm >/dev/null &&
 fi
 [ "${1:-}" != --install ] || exit 0
 
-report=$(mktemp)
-trap 'rm -f "$report"' EXIT
+report=${SYNOD_JUNIT:-$(mktemp)}
+[ -n "${SYNOD_JUNIT:-}" ] || trap 'rm -f "$report"' EXIT
+unset SYNOD_JUNIT
 "$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r sfE --junit-xml "$report" \
     --dist loadfile --no-loadscope-reorder "${@:-tests}"
 status=$?

@@ -35,6 +35,13 @@ def test_summary(script, result):
     assert done.returncode == (0 if ", 0 failed" in result[-1] else 1)
 
 
+def test_the_junit_report_of_a_failed_step_is_kept(tmp_path):
+    (tmp_path / "test_inner.py").write_text("def test_broken(): assert False\n")
+    script = f"source testing/steps.sh; suite 'my step' testing/acceptance/run.sh {tmp_path}/test_inner.py"
+    subprocess.run(["bash", "-c", script], cwd=ROOT, env=os.environ | {"CARGO_TARGET_DIR": str(tmp_path)}, timeout=PATIENCE_S)
+    assert re.search('name="test_broken"[^>]*><failure', (tmp_path / "reports/my-step.xml").read_text())
+
+
 def timed_out(script, **variables):
     command = ["bash", "-uo", "pipefail", "-c", f"source testing/steps.sh; {script}; summary"]
     done = subprocess.run(command, cwd=ROOT, env=os.environ | variables, capture_output=True, text=True, timeout=PATIENCE_S)
