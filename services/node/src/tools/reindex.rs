@@ -14,7 +14,6 @@ use bytes::Bytes;
 use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
 use synod_node_core::{Node, Placement, PreparedBlock};
-use synod_primitives::Header;
 use synod_sqlite::{
     Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Reader, Salvage, install_rebuilt, keep_replaced,
 };
@@ -86,12 +85,14 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
     let built = config.data.join(REINDEX_DIRECTORY);
     let (node, reader, maintenance) = open_rebuilt(config, &built, &spec).await?;
     let runtime = Handle::current();
+    let ignores_clock = spec.consensus.engine.kind().is_sealed() && !config.accept_older;
     let work = tokio::task::spawn_blocking(move || {
         let mut rebuild = Rebuild {
             node,
             maintenance,
             runtime,
             source,
+            ignores_clock,
             report: ReindexReport::default(),
         };
         let done = rebuild.submit_all(&mut old, records);
@@ -248,6 +249,8 @@ struct Rebuild {
     maintenance: Maintenance,
     runtime: Handle,
     source: Option<ReadOnlyStore>,
+    /// Whether blocks that are ahead of the clock are kept. Sealed ones may be final, and the clock may be wrong.
+    ignores_clock: bool,
     report: ReindexReport,
 }
 
@@ -309,8 +312,13 @@ impl Rebuild {
         self.report.read += raws.len() as u64;
         // An interrupted rebuild may have left some of them.
         raws.retain(|raw| !self.knows(raw));
+        let mut now = clock::now();
+        if self.ignores_clock {
+            let headers = raws.iter().filter_map(gaps::header_of);
+            now = headers.map(|it| u64::from(it.time)).fold(now, u64::max);
+        }
         // Unlike submitted blocks, imported ones may fork at any depth.
-        let (mut import, now) = (self.node.bulk_import(), clock::now());
+        let mut import = self.node.bulk_import();
         let mut verdicts = Vec::new();
         for raw in &raws {
             verdicts.extend(import.push(PreparedBlock::decode(raw), now)?);
@@ -329,7 +337,7 @@ impl Rebuild {
     }
 
     fn knows(&self, raw: &Bytes) -> bool {
-        let Some(header) = raw.first_chunk().map(Header::decode) else {
+        let Some(header) = gaps::header_of(raw) else {
             return false;
         };
         // A failed read fails the next commit.

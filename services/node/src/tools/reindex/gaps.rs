@@ -55,6 +55,6 @@ impl Rebuild {
     }
 }
 
-fn header_of(raw: &Bytes) -> Option<Header> {
+pub(super) fn header_of(raw: &Bytes) -> Option<Header> {
     raw.first_chunk().map(Header::decode)
 }

@@ -1,0 +1,80 @@
+"""`--reindex` keeps final blocks despite a missed amendment or a slow clock, also in a damaged or pruned database."""
+
+import contextlib
+import shutil
+import sqlite3
+
+import pytest
+from founders import Founder
+from network import Network, free_port, get, wait_for
+from test_replace_machine import run
+
+SPEC = "UPDATE meta SET value = x'00' WHERE name = 'chain-spec'"
+VOTES = "UPDATE meta SET value = x'00' WHERE name = 'engine'"
+STATE = "UPDATE chain_state SET headers = headers + 1"
+BLOCK = "UPDATE block_parts SET checksum = 0 WHERE id = (SELECT id FROM block_parts ORDER BY id DESC LIMIT 1 OFFSET 20)"
+
+
+@pytest.fixture(scope="module")
+def stopped(tmp_path_factory):
+    """A node's data, its spec, a spec whose amendment it has missed, and its last state."""
+    folder = tmp_path_factory.mktemp("chain")
+    network = Network(folder, "--engine", "dpos", "--nodes", "1", "--validators", "2", "--mine", "manual")
+    try:
+        network.control.mine(200)
+        chain = get(f"{network.node()}/v1/chain").json
+    finally:
+        network.stop()
+    spec, missed = folder / "data/network.toml", folder / "missed.toml"
+    run("synod-node", "amend", "--network", spec, "--height", chain["height"] - 100, "--terms", "reward_interval_blocks=3", missed)
+    return folder / "data/nodes/1", spec, missed, chain
+
+
+@pytest.fixture
+def node(stopped, tmp_path):
+    founder = Founder(tmp_path / "founder")
+    shutil.copytree(stopped[0], founder.data)
+    # With a peer, a rebuild may drop the end of the chain.
+    founder.options = ["--peer", f"http://127.0.0.1:{free_port()}"]
+    yield founder
+    founder.kill()
+
+
+def damage(node, *statements):
+    with contextlib.closing(sqlite3.connect(node.data / "node.sqlite")) as database, database:
+        assert all(database.execute(it).rowcount == 1 for it in statements)
+
+
+def test_final_blocks_that_are_ahead_of_the_clock_are_kept(stopped, node):
+    """Mining on request has moved the network's clock forward by a slot for each block."""
+    _, spec, _, chain = stopped
+    node.start(spec, "--reindex")
+    assert node.chain()["finalized"] == chain["finalized"]
+
+
+@pytest.mark.parametrize("statement", [SPEC, VOTES, STATE], ids=["spec", "votes", "state"])
+def test_damaged_records_do_not_turn_the_guard_off(stopped, node, statement):
+    _, spec, missed, chain = stopped
+    damage(node, statement)
+    assert "would discard final blocks" in node.try_start(missed, "--reindex")
+    assert node.adopt(spec) == ""
+    assert node.chain()["best_block_hash"] == chain["best_block_hash"]
+
+
+@pytest.mark.parametrize("statements", [[BLOCK], [BLOCK, SPEC]], ids=["block", "block and spec"])
+def test_a_damaged_final_block_is_dropped_only_under_the_former_spec(stopped, node, statements):
+    _, spec, missed, chain = stopped
+    damage(node, *statements)
+    assert "repair them under the former spec first" in node.try_start(missed, "--reindex")
+    node.start(spec, "--reindex")
+    assert node.chain()["height"] == chain["height"] - 21 < chain["finalized"]["height"]
+
+
+def test_a_pruned_node_is_told_to_keep_its_final_blocks(stopped, node):
+    _, spec, missed, chain = stopped
+    node.start(spec, "--prune", "0", "--prune-keep", "0s")
+    wait_for("pruning", lambda: node.chain()["pruned"])
+    error = node.adopt(missed)
+    assert "were pruned" in error and "with a later height" in error
+    node.start(spec)
+    assert node.chain()["finalized"] == chain["finalized"]
