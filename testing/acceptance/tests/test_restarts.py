@@ -265,6 +265,15 @@ class Cluster:
         if self.engine in STAKED:
             assert [get(f"{url}/v1/evidence").json["evidence"] for url in urls] == [[]] * len(urls)
 
+    def check_proof(self):
+        """The explorer's proof for the block before the tip verifies against another node."""
+        node = self.network.node(1)
+        txid = self._read(0, f"/v1/blocks/at/{self._read(0)['height'] - 1}")["transactions"][0]
+        self.network.wait_confirmed(txid)
+        proof = get(f"{self.network.pages}/v1/transactions/{txid}/proof").body
+        command = [program("synod-node"), "check-payment", "-", "--network", self.data / "network.toml", "--node", node]
+        subprocess.run(command, input=proof, check=True, timeout=PATIENCE_S)
+
 
 def random_plan(engine, seed):
     draw = random.Random(f"{engine} {seed}")
@@ -289,10 +298,10 @@ def random_plan(engine, seed):
     return [*plan, ("run", draw.randint(0, 2))]
 
 
-def play(folder, engine, plan):
+def play(folder, engine, plan, *afterwards):
     cluster = Cluster(folder, engine)
     try:
-        for step, *arguments in [("begin",), *plan, ("check",)]:
+        for step, *arguments in [("begin",), *plan, ("check",), *afterwards]:
             print(step, *arguments)
             getattr(cluster, step)(*arguments)
     finally:
@@ -302,7 +311,7 @@ def play(folder, engine, plan):
 @pytest.mark.parametrize("engine", ["pow", *STAKED, "bft", "raft", "paxos"])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_stops_and_starts_end_in_a_working_network(tmp_path, engine, seed):
-    play(tmp_path, engine, random_plan(engine, seed))
+    play(tmp_path, engine, random_plan(engine, seed), ("check_proof",))
 
 
 @pytest.mark.parametrize("engine", STAKED)
