@@ -3,8 +3,8 @@
     SYNOD_FEATURE_RUNS="pos:7 raft:8" testing/acceptance/run.sh tests/test_exchange_features.py -s -k ends_or_alerts
     SYNOD_FEATURE_MINUTES=60 SYNOD_EXCHANGE_SEED=100 testing/acceptance/run.sh tests/test_exchange_features.py -s -k search
 
-A run is ENGINE:SEED, or ENGINE:SEED:STEPS. The seed fixes the features, settings and actions, but not the wallet's keys or the timing
-of its background work. A failed run keeps its directory, with the logs, the wallets and journal.jsonl.
+A run is ENGINE:SEED[:STEPS[:EXTRAS]], such as pow:7:40:days,vault. The seed fixes the features, settings and actions, but not the wallet's
+keys or the timing of its background work. A failed run keeps its directory, with the logs, the wallets and journal.jsonl.
 """
 
 import collections
@@ -17,15 +17,15 @@ import time
 
 import pytest
 from exchange import scenario
-from exchange.plan import ALWAYS, FEATURES, LOOP, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
+from exchange.plan import ALWAYS, EXTRAS, FEATURES, LOOP, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
 from network import ROOT
 
 # Sweeps with failed batches, restores with limits, and a standby whose old host returns.
-RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20 pos:301:60 raft:49581:4").split()
+RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20: pos:301:60: raft:49581:4:").split()
 MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
 STEPS = 80
 ENGINES = ("pow", "pos", "raft")
-ACTIONS = {*ALWAYS, *LOOP, *itertools.chain(*FEATURES.values()), *RECOVERIES.values()}
+ACTIONS = {*ALWAYS, *LOOP, *itertools.chain(*FEATURES.values(), *EXTRAS.values()), *RECOVERIES.values()}
 # A shorter search can miss a rare action by chance.
 RUNS_FOR_ALL_ACTIONS = 40
 
@@ -39,8 +39,9 @@ def test_each_route_that_can_move_money_is_an_action_or_has_a_reason():
 
 @pytest.mark.parametrize("run", RUNS)
 def test_every_payment_ends_or_alerts(tmp_path, run):
-    engine, seed, steps, *_ = *run.split(":"), STEPS
-    journal = scenario.run(Plan(engine, int(seed)), int(steps), tmp_path)
+    engine, seed, *rest = run.split(":")
+    extras = [it for it in rest[1].split(",") if it] if len(rest) > 1 else None
+    journal = scenario.run(Plan(engine, int(seed), extras), int(rest[0]) if rest else STEPS, tmp_path)
     assert not journal.violations, journal.report()
 
 

@@ -12,6 +12,7 @@ from network import ROOT, get
 
 from .application import is_open
 from .deployment import FUNDS_SAT, RequestFailed
+from .journal import ACCEPTED
 from .plan import NEVER_S
 
 RULES = [rule for group in yaml.safe_load((ROOT / "docker/prometheus/alerts.yml").read_text())["groups"] for rule in group["rules"]]
@@ -81,7 +82,7 @@ class QuietPhase:
         yield from (("unexplained-spend", self.call(f"payments/{it}")) for it in self.call("payout-queue").get("unexplained_spends", []))
 
     def suspended(self):
-        """Nobody waits for a withdrawal without a key, such as a sweep."""
+        """No application waits for a withdrawal without a key, such as a sweep."""
         return [it for it in self.listed("withdrawals", "suspended") if it.get("request_id")]
 
     @contextlib.contextmanager
@@ -131,6 +132,10 @@ class QuietPhase:
                     self.call(f"payments/{payment['txid']}", method="DELETE")
 
     def cancel(self):
+        """A request whose PSBT another program has paid claims that transaction instead."""
         for withdrawal in self.suspended():
+            spend = self.application.spend_of(withdrawal)
+            if spend.is_replaced and self.application.send_again(spend, route="payments?restored=true").outcome == ACCEPTED:
+                continue
             with self.trying():
                 self.call(f"payments/{withdrawal['attempts'][-1]['txid']}/cancel", {})

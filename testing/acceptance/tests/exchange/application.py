@@ -87,15 +87,15 @@ class Application(Client):
     def deposit(self):
         return self.pay("deposit", "customers", "rest", address_to_scriptpubkey(self.new_address()))
 
-    def recipient(self):
+    def recipient(self, script=None):
         """Returns a new recipient, and the fields by which the checker finds its output."""
-        script = Script(b"\x00\x14" + self.random.randbytes(20))
+        script = script or Script(b"\x00\x14" + self.random.randbytes(20))
         amount_sat = self.random.choice([200_000, 1_000_000, 30_000_000]) + self.random.randrange(100_000)
         marks = {"marker": script.data.hex(), "amount_sat": amount_sat}
         return {"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}, marks
 
-    def withdraw_rest(self):
-        recipient, marks = self.recipient()
+    def withdraw_rest(self, script=None):
+        recipient, marks = self.recipient(script)
         body = {"recipients": [recipient], "raise_fee": self.random.random() < 0.5, "retry": self.random.random() < 0.5}
         return self.submit("withdrawal", "hot", "payments", body, **marks)
 
@@ -116,6 +116,17 @@ class Application(Client):
             pay(1)
             self.deployment.control("POST", "mine", {})
         return waiting.result()
+
+    def pay_now(self, script=None):
+        """Pays directly or in a batch."""
+        if self.random.random() < 0.5:
+            return self.withdraw_rest(script)
+        self.queue_payout(script=script)
+        return self.flush()
+
+    def pay_vault(self):
+        """After a restore, such a payment looks like a sweep."""
+        return self.pay_now(address_to_scriptpubkey(self.deployment.new_address("vault")))
 
     def burst(self):
         with ThreadPoolExecutor() as pool:
@@ -140,8 +151,8 @@ class Application(Client):
             self.call(f"payments/{payment['txid']}", method="DELETE")
         return payment
 
-    def queue_payout(self, token=None):
-        recipient, marks = self.recipient()
+    def queue_payout(self, token=None, script=None):
+        recipient, marks = self.recipient(script)
         return self.submit("payout", "hot", "payouts", recipient, token=token, **marks)
 
     def exceeds_limits(self, cost_sat):
@@ -150,7 +161,7 @@ class Application(Client):
     def limited_payout(self):
         """A payout that alone exceeds a limit is held or approved, and so never counts toward the daily one."""
         spend = self.queue_payout(self.token["token"])
-        counted = [it for it in self.spends("payout") if it.token and not self.exceeds_limits(it.amount_sat)]
+        counted = [it for it in self.spends("payout") if it.token and not it.is_past and not self.exceeds_limits(it.amount_sat)]
         used_sat = sum(it.amount_sat + FEE_ALLOWANCE_SAT for it in counted)
         fits = used_sat <= self.limits["per_day_sat"] and not self.exceeds_limits(spend.amount_sat + FEE_ALLOWANCE_SAT)
         if fits and (hold := spend.responses[-1].hold):

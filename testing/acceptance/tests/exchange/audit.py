@@ -32,7 +32,7 @@ class Audit(Checker):
                 self.journal.violation("paid-twice", f"{spend} in {effects}")
 
     def check_spend(self, spend):
-        """Sweeps and automatic fee bumps cause conflicts too, so an unpaid request is judged by what the wallet reports."""
+        """Sweeps and automatic fee bumps cause conflicts too, so an unpaid request is compared with what the wallet reports."""
         if spend.wallet != "hot":
             return super().check_spend(spend)
         if spend.is_unprotected or not self.application.is_known(spend):
@@ -52,7 +52,7 @@ class Audit(Checker):
                 self.journal.violation("refunded-but-paid", f"{spend} in {payments}")
             return
         # Its hold may have expired.
-        if spend.token and spend.cancellation == REFUSED and self.application.limits["hold_s"]:
+        if spend.token and spend.cancellation == REFUSED and (self.application.limits["hold_s"] or spend.day < self.deployment.day):
             spend.cancellation = UNKNOWN
         super().check_payout(spend)
 
@@ -65,15 +65,17 @@ class Audit(Checker):
         return (spent_sat - sum(it.nValue for it in batch.vout)) // len(batch.vout)
 
     def check_limits(self):
-        """A run is shorter than a day. An unpaid payout that a restore has lost counts for the token that has repeated it."""
-        costs_sat = collections.Counter()
+        """An unpaid payout that a restore has lost counts for the token that has repeated it."""
+        costs_sat, today = collections.Counter(), self.deployment.day
         for spend in self.application.spends("payout"):
             if spend.token and not spend.is_approved and not spend.is_unprotected:
                 for txid in self.payments(spend):
-                    cost_sat = spend.amount_sat + self.fee_share_sat(txid)
-                    costs_sat[spend.token] += cost_sat
-                    if self.application.exceeds_limits(cost_sat) or costs_sat[spend.token] > self.application.limits["per_day_sat"]:
-                        self.journal.violation("over-limit", f"{spend} cost {cost_sat} sat, and its token {costs_sat[spend.token]}")
+                    cost_sat, period = spend.amount_sat + self.fee_share_sat(txid), (spend.token, spend.day)
+                    # A recovered payout counts from its block, and all blocks are of the first day. A fee may count on a later day.
+                    if not (today and spend.is_restored):
+                        costs_sat[period] += cost_sat if spend.day == today else spend.amount_sat
+                    if self.application.exceeds_limits(cost_sat) or costs_sat[period] > self.application.limits["per_day_sat"]:
+                        self.journal.violation("over-limit", f"{spend} cost {cost_sat} sat, and its token {costs_sat[period]}")
 
     def check_statement(self):
         self.accountant.read_statement()
@@ -96,5 +98,6 @@ class Audit(Checker):
 
     def check_vault(self):
         self.check_balance("vault")
-        for _ in self.deployment.items("vault", "coins"):
+        requested_sat = {it.amount_sat for it in self.journal.spends}
+        for _ in (it for it in self.deployment.items("vault", "coins") if it["amount_sat"] not in requested_sat):
             self.journal.count("effects", "sweep")

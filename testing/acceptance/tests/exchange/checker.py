@@ -96,7 +96,7 @@ class Checker:
                 self.check_payout(spend)
             elif spend.marker:
                 self.check_spend(spend)
-            if spend.marker and not spend.is_restored:
+            if spend.marker and not spend.is_restored and not spend.is_replaced:
                 self.check_payment_id(spend)
         for wallet in WALLETS:
             with self.journal.checking("balance"):

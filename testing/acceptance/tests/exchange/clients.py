@@ -67,7 +67,7 @@ class Client:
             self.journal.violation("internal-error", spend)
 
     def submit(self, *arguments, **fields):
-        spend = Spend(f"key-{next(self.serials)}", *arguments, **fields)
+        spend = Spend(f"key-{next(self.serials)}", *arguments, day=self.deployment.day, **fields)
         self.journal.spends.append(spend)
         self.attempt(spend)
         # JSON-RPC has no idempotency keys, so a call is never repeated.

@@ -65,7 +65,8 @@ class Deployment:
         self.password_file = folder / "password"
         self.password_file.touch(0o600)
         self.password_file.write_text(secrets.token_hex())
-        self.environment = {"SYNOD_WALLET_DIR": str(folder / "wallets")}
+        self.environment = {"SYNOD_WALLET_DIR": str(folder / "wallets"), "SYNOD_WALLET_SERVE_CLOCK_OFFSET_FILE": str(folder / "clock")}
+        self.day = 0
         self.explorer = self.launch("synod-explorer", "--node", self.node, "--esplora-listen", "127.0.0.1:0")
         self.environment["SYNOD_EXPLORER"] = f"{self.explorer.url}/api"
         self.wallet = self.launch("synod-wallet", "serve")
@@ -101,6 +102,12 @@ class Deployment:
         """Calls the wallet service."""
         method = method or ("GET" if body is None else "POST")
         return successful(request(method, f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
+
+    def next_day(self):
+        """Moves the clock of the wallet service, but not that of the network, past every period of 24 hours."""
+        self.day += 1
+        (self.folder / "clock.new").write_text(str(self.day * 25 * 3600))
+        (self.folder / "clock.new").rename(self.folder / "clock")
 
     def recover(self, name):
         """Creates a wallet from the seed words of `hot`."""

@@ -1,5 +1,6 @@
 """Produces the blocks, and between them one fault at a time. Each fault is over when its method returns."""
 
+import contextlib
 import random
 import time
 
@@ -64,13 +65,18 @@ class Faults:
         finally:
             wait_for("the partition to end", lambda: self.deployment.control("DELETE", "partition"))
 
-    def stop_node(self):
-        path = f"nodes/{self.random.choice(NODES[:2])}/state"
+    @contextlib.contextmanager
+    def stopped(self, node):
+        path = f"nodes/{node}/state"
         try:
             self.deployment.control("PUT", path, {"state": "stopped", "at_once": True})
-            self.pause()
+            yield path
         finally:
             wait_for("the node to start", lambda: self.deployment.control("PUT", path, {"state": "running"}))
+
+    def stop_node(self):
+        with self.stopped(self.random.choice(NODES[:2])) as path:
+            self.pause()
         return path
 
     def kill_explorer(self):

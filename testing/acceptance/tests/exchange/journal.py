@@ -45,6 +45,12 @@ class Spend:
     token: str | None = None
     headers: dict = dataclasses.field(default_factory=dict)
     is_approved: bool = False
+    # The deployment's day when it was first sent.
+    day: int = 0
+    # Whether it was paid on an earlier day, and so no longer counts toward a limit.
+    is_past: bool = False
+    # Whether another program has paid its PSBT with a different transaction.
+    is_replaced: bool = False
     # Whether a restore has come after it.
     is_restored: bool = False
     # Whether it has met a case that, according to docs/wallet-restore.md, detection cannot see.
@@ -92,7 +98,7 @@ class Journal:
         """Records an error as a violation, so that the remaining checks still run."""
         try:
             yield
-        except (AssertionError, OSError):
+        except (AssertionError, LookupError, OSError, StopIteration):
             self.violation(f"aborted-{name}", traceback.format_exc(limit=10, chain=False))
 
     def kinds(self, group):

@@ -30,6 +30,14 @@ FEATURES = {
 }
 # The weight of `pay_in_loop`, which is slow, and so is enabled by every fifth seed only.
 LOOP = {"pay_in_loop": 1}
+# Features that are drawn last, so that a new one leaves the rest of a seed's plan unchanged. A run can also name them.
+EXTRAS = {
+    "days": {"next_day": 1.5, "draft": 1, "limited_payout": 3},
+    "abandoning": {"abandon_in_outage": 1.5},
+    "vault": {"pay_vault": 2, "set_sweep": 1, "restore_hastily": 0.7},
+    "failback": {"fail_back": 0.7},
+    "signer": {"replace_draft": 1},
+}
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}
 RECOVERIES = {"restarts": "restart", **RESTORES}
@@ -108,17 +116,21 @@ def choose(generator, choices):
 
 
 class Plan:
-    def __init__(self, engine, seed):
+    def __init__(self, engine, seed, extras=None):
         self.engine, self.seed, generator = engine, seed, random.Random(f"{seed} plan")
         share = generator.choice([0.3, 0.45, 0.6])
         self.features = [it for it in FEATURES if generator.random() < share and (it != "stake" or engine in ("pos", "dpos"))]
         self.settings, self.limits = choose(generator, QUEUE_SETTINGS), choose(generator, LIMITS)
         self.coins = generator.choice([0, 20])
+        self.features += [it for it in EXTRAS if generator.random() < share] if extras is None else extras
         self.recoveries = [method for feature, method in RECOVERIES.items() if feature in self.features]
         self.weights = ALWAYS | (LOOP if seed % 5 == 4 else {})
         for feature in self.features:
-            for action, weight in FEATURES[feature].items():
+            for action, weight in (FEATURES | EXTRAS)[feature].items():
                 self.weights[action] = max(weight, self.weights.get(action, 0))
+        if "days" in self.features:
+            # Only the service's clock can be moved.
+            self.weights.pop("withdraw_cli", None)
 
     def __str__(self):
         return f"{self.engine}:{self.seed} with {', '.join(self.features)}; queue {self.settings}; limits {self.limits}"

@@ -8,13 +8,14 @@ import tempfile
 import time
 
 from bitcoin.core import CTransaction
+from embit.psbt import PSBT
 from network import get
 from synod_client import Wallet
 
 from .application import MATCHED, UNMATCHED, is_open
 from .checker import by_txid, read_chain
 from .customers import EXAMPLE, Exchange
-from .deployment import Service
+from .deployment import RequestFailed, Service
 from .journal import ACCEPTED
 from .plan import QUEUE_SETTINGS, RESTORES, SWEEP_ABOVE_SAT
 
@@ -44,7 +45,7 @@ class Operator:
             self.example = Exchange(Wallet(deployment.wallet.url, deployment.wallet_auth["Authorization"].split()[1], "hot"), database)
         self.apply_settings()
         self.issue_token()
-        if not RESTORES.keys().isdisjoint(self.plan.features):
+        if not {*RESTORES, "vault", "failback"}.isdisjoint(self.plan.features):
             # A restored wallet reuses the sequence numbers on which the books rely.
             self.call(f"webhooks/{self.call('webhooks')['items'][0]['id']}", method="DELETE")
             del deployment.books.secrets["hot"]
@@ -58,6 +59,27 @@ class Operator:
     def idle(self):
         time.sleep(PASS_S)
         return True
+
+    def next_day(self):
+        """Drafts and holds expire, and the daily limit begins anew."""
+        self.block()
+        for payout in self.application.listed("payouts", "confirmed"):
+            self.application.spend_of(payout).is_past |= payout["confirmations"] >= SETTLED
+        self.deployment.next_day()
+        return True
+
+    def replace_draft(self):
+        """The signer's program raises the fee of a PSBT before it signs."""
+        spend = self.application.draft()
+        if spend.outcome != ACCEPTED or not (text := self.call(f"payments/{spend.txid}").get("psbt")):
+            return False
+        psbt = PSBT.from_string(text)
+        for change in (it for it in psbt.outputs if it.value != spend.amount_sat and it.value > 1000):
+            change.value -= 500
+            spend.is_replaced = True
+        signed = self.call("psbts/sign", {"psbt": psbt.to_string()})
+        self.deployment.call("psbts/finalize", {"psbt": signed["psbt"], "broadcast": True})
+        return self.block()
 
     def sync_example(self):
         return self.example and self.example.sync() is None
@@ -151,11 +173,21 @@ class Operator:
             self.deployment.wallet.start()
         return self.reconcile()
 
-    def skip_the_steps(self):
+    def restore_hastily(self):
+        self.crash()
+        self.lose_files()
+        copy_wallet("hot", self.copy, self.files)
+        self.skip_the_steps(reconciles_early=True)
+        return self.reconcile()
+
+    def skip_the_steps(self, reconciles_early=False):
         """The copy runs unlocked for a while, and the application repeats its last requests as after any outage."""
         for spend in self.application.spends("payout"):
             spend.is_unprotected |= spend.cancellation == ACCEPTED
         self.restart()
+        if reconciles_early:
+            self.apply_settings()
+            self.call("payout-queue?restored=true&reconciled=true", method="PUT")
         for spend in self.application.owed(*MATCHED, *UNMATCHED)[-8:]:
             self.application.send_again(spend)
         self.idle()
@@ -179,13 +211,38 @@ class Operator:
             copy_wallet(name, self.files, self.old_host[0] / "wallets")
         return self.restore_files()
 
-    def return_old_host(self):
-        if not self.old_host:
-            return False
+    def take_old_host(self):
+        """Returns its folder. It cannot detect what became of the requests that have no transaction in the explorer."""
         (folder, spends), self.old_host = self.old_host, None
         visible = self.visible_transactions()
         for spend in spends:
             spend.is_unprotected |= not any(spend.is_paid_by(*it) for it in visible.items())
+        return folder
+
+    def restore_old_host(self):
+        """The operator first tries to get rid of the holds by dismissing their spends."""
+        self.crash()
+        folder = self.take_old_host()
+        self.lose_files()
+        copy_wallet("hot", folder / "wallets", self.files)
+        self.deployment.wallet.start()
+        for payment, txid in self.held_payments():
+            with contextlib.suppress(RequestFailed):
+                if self.random.random() < 0.5 and payment["request_id"] in {it.key for it in self.application.spends(*MATCHED)}:
+                    self.call(f"payments/{payment['txid']}", method="DELETE")
+                self.journal.count("operations", "dismiss_duplicate")
+                self.call(f"payout-queue?dismiss={txid}", method="PUT")
+        return self.reconcile()
+
+    def held_payments(self):
+        """Returns the unsent payments that an unexplained spend holds, each with that spend."""
+        unsent, spends = self.application.listed("payments", "unsent"), self.call("payout-queue").get("unexplained_spends", [])
+        return [(payment, txid) for payment in unsent for txid in spends if txid in (payment["error"] or "")]
+
+    def return_old_host(self):
+        if not self.old_host:
+            return False
+        folder = self.take_old_host()
         service = Service(folder, self.deployment.environment | {"SYNOD_WALLET_DIR": str(folder / "wallets")}, "synod-wallet", "serve")
         try:
             self.restart(service)
@@ -237,6 +294,9 @@ class Operator:
         """Dismisses only what the manual says cannot be matched. Any other unexplained spend keeps its alert on."""
         spends = [it for it in self.journal.spends if it.kind in (*UNMATCHED, "transfer") or it.is_unprotected]
         swept = {it["txid"] for it in self.deployment.items("vault", "payments")}
+        for payment, _ in self.held_payments():
+            with contextlib.suppress(RequestFailed):
+                self.call(f"payments/{payment['txid']}", method="DELETE")
         for txid in self.call("payout-queue").get("unexplained_spends", []):
             transaction = CTransaction.deserialize(bytes.fromhex(self.call(f"transactions/{txid}")["raw"]))
             # Only records, stamps and stake have scripts other than P2WPKH.

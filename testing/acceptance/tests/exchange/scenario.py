@@ -16,7 +16,7 @@ from .application import Application
 from .audit import Audit
 from .books import Books
 from .deployment import Deployment, RequestFailed
-from .faults import Faults
+from .faults import NODES, Faults
 from .journal import ACCEPTED, Journal, Spend
 from .procedures import Operator
 
@@ -33,7 +33,22 @@ class BusyFaults(Faults):
 
     def __init__(self, scenario):
         super().__init__(scenario.plan.seed, scenario.deployment, scenario.journal)
-        self.pause = scenario.act_during_fault
+        self.scenario, self.pause = scenario, scenario.act_during_fault
+
+    def abandon_in_outage(self):
+        with self.stopped(NODES[0]):
+            self.scenario.perform("pay_now")
+            self.scenario.perform("abandon")
+
+    def fail_back(self):
+        """The host fails with an unsent payment. Its standby takes over, and later hands back to it."""
+        with self.stopped(NODES[0]):
+            self.scenario.perform("pay_now")
+            self.scenario.perform("crash")
+        self.deployment.mine()
+        self.scenario.receive_deposits()
+        self.scenario.operator.start_standby()
+        self.scenario.operator.restore_old_host()
 
 
 class Scenario:
@@ -68,7 +83,7 @@ class Scenario:
             result = getattr(actor, action)()
         except (RequestFailed, ControlError) as error:
             # Every step of a procedure must succeed.
-            if action in (*self.plan.recoveries, "return_old_host", "back_up"):
+            if action in (*self.plan.recoveries, "return_old_host", "back_up", "fail_back", "restore_hastily"):
                 raise
             self.journal.count("outcomes", f"{action} refused", str(error))
             if str(error).startswith("500"):
@@ -89,12 +104,15 @@ class Scenario:
             if self.plan.recoveries and self.random.random() < CRASH_PROBABILITY:
                 self.perform("crash")
 
-    def recover(self):
+    def receive_deposits(self):
         """Customers keep paying, so the wallet comes back to other coins than it had."""
+        for amount_sat in 400_000, 2_000_000, 31_000_000:
+            self.deployment.control("POST", "faucet", {"address": self.address, "amount_sat": amount_sat})
+        self.deployment.mine()
+
+    def recover(self):
         if self.random.random() < 0.6:
-            for amount_sat in 400_000, 2_000_000, 31_000_000:
-                self.deployment.control("POST", "faucet", {"address": self.address, "amount_sat": amount_sat})
-            self.deployment.mine()
+            self.receive_deposits()
         recovery = self.random.choice(self.plan.recoveries)
         for action in ("pay_till", recovery, "read_till") if "accounting" in self.plan.features else (recovery,):
             self.perform(action)
