@@ -5,7 +5,7 @@ import sqlite3
 import time
 
 import pytest
-from synod_client import WALLET_PASSPHRASE, Network
+from synod_client import WALLET_PASSPHRASE, Network, Wallet
 
 from network import get, wait_for
 from test_requests import Shop, limited, refusal
@@ -361,6 +361,18 @@ def test_a_psbt_that_another_program_has_replaced_raises_an_alert(shop, network,
         dismiss(shop, paid)
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["confirmed" if paid_sat == 50_000 else "suspended"]
     await_gauges(shop, withdrawals_suspended=0, unexplained_spends=0)
+
+
+def test_a_watch_only_wallet_claims_the_replacement_of_its_psbt(shop, network):
+    public = shop.wallet.call("GET", "")
+    shop.service.call("POST", "/v1/wallets", {"name": "cold"} | {it: public[it] for it in ("external_descriptor", "internal_descriptor")})
+    cold = Wallet(shop.program.url, (shop.program.data / "wallet.token").read_text().strip(), "cold")
+    body = {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}
+    cold.call("POST", "/psbts", body, "order")
+    paid = shop.post("/payments", "signer", fee_rate_sat_vb=9)["txid"]
+    network.mine()
+    assert cold.call("POST", "/payments?restored=true", body, "order")["txid"] == paid
+    assert [(it["request_id"], it["state"], it["txid"]) for it in cold.withdrawals()] == [("order", "confirmed", paid)]
 
 
 def test_an_unreconciled_queue_is_counted_after_a_restart_without_a_request(shop):

@@ -48,15 +48,18 @@ impl HotWallet {
         let mut locked = self.lock().await?;
         let earlier = match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Unpaid(earlier) => earlier,
-            // The lost retry of a PSBT pays the request, but only a claim makes it part of the PSBT's withdrawal.
+            // The replacement of a PSBT pays the request, but only a claim makes it part of the PSBT's withdrawal. It need not be
+            // unexplained: the spends of a watch-only wallet never are.
             RequestOutcome::Paid(paid) => {
-                let retry = spends
-                    .iter()
-                    .find(|it| it.txid == paid.txid && it.batch.is_none());
-                return match retry {
-                    Some(spend) => self.claim_spend(&mut locked, request, spend, true).await,
-                    None => Ok(()),
+                let (wallet, payment_id) = (locked.wallet(), paid.payment_id);
+                if self.requested_row(wallet, payment_id).await?.is_some() {
+                    return Ok(());
+                }
+                let spend = LostSpend {
+                    payment_id,
+                    ..describe(wallet, paid.txid, paid.transaction.clone())
                 };
+                return self.claim_spend(&mut locked, request, &spend, true).await;
             }
         };
         if !restore.is_declared && !restore.is_detected {
