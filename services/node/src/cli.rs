@@ -12,6 +12,7 @@ use clap::CommandFactory as _;
 use synod_node_core::StorageError;
 use synod_service::config::{HttpSettings, Origins};
 use synod_service::{Limits, Shutdown, logging};
+use synod_sqlite::{OpenError, StoreError};
 use toml::{Table, Value};
 
 use crate::tasks::validate_snapshot::StaleSnapshot;
@@ -164,12 +165,24 @@ async fn run_node(config: NodeConfig, origins: &Origins, run: &RunArgs) -> Resul
     if run.reindex {
         tools::reindex::run(&config, None).await?;
     }
-    serve(config).await.map_err(|error| match error.downcast_ref() {
-        Some(StorageError::Corrupt(_)) => anyhow!(
-            "{error:#}; replace damaged blocks with `synod-node repair`, or start with --reindex"
-        ),
-        _ => error,
-    })
+    serve(config).await.map_err(advise_on_damage)
+}
+
+fn advise_on_damage(error: anyhow::Error) -> anyhow::Error {
+    let is_damage = matches!(
+        error.downcast_ref::<StorageError>(),
+        Some(StorageError::Corrupt(_))
+    ) || matches!(
+        error.downcast_ref::<StoreError>(),
+        Some(StoreError::Corrupt { .. })
+    ) || matches!(
+        error.downcast_ref::<OpenError>(),
+        Some(OpenError::Store(StoreError::Corrupt { .. }))
+    );
+    if !is_damage {
+        return error;
+    }
+    anyhow!("{error:#}; replace damaged blocks with `synod-node repair`, or start with --reindex")
 }
 
 async fn serve(mut config: NodeConfig) -> Result<()> {
