@@ -4,10 +4,12 @@ import contextlib
 import os
 import signal
 import subprocess
+import time
 
 import pytest
 from network import PATIENCE_S, SOMEBODY, free_port, post, wait_for
 from test_failover import Site, mine
+from test_operator_mistakes import IS_EXTENDED
 
 SERVER = os.environ.get("SYNOD_POSTGRES")
 WRITE_LOCK, SCAN_LOCK = 495788715876, 495788715877
@@ -49,3 +51,27 @@ def test_an_explorer_takes_over_from_one_that_freezes_while_it_writes(tmp_path):
         first.process.child.send_signal(signal.SIGCONT)
         mine(node, 1)
         wait_for("the thawed explorer", lambda: first.get("/api/blocks/tip/height").text == "2")
+
+
+@pytest.mark.skipif(not (SERVER and IS_EXTENDED), reason="SYNOD_POSTGRES or SYNOD_OPERATOR_SEEDS is not set")
+def test_a_session_that_has_released_its_locks_may_be_idle(tmp_path):
+    def query(sql):
+        return subprocess.check_output(["psql", "-qAt", f"{SERVER}/postgres", "-c", sql], text=True, timeout=PATIENCE_S).strip()
+
+    query("CREATE DATABASE idle")
+    scanner = f"SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE datname = 'idle' AND objid = {SCAN_LOCK % 2**32}"
+    with contextlib.ExitStack() as stack:
+        site = Site(tmp_path, stack)
+        node = site.node()
+        explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", "--node", node.url, "--database", f"{SERVER}/idle")
+        explorer.wait_ready()
+        assert post(f"{explorer.url}/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
+        session = wait_for("the scan for webhooks", lambda: query(scanner))
+        node.process.kill()
+        wait_for("the release of the lock", lambda: not query(scanner))
+        # This write takes its turn on the same session, so the release is complete.
+        assert post(f"{explorer.url}/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
+        explorer.process.child.send_signal(signal.SIGSTOP)
+        # A session with a lock ends after 15 seconds.
+        time.sleep(17)
+        assert query(f"SELECT pid FROM pg_stat_activity WHERE pid = {session}") == session
