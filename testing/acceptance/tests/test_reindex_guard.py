@@ -7,12 +7,13 @@ import sqlite3
 import pytest
 from founders import Founder
 from network import Network, free_port, get, wait_for
+from test_operator_mistakes import IS_EXTENDED
 from test_replace_machine import run
 
 SPEC = "UPDATE meta SET value = x'00' WHERE name = 'chain-spec'"
 VOTES = "UPDATE meta SET value = x'00' WHERE name = 'engine'"
 STATE = "UPDATE chain_state SET headers = headers + 1"
-BLOCK = "UPDATE block_parts SET checksum = 0 WHERE id = (SELECT id FROM block_parts ORDER BY id DESC LIMIT 1 OFFSET 20)"
+BLOCK = "UPDATE block_parts SET checksum = 0 WHERE id = (SELECT id FROM block_parts ORDER BY id DESC LIMIT 1 OFFSET 10)"
 
 
 @pytest.fixture(scope="module")
@@ -21,12 +22,13 @@ def stopped(tmp_path_factory):
     folder = tmp_path_factory.mktemp("chain")
     network = Network(folder, "--engine", "dpos", "--nodes", "1", "--validators", "2", "--mine", "manual")
     try:
-        network.control.mine(200)
+        # Pruning needs more than 288 blocks, and the network starts with 143.
+        network.control.mine(200 if IS_EXTENDED else 20)
         chain = get(f"{network.node()}/v1/chain").json
     finally:
         network.stop()
     spec, missed = folder / "data/network.toml", folder / "missed.toml"
-    run("synod-node", "amend", "--network", spec, "--height", chain["height"] - 100, "--terms", "reward_interval_blocks=3", missed)
+    run("synod-node", "amend", "--network", spec, "--height", chain["height"] - 18, "--terms", "reward_interval_blocks=3", missed)
     return folder / "data/nodes/1", spec, missed, chain
 
 
@@ -67,9 +69,10 @@ def test_a_damaged_final_block_is_dropped_only_under_the_former_spec(stopped, no
     damage(node, *statements)
     assert "repair them under the former spec first" in node.try_start(missed, "--reindex")
     node.start(spec, "--reindex")
-    assert node.chain()["height"] == chain["height"] - 21 < chain["finalized"]["height"]
+    assert node.chain()["height"] == chain["height"] - 11 < chain["finalized"]["height"]
 
 
+@pytest.mark.skipif(not IS_EXTENDED, reason="needs a long chain; set SYNOD_OPERATOR_SEEDS")
 def test_a_pruned_node_is_told_to_keep_its_final_blocks(stopped, node):
     _, spec, missed, chain = stopped
     node.start(spec, "--prune", "0", "--prune-keep", "0s")
