@@ -1352,7 +1352,7 @@ export interface components {
         WalletStake: {
             /** @description The sum of bonds, delegations and votes. */
             bonded_sat: components["schemas"]["AmountSat"];
-            /** @description The block rewards that were paid to this wallet, as a validator or as a delegator. */
+            /** @description The block rewards that were paid to this wallet, as a validator or as a delegator. First balances do not count. */
             earned_sat: components["schemas"]["AmountSat"];
             /** @description The unbonding stake that can be withdrawn now. */
             free_sat: components["schemas"]["AmountSat"];
