@@ -79,7 +79,7 @@ def test_running_services_show_no_password(site, tmp_path, monkeypatch):  # noqa
         assert created.json["url"] == with_login(closed, "***")
     mine(node, 1)
     wait_for("the block", lambda: explorer.get("/api/blocks/tip/height").text == "1")
-    shown = [explorer.get(it).text for it in ("/developer", "/network", "/v1/webhooks", "/metrics")]
+    shown = [explorer.get(it).text for it in ("/developer", "/network", "/v1/webhooks", "/webhooks.csv", "/metrics")]
     shown += [node.post("/v1/peers", webhook).text, output(tmp_path, ["synod", "doctor", with_login(explorer.url)])]
     shown += [output(tmp_path, ["synod", "block"], SYNOD_EXPLORER=with_login(explorer.url))]
     explorer.process.kill()

@@ -243,7 +243,9 @@ pub(crate) async fn webhooks_table(WithRole(explorer): WithRole, visit: Visit) -
             "webhooks",
             &webhooks,
             &[
-                ("url", &|row| untrusted(&row.subscription.url)),
+                ("url", &|row| {
+                    untrusted(&synod_service::redact_passwords(&row.subscription.url))
+                }),
                 ("address", &|row| untrusted(&row.subscription.subject)),
             ],
         )
