@@ -131,5 +131,5 @@ def verify(proof, spec, chain_id):
         "block": sha256d(header)[::-1].hex(),
         "time": int.from_bytes(header[68:72], "little"),
         "outputs": outputs_of(transaction),
-        "is_final": proof["certificate"] is not None,
+        "is_final": proof["certificate"] is not None and all(it["height"] >= proof["height"] for it in spec.get("recoveries", [])),
     }

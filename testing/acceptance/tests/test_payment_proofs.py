@@ -8,6 +8,7 @@ import json
 import os
 import random
 import re
+import shutil
 import subprocess
 import time
 import tomllib
@@ -270,8 +271,24 @@ def test_membership_changes_after_a_recovery_need_the_member_option(ledger, tmp_
     after = ledger.pay()
     for it in before, ledger.coinbase_proof(before["height"]):
         assert "recovery" not in ledger.check(it)
-    assert ledger.verify(after)["is_final"] and "has not discarded this block" in ledger.check(after)
+    assert "is final" in ledger.check(after, "--node", ledger.node())
     ledger.remove_member()
     changed = with_one_signature(ledger.pay())
     assert "--member" in ledger.reject(changed)
-    assert "given by --member" in ledger.check(changed, *[f"--member={it['key']}" for it in ledger.members()])
+    assert "is final" in ledger.check(changed, "--node", ledger.node(), *[f"--member={it['key']}" for it in ledger.members()])
+
+
+@pytest.mark.parametrize("engine", ["raft"])
+def test_a_block_that_a_recovery_discarded_is_not_proven(ledger, tmp_path):
+    kept, recovered, backup = ledger.pay(), tmp_path / "recovered.toml", tmp_path / "backup"
+    ledger.close()
+    shutil.copytree(ledger.data / "nodes/1", backup)
+    ledger.start()
+    lost, members = ledger.pay(), [f"--member={it['key']}" for it in ledger.members()]
+    run("synod-node", "recover", "--data", backup, "--network", ledger.spec, "--keep-members", recovered)
+    assert "given by --member" in ledger.check(kept, EXPECT, *members, spec=recovered)
+    # The running nodes have not adopted the recovery.
+    assert "stale" in ledger.check(lost, EXPECT, "--node", ledger.node(), spec=recovered, code=1)
+    for options in [], members:
+        assert "may have discarded" in ledger.check(lost, EXPECT, *options, spec=recovered, code=3)
+    assert not verify(lost, tomllib.loads(recovered.read_text()), ledger.chain_id)["is_final"]

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use synod_api::proof::PaymentProof;
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainSpec, Recovery};
 use synod_node_core::TrustedMembers;
 use synod_payment_text::Ticker;
 use synod_primitives::{Header, Transaction};
@@ -48,6 +48,16 @@ pub struct Payment {
     pub height: u32,
     /// The number of members whose certificate makes the block final.
     pub signers: Option<usize>,
+}
+
+impl Payment {
+    /// Returns the recoveries below the block, oldest first. Any of them may have discarded it.
+    fn recoveries_before<'a>(&self, spec: &'a ChainSpec) -> &'a [Recovery] {
+        let count = spec
+            .recoveries
+            .partition_point(|it| it.height.0 < self.height);
+        &spec.recoveries[..count]
+    }
 }
 
 /// Verifies a proof, looks up its block if a node is given, and compares its outputs with the expected ones.

@@ -1,8 +1,10 @@
-//! Looks up a payment's block on the checker's node. It reads only a header, so the node may be pruned.
+//! Looks up a payment's block on the checker's node. It needs only a header, so the node may be pruned.
 
 use anyhow::{Context, Result, ensure};
 use synod_api::NodeClient;
 use synod_chainspec::ChainSpec;
+use synod_primitives::Block;
+use synod_seal::find_seal;
 
 use super::Payment;
 
@@ -42,8 +44,35 @@ pub(super) async fn look_up(url: &str, spec: &ChainSpec, payment: &Payment) -> R
         active.is_final || !chain.initial_sync,
         "the node has not caught up with its peers; check again when it has"
     );
+    if spec.consensus.engine.kind().has_members {
+        check_recovered(&node, spec, payment).await?;
+    }
     Ok(Depth {
         confirmations: active.confirmations,
         is_final: active.is_final,
     })
+}
+
+/// Fails if the node has kept the blocks that a recovery discarded. The first seal after a recovery has its network id.
+async fn check_recovered(node: &NodeClient, spec: &ChainSpec, payment: &Payment) -> Result<()> {
+    let recoveries = payment.recoveries_before(spec);
+    let Some(last) = recoveries.last() else {
+        return Ok(());
+    };
+    let bytes = match node.block_raw_at(last.height.0 + 1).await {
+        // The node has pruned that block.
+        Err(error) if error.status() == Some(410) => return Ok(()),
+        result => result.context("cannot read the node's first block after the recovery")?,
+    };
+    let block = Block::decode(&bytes)?;
+    let seal = block
+        .transactions()
+        .first()
+        .and_then(|it| find_seal(it).ok());
+    ensure!(
+        seal.is_some_and(|it| it.reveal == spec.network_id_after(recoveries.len()).0),
+        "the block is stale: the node is on the chain that the recovery at height {} has discarded",
+        last.height
+    );
+    Ok(())
 }

@@ -25,14 +25,16 @@ impl Report {
         depth: Option<Depth>,
         has_named_members: bool,
     ) -> Self {
-        let is_proven = payment.signers.is_some() || depth.is_some();
+        // Security: a certificate does not sign the recoveries, so that of a discarded block stays valid if its signers stay members.
+        let is_certified = payment.signers.is_some() && payment.recoveries_before(spec).is_empty();
+        let is_proven = is_certified || depth.is_some();
         let mark = if is_proven { "" } else { "unproven " };
         let mut lines = vec![headline(spec, payment, depth)];
         lines.extend(facts(spec, payment).iter().map(|it| format!("{mark}{it}")));
         if depth.is_some() {
             lines.push("trusts: the node given by --node".to_owned());
         } else if is_proven {
-            lines.extend(assumptions(spec, payment, has_named_members));
+            lines.extend(assumptions(spec, has_named_members));
         }
         if payment.transaction.is_coinbase() {
             let maturity = spec.consensus.coinbase_maturity;
@@ -68,6 +70,9 @@ fn headline(spec: &ChainSpec, payment: &Payment, depth: Option<Depth>) -> String
                 "but is not final: a reorganization can still remove it"
             }
         ),
+        (None, Some(_)) if !payment.recoveries_before(spec).is_empty() => {
+            "inclusion only: members have signed this block, but a recovery may have discarded it; check it against your own node with --node URL".to_owned()
+        }
         (None, Some(signers)) => format!(
             "verified: the transaction is in a final block, certified by {signers} member{}",
             if signers == 1 { "" } else { "s" }
@@ -116,7 +121,7 @@ pub(super) fn payee(script: &[u8]) -> String {
 }
 
 /// Lists what must hold for a certificate to prove finality.
-fn assumptions(spec: &ChainSpec, payment: &Payment, has_named_members: bool) -> Vec<String> {
+fn assumptions(spec: &ChainSpec, has_named_members: bool) -> Vec<String> {
     let members = if has_named_members {
         "the members given by --member"
     } else {
@@ -132,13 +137,6 @@ fn assumptions(spec: &ChainSpec, payment: &Payment, has_named_members: bool) -> 
             engine.name
         ));
     }
-    // Security: a certificate does not sign the recoveries, so that of a discarded block stays valid if its signers stay members.
-    if let Some(recovery) = spec
-        .recoveries
-        .iter()
-        .rfind(|it| it.height.0 < payment.height)
-    {
-        lines.push(format!("trusts: that the recovery at height {} has not discarded this block; --node checks that", recovery.height));
-    }
+    lines.push("trusts: that this chain spec lists all of the network's recoveries".to_owned());
     lines
 }
