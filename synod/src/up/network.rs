@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, genesis_block};
+use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, Term, genesis_block};
 use synod_engine_pow::Pow;
 use synod_primitives::Height;
 use synod_service::{DataDir, WebOrigin};
@@ -336,10 +336,7 @@ fn check(
         ),
         (
             "--terms",
-            spec.clone()
-                .amended(Height(1), &args.terms)
-                .context("--terms")?
-                != *spec,
+            lacks_terms(spec, &args.terms).context("--terms")?,
         ),
         ("--block-time", members::has_other_block_time(spec, args)?),
     ];
@@ -350,6 +347,19 @@ fn check(
         );
     }
     Ok(())
+}
+
+/// Returns whether a network was created without some of these terms.
+fn lacks_terms(spec: &ChainSpec, terms: &[String]) -> Result<bool> {
+    // In 0.6.0, `recommended` did not include this term, and the same command must still start such a network.
+    let later = Term::JailOutliersOnly;
+    let is_named = terms
+        .iter()
+        .any(|it| it.parse::<Term>().is_ok_and(|term| term == later));
+    let wanted = spec.clone().amended(Height(1), terms)?.amendments;
+    Ok(wanted
+        .iter()
+        .any(|it| !spec.amendments.contains(it) && (is_named || it.term != later)))
 }
 
 fn new_spec(

@@ -4,7 +4,8 @@ import re
 import subprocess
 import tomllib
 
-from network import PATIENCE_S, program
+import pytest
+from network import PATIENCE_S, Network, program
 
 
 def tool(*arguments):
@@ -35,3 +36,12 @@ def test_adding_seats_without_the_jail_term_is_warned_of(tmp_path):
     for terms, warns in [("seats=7", True), ("seats=7,recommended", False), ("seats=3", False)]:
         printed = tool("amend", "--network", spec, "--height=500", "--terms", terms, tmp_path / terms).stderr
         assert ("add jail_outliers_only" in printed) == warns
+
+
+def test_the_terms_that_0_6_0_recommended_still_count_as_recommended(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1", "--slot-time", "2s", "--terms"]
+    for terms in "reward_interval_blocks=43200", "recommended":
+        assert Network(tmp_path, *options, terms).stop() == 0
+    for terms in "recommended,jail_outliers_only", "reward_interval_blocks=5":
+        with pytest.raises(AssertionError, match="--terms is fixed"):
+            Network(tmp_path, *options, terms).stop()
