@@ -113,6 +113,18 @@ def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, eng
     assert "has applied the amendment seats=7" in refusal(tmp_path, former)
 
 
+def test_a_founder_who_unbonds_is_still_owed_her_share(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "2", "--terms", "recommended"]
+    network = Network(tmp_path, *options)
+    try:
+        stakers = Stakers(network)
+        stakers.mine(4)
+        stakers.send("faucet", "unbond", delegate=active(network)[0])
+        assert stakers.status("faucet")["accrued_sat"] == get(f"{network.node()}/v1/reward-pool").json["balance_sat"] > 0
+    finally:
+        assert network.stop() == 0
+
+
 def test_a_node_that_lacks_an_amendment_names_it_after_losing_its_peer(tmp_path):
     for command in (
         "create-network --engine pow --hash-rate 10 former.toml",

@@ -1,7 +1,5 @@
 //! A wallet's stake as REST returns it and `stake status --json` prints it.
 
-use std::collections::BTreeSet;
-
 use synod_api::KeyHashHex;
 use synod_api::wallet::{
     WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
@@ -42,18 +40,15 @@ impl Staking<'_> {
         let Some(accrued_sat) = &mut stake.accrued_sat else {
             return Ok(());
         };
-        let delegates: BTreeSet<Delegate> = stake
-            .entries
-            .iter()
-            .filter(|it| it.coin.is_registration())
-            .map(|it| it.coin.program.delegate)
-            .collect();
-        for delegate in delegates {
+        let own = KeyHashHex::from_bytes(self.owner.hash());
+        for &delegate in &stake.validators {
             let share = self.explorer.own_share(delegate).await;
-            // Anyone can bond for a key, but only one registration counts.
+            // Anyone can bond for a key, but only one registration counts. After unbonding there is none, and the share is still owed.
             if let Some(share) = share.map_err(|error| explorer_failure(&error))?
-                && share.current.and_then(|it| it.owner)
-                    == Some(KeyHashHex::from_bytes(self.owner.hash()))
+                && share
+                    .current
+                    .and_then(|it| it.owner)
+                    .is_none_or(|owner| owner == own)
             {
                 *accrued_sat += share.accrued_sat.unwrap_or_default().to_sat();
                 let heights = [stake.accrued_due_height, share.accrued_due_height];

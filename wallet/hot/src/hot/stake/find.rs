@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_wallet_core::{
     bitcoin::{OutPoint, ScriptBuf, Transaction, Txid, hashes::Hash as _, hex::DisplayHex as _},
-    stake::{Delegate, Registration, StakeCoin, StakeOwner, StakeProgram},
+    stake::{Delegate, REGISTRATION_INDEX, Registration, StakeCoin, StakeOwner, StakeProgram},
     wallet::own_scripts,
 };
 
@@ -63,7 +63,9 @@ pub struct Stake {
     pub height: u32,
     /// Unspent stake outputs, oldest first.
     pub entries: Vec<StakeEntry>,
-    /// Slashed ones, oldest first.
+    /// The validators that the wallet has ever bonded, in confirmed transactions.
+    pub validators: BTreeSet<Delegate>,
+    /// Slashed outputs, oldest first.
     pub slashed: Vec<SlashedStake>,
     /// What blocks paid the wallet, in satoshis.
     pub earned_sat: u64,
@@ -152,6 +154,7 @@ async fn look_up(
         (OutPoint::new(txid, reward.output.vout), reward.height)
     });
     let mut stake = Stake {
+        validators: validators(&found, owner),
         slashed: slashed(&found, owner),
         earned_sat: rewards.received_sat.to_sat(),
         rewards_sat: rewards.unspent_sat.to_sat(),
@@ -204,6 +207,16 @@ async fn search(
         }
     }
     Ok(found)
+}
+
+fn validators(found: &Found, owner: &StakeOwner) -> BTreeSet<Delegate> {
+    found
+        .values()
+        .filter(|(_, height)| height.is_some())
+        .filter_map(|(transaction, _)| StakeCoin::of(transaction, REGISTRATION_INDEX))
+        .filter(|coin| coin.is_registration() && coin.program.owner == owner.hash())
+        .map(|coin| coin.program.delegate)
+        .collect()
 }
 
 fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
