@@ -72,6 +72,7 @@ def test_members_say_who_leads_and_how_far_they_are(quick):
     assert get(f"{control}/control/v1/members").json["engine"] == quick.engine
     wait_for("somebody who hears all members", lambda: any(map(hears_all, range(count))))
     page = get(f"{quick.pages}/members")
+    assert page.text.index('id="members"') < page.text.index('id="glance"')
     assert page.status == 200 and status["members"][0]["key"] in page.text and ">node-1<" in page.text
     refused = post(f"{quick.node()}/v1/members/changes", {"joins": "ff" * 32})
     assert refused.status == 401
