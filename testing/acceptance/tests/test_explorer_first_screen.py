@@ -59,6 +59,10 @@ def test_named_wallets_are_found_and_differ_from_those_of_the_demo(tmp_path):
         operate(network, action="create", wallet="all")
         network.control.mine()
         for name, balance in ("alice", "0.8999"), ("bob", "0.1 "), ("demo-alice", "10. "):
-            assert f"Confirmed {balance}" in text(get(f"{network.pages}/search?q={name}").text)
+            shown = text(get(f"{network.pages}/search?q={name}").text)
+            assert f"Confirmed {balance}" in shown
+            assert ("Demo wallet" in shown) == (name == "demo-alice")
+        home = get(f"{network.pages}/").text
+        assert "demo-alice pays demo-bob" in home and "Alice" not in home
     finally:
         assert network.stop() == 0

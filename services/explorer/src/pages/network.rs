@@ -27,6 +27,7 @@ use self::sides::SideCard;
 use self::timeline::TimelineRow;
 use self::topology::{SeenNode, Topology};
 use self::wallets::DemoWallets;
+pub(super) use self::wallets::{is_demo_wallet, with_wallet_names};
 use super::consensus_card::ConsensusCard;
 use super::failure::{PageResult, page_or_error};
 use super::home::{paced_blocks, recent_blocks};

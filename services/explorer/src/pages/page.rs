@@ -156,6 +156,7 @@ pub(crate) struct Page {
     pub(crate) clock: Clock,
     /// It shows the result of a form, which a live update could not fetch again.
     pub(crate) is_posted: bool,
+    has_user_wallets: bool,
     role: Role,
 }
 
@@ -201,10 +202,21 @@ impl Page {
             section: "",
             api: None,
             is_posted: visit.is_posted,
+            has_user_wallets: explorer.names.has_user_wallets(),
             clock: explorer.clock.clone(),
             role: visit.role,
             status,
             controls_script: explorer.console.is_some().then(assets::controls_path),
+        }
+    }
+
+    /// Adapts a text about the demo wallets to their shown names and to the ticker.
+    pub(crate) fn demo_text(&self, text: &str) -> String {
+        let text = super::html::with_unit(text);
+        if self.has_user_wallets {
+            super::network::with_wallet_names(&text)
+        } else {
+            text
         }
     }
 

@@ -12,6 +12,7 @@ use synod_explorer_index::text;
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::html::{self, Html};
 use super::inputs_outputs::owner_with_address;
+use super::network::is_demo_wallet;
 use super::page::{Page, Visit, respond};
 use super::parts::{ROWS, TxRow};
 use super::preferences::encode;
@@ -49,6 +50,7 @@ struct WalletPage {
     query: String,
     /// `None` for a descriptor or key that the visitor entered.
     name: Option<String>,
+    is_demo: bool,
     has_unnamed_addresses: bool,
     stake_owner: Option<String>,
     history: Vec<TxRow>,
@@ -158,13 +160,12 @@ fn show(
     };
     let used = found.iter().filter(|it| it.is_used()).count();
     let page = Page::new(explorer, visit, t.wallet).api(format!("/v1/wallet?q={query}"));
+    let named = explorer.names.wallet(&asked.q);
     let page = WalletPage {
         page,
         query: asked.q.clone(),
-        name: explorer
-            .names
-            .wallet(&asked.q)
-            .map(|wallet| wallet.name.clone()),
+        name: named.as_ref().map(|wallet| wallet.name.clone()),
+        is_demo: named.is_some_and(|wallet| is_demo_wallet(explorer, &wallet.name)),
         has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
         stake_owner: explorer.names.stake_owner(&asked.q),
         history,

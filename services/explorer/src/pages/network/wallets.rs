@@ -41,6 +41,22 @@ pub(super) fn shown_accounts(explorer: &Explorer) -> [(&'static str, &'static st
     }
 }
 
+/// Returns whether a shown name is that of a demo wallet.
+pub(in crate::pages) fn is_demo_wallet(explorer: &Explorer, name: &str) -> bool {
+    shown_accounts(explorer)
+        .iter()
+        .any(|(_, shown)| *shown == name)
+}
+
+/// Replaces `Alice` with `demo-alice` in a text, and likewise the others.
+pub(in crate::pages) fn with_wallet_names(text: &str) -> String {
+    ACCOUNTS
+        .into_iter()
+        .fold(text.to_owned(), |text, (wallet, name)| {
+            text.replace(name, wallet)
+        })
+}
+
 #[derive(Default)]
 pub(super) struct DemoWallets {
     /// Empty until they are created.
