@@ -178,6 +178,14 @@ def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
     assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", large)] * 2
 
 
+def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop, network):
+    first, _ = (shop.post("/payments", key)["txid"] for key in ("parent", "child"))
+    network.drop(first)
+    shop.wallet.call("DELETE", f"/payments/{first}")
+    network.mine()
+    assert ([it["state"] for it in shop.wallet.withdrawals()], shop.paid()) == (["suspended"] * 2, [])
+
+
 def test_a_failed_batch_is_still_owed(shop, network):
     payout = shop.post("/payouts", "order", 3_000_000)["id"]
     shop.wallet.cancel(shop.wallet.flush_payouts()["payment"]["txid"])
