@@ -50,6 +50,8 @@ impl<'a> BlockWait<'a> {
                 return Err(error);
             };
             tokio::select! {
+                biased;
+                () = wallet.closed().stopping() => return Err(WalletsError::NotFound(wallet.hot().name().to_owned())),
                 result = next_block(wallet, explorer, height) => result?,
                 () = sleep_until(self.until) => {}
                 () = self.state.shutdown.stopping() => return Err(error),
