@@ -98,6 +98,21 @@ def test_a_psbt_reserves_the_change_address_of_a_refused_payment(network, shop):
     assert [it["index"] for it in shop.coins() if it["keychain"] == "internal"] == [1]
 
 
+@pytest.mark.parametrize("ending", ["abandoned PSBTs", "abandoned chain"])
+def test_a_watch_only_copy_finds_the_change_after_many_payments_that_never_confirm(network, shop, ending):
+    if ending == "abandoned PSBTs":
+        for _ in range(30):
+            draft = shop.payment(shop.call("POST", "/psbts", BODY)["txid"])
+            shop.call("DELETE", f"/psbts/{draft['payment']}")
+    else:
+        first, *_ = (pay(network).json["txid"] for _ in range(MAX_CHAIN))
+        network.drop(first)
+        shop.call("DELETE", f"/payments/{first}")
+    assert pay(network).status == 201
+    network.mine()
+    assert watch(network, shop).balance()["total_sat"] == shop.balance()["total_sat"]
+
+
 def test_refused_payments_add_no_work_to_later_requests(network, shop, work):
     def refuse(key=None):
         assert pay(network, key and {"Idempotency-Key": key}, fee_rate_sat_vb=0.01, **{"from": [coin]}).json["code"] == "tx-rejected"
@@ -130,6 +145,16 @@ def test_payments_wait_for_a_block_unsigned_and_hold_up_no_other_request(network
         network.mine()
     assert [it.result().status for it in waiting] == [201] * 3
     assert sorted(it["request_id"] for it in shop.withdrawals(state="pending")) == ["one", "two"]
+
+
+def test_waiting_payments_end_when_their_wallet_is_deleted(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1") as network, ThreadPoolExecutor() as pool:
+        shop = network.create_wallet("shop", 10_000_000)
+        fill_chain(network)
+        waiting = [pool.submit(pay, network, WAIT) for _ in range(3)]
+        assert pay(network, {"Prefer": "wait=1"}).status == 422
+        shop.call("DELETE", "?confirmed=true")
+    assert [it.result().json["code"] for it in waiting] == ["wallet-not-found"] * 3
 
 
 def test_a_payment_waits_if_a_recipient_has_filled_its_chain(network, shop):

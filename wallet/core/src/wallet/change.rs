@@ -3,12 +3,14 @@
 use bdk_wallet::{KeychainKind::Internal, bitcoin::ScriptBuf};
 
 use super::{BuildError, Wallet};
-use crate::psbt::RECOVERY_GAP;
+
+/// The gap limit of BIP44. Watch-only copies and other programs scan at least this far.
+const GAP_LIMIT: u32 = 20;
 
 impl Wallet {
-    /// Returns the first free change address, within the gap limit of a recovery.
+    /// Returns the first free change address, within the usual gap limit.
     pub(super) fn change_address(&self) -> Result<(u32, ScriptBuf), BuildError> {
-        self.change_address_within(RECOVERY_GAP)
+        self.change_address_within(GAP_LIMIT)
     }
 
     /// Returns the first free change address among the `gap` that follow the last paid one, or else the last of them.
