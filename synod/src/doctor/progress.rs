@@ -21,10 +21,13 @@ pub(super) struct Diagnosis {
 impl Diagnosis {
     fn new(service: &'static str, url: &str, result: Result<Vec<String>, ClientError>) -> Self {
         let problems = result.unwrap_or_else(|error| {
+            let remedy = if error.code() == Some("unavailable") {
+                "it is running, and its log has the cause"
+            } else {
+                "start it, or check the URL"
+            };
             let error = redact_passwords(&error.to_string());
-            vec![format!(
-                "Cannot read its status ({error}); start it, or check the URL"
-            )]
+            vec![format!("Cannot read its status ({error}); {remedy}")]
         });
         Self {
             service,

@@ -191,6 +191,9 @@ def test_a_validator_waits_for_the_token_of_its_node(site, tmp_path):
     validator = site.start("validator", *options, "--wait-for-tokens")
     validator.assert_fails("token", "waiting for the token")
     assert str(token) in validator.log.read_text()
+    doctor = [program("synod"), "doctor", "--validator", validator.url]
+    report = subprocess.run(doctor, capture_output=True, timeout=PATIENCE_S, check=False)
+    assert b"waiting for its token" in report.stdout and b"its log has the cause" in report.stdout
     site.node()
     validator.assert_fails("signer", "waiting for the signer")
 
