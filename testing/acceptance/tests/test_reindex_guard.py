@@ -54,6 +54,20 @@ def test_final_blocks_that_are_ahead_of_the_clock_are_kept(stopped, node):
     assert node.chain()["finalized"] == chain["finalized"]
 
 
+def test_a_block_stays_protected_when_a_reindex_discards_the_votes_for_it(stopped, node, tmp_path):
+    _, spec, _, chain = stopped
+    final, above, at = chain["finalized"]["height"], tmp_path / "above.toml", tmp_path / "at.toml"
+    for height, amended in (final + 1, above), (final, at):
+        run("synod-node", "amend", "--network", spec, "--height", height, "--terms", "reward_interval_blocks=1000", amended)
+    for _ in range(2):
+        node.start(above, "--reindex")
+        assert node.chain()["best_block_hash"] == chain["finalized"]["hash"]
+        assert "would discard final blocks" in node.try_start(at, "--reindex")
+    node.start(at, "--reindex", "--accept-older")
+    # That option also drops the blocks that are ahead of the clock.
+    assert node.chain()["height"] < final
+
+
 @pytest.mark.parametrize("statement", [SPEC, VOTES, STATE], ids=["spec", "votes", "state"])
 def test_damaged_records_do_not_turn_the_guard_off(stopped, node, statement):
     _, spec, missed, chain = stopped

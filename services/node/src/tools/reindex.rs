@@ -13,13 +13,13 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use synod_chainspec::ChainSpec;
 use synod_engine::{Input, Millis};
-use synod_node_core::{Node, Placement, PreparedBlock};
+use synod_node_core::{Chain, Node, Placement, PreparedBlock};
 use synod_sqlite::{
     Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Reader, Salvage, install_rebuilt, keep_replaced,
 };
 use tokio::runtime::Handle;
 
-use self::finality::AmendedFinalBlock;
+use self::finality::{AmendedFinalBlock, FORMER_FINALITY_RECORD};
 use super::{network, recover};
 use crate::amendments::first_difference;
 use crate::app::{identity_of, open_node};
@@ -78,7 +78,7 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
         recover::check_adoption(&stored.recoveries, &spec.recoveries, tip)?;
     }
     let records = Records::load(&mut old, &config.data, &spec).await?;
-    let amended = AmendedFinalBlock::find(&old, records.votes.as_ref(), stored.as_ref(), &spec)
+    let amended = AmendedFinalBlock::find(&old, records.finality.as_ref(), stored.as_ref(), &spec)
         .filter(|_| !config.accept_older);
     check_unpruned(&old, &config.data, amended)?;
     let before = old.height().map(|it| it.0);
@@ -165,6 +165,8 @@ async fn open_rebuilt(
 /// What does not follow from the blocks.
 struct Records {
     votes: Option<Bytes>,
+    /// The engine records with the highest final block: these votes, or those before an earlier rebuild.
+    finality: Option<Bytes>,
     evidence: Option<Bytes>,
     is_incomplete: bool,
 }
@@ -184,9 +186,13 @@ impl Records {
             tracing::warn!(%error, "the consensus engine's records cannot be read; rebuilding without them");
         }
         let evidence = old.record(EVIDENCE_RECORD).await;
+        let is_incomplete = votes.is_err() || evidence.is_err();
+        let votes = votes.ok().flatten();
+        let former = old.record(FORMER_FINALITY_RECORD).await.ok().flatten();
         Ok(Self {
-            is_incomplete: votes.is_err() || evidence.is_err(),
-            votes: votes.ok().flatten(),
+            is_incomplete,
+            finality: votes.clone().map(|it| finality::highest(it, former)),
+            votes,
             evidence: evidence.ok().flatten(),
         })
     }
@@ -301,6 +307,12 @@ impl Rebuild {
         self.report.has_lost_records = records.is_incomplete;
         if let Some(votes) = &records.votes {
             self.node.chain_mut().import_voting_state(votes)?;
+        }
+        if let Some(former) = records.finality
+            && let Some(block) = Chain::recorded_final_block(&former)
+            && self.node.chain().active_hash(block.height)? == Some(block.hash)
+        {
+            self.node.set_record(FORMER_FINALITY_RECORD, former)?;
         }
         if let Some(evidence) = records.evidence {
             self.node.set_record(EVIDENCE_RECORD, evidence)?;

@@ -10,6 +10,18 @@ use synod_sqlite::Salvage;
 use super::ReindexReport;
 use crate::amendments::first_difference;
 
+/// The engine records from before a rebuild that kept their final block. The votes for that block may have been in discarded
+/// ones, so the engine's final height can be lower for a while. The next rebuild must still keep the block.
+pub(super) const FORMER_FINALITY_RECORD: &str = "former-finality";
+
+/// Returns the engine records that have the higher final block.
+pub(super) fn highest(present: Bytes, former: Option<Bytes>) -> Bytes {
+    let height = |records: &Bytes| Chain::recorded_final_block(records).map(|it| it.height);
+    former
+        .filter(|it| height(it) > height(&present))
+        .unwrap_or(present)
+}
+
 /// A final block that may have been validated under other terms than the new chain spec gives it.
 #[derive(Clone, Copy)]
 pub(super) struct AmendedFinalBlock {
@@ -61,7 +73,7 @@ impl AmendedFinalBlock {
         };
         bail!(
             "reindexing would discard final blocks, so nothing was changed: {}.{repair} \
-             To discard them anyway, add --accept-older",
+             To discard them anyway, add --accept-older to `synod-node run --reindex`",
             self.advice()
         )
     }
