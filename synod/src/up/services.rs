@@ -96,10 +96,10 @@ impl Services {
             node_group,
         ] = &mut groups;
         let starting = async {
-            let names = Arc::new(explorer::names(args, network, &payout, &wallets).await?);
             let nodes = nodes::start(data, network, opened, listeners.nodes, &payout, node_group);
             let nodes = nodes.await.context("nodes")?;
             tracing::debug!("opened the nodes");
+            let names = Arc::new(explorer::names(args, network, &payout, &wallets).await?);
             let wallet = service.start(data, listeners.wallet, wallet_group)?;
             let context = ExplorerContext {
                 data,
