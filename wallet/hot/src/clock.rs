@@ -54,10 +54,12 @@ mod tests {
     /// Clippy does not read SQL.
     #[test]
     fn no_statement_reads_the_clock_of_sqlite() {
-        let files = std::fs::read_dir("src/store")
-            .unwrap()
-            .map(|it| it.unwrap().path());
-        for path in files.chain(["src/store.rs".into()]) {
+        let mut paths = vec![std::path::PathBuf::from("src/store"), "src/store.rs".into()];
+        while let Some(path) = paths.pop() {
+            if path.is_dir() {
+                paths.extend(path.read_dir().unwrap().map(|it| it.unwrap().path()));
+                continue;
+            }
             let source = std::fs::read_to_string(&path).unwrap();
             for reading in ["unixepoch()", "'now'", "'subsec'", "CURRENT_"] {
                 assert!(!source.contains(reading), "{}: {reading}", path.display());
