@@ -327,6 +327,7 @@ fn print_config(node: NodeArgs) -> Result<()> {
     settings.extend(Table::try_from(&config.http)?);
     settings.insert("limits".to_owned(), limits.into());
     for (name, value) in settings {
+        let value = synod_service::redact_passwords(&value.to_string());
         println!("{name} = {value} # {}", origins.of(&name));
     }
     Ok(())

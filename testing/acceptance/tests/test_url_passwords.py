@@ -17,6 +17,7 @@ COMMANDS = [
     *(f"{it} URL" for it in PROGRAMS),
     f"synod-node run {SERVICE} --network regtest --peer URL",
     f"synod-node run {SERVICE} --config broken.toml",
+    "synod-node config --data data --announce URL",
     f"synod-miner {SERVICE} --payout {SOMEBODY} --node PLAIN,URL --log-format json",
     f"synod-rpc {SERVICE} --node URL",
     f"synod-validator run {SERVICE} --node URL --remote-signer PLAIN --remote-signer-token-file token",
@@ -51,10 +52,10 @@ def test_errors_hints_and_help_have_no_password(tmp_path, command):
     plain = f"http://127.0.0.1:{free_port()}"
     (tmp_path / "token").touch(0o600)
     (tmp_path / "token").write_text("t" * 32)
-    for password in (SECRET, f"a@b:{SECRET}", f"{SECRET}/{SECRET}#"):
-        url = with_login(plain, password)
+    urls = [with_login(plain, it) for it in (SECRET, f"a@b:{SECRET}", f"{SECRET}/{SECRET}#", f"{SECRET} and {SECRET}")]
+    for url in *urls, with_login(plain).removeprefix("http://"):
         (tmp_path / "broken.toml").write_text(f"peer = [{url}]")
-        words = command.replace("URL", url).replace("PLAIN", plain).split()
+        words = [it.replace("URL", url).replace("PLAIN", plain) for it in command.split()]
         printed = output(tmp_path, words, SYNOD_EXPLORER=url, SYNOD_URL_WALLET=url)
         assert printed and SECRET not in printed, printed
 
@@ -62,6 +63,11 @@ def test_errors_hints_and_help_have_no_password(tmp_path, command):
 @pytest.mark.parametrize("url", ["http://127.0.0.1:1/@ann", "http://[::1]:1?to=ann@shop", "http://ann@127.0.0.1:1", "http://localhost/a:b@c"])
 def test_a_url_without_a_password_is_quoted_as_it_is(tmp_path, url):
     assert f"'{url}'" in output(tmp_path, ["synod-node", url])
+
+
+@pytest.mark.parametrize("text", ["http://localhost:1, or ann@shop", "http://localhost: ann@shop", "key@localhost:1", "localhost:1/@ann"])
+def test_other_text_with_an_at_sign_is_quoted_as_it_is(tmp_path, text):
+    assert f"'{text}'" in output(tmp_path, ["synod-node", text])
 
 
 def test_running_services_show_no_password(site, tmp_path, monkeypatch):  # noqa: F811
