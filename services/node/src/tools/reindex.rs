@@ -12,14 +12,14 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use synod_chainspec::ChainSpec;
-use synod_engine::{Input, Millis};
+use synod_engine::{FinalBlock, Input, Millis};
 use synod_node_core::{Chain, Node, Placement, PreparedBlock};
 use synod_sqlite::{
     Maintenance, REINDEX_DIRECTORY, ReadOnlyStore, Reader, Salvage, install_rebuilt, keep_replaced,
 };
 use tokio::runtime::Handle;
 
-use self::finality::{AmendedFinalBlock, FORMER_FINALITY_RECORD};
+use self::finality::AmendedFinalBlock;
 use super::{network, recover};
 use crate::amendments::first_difference;
 use crate::app::{identity_of, open_node};
@@ -65,7 +65,7 @@ impl ReindexReport {
 ///
 /// # Errors
 /// There is no database, or it is in use or of another network; its old blocks were pruned; no
-/// block connects; a node without peers would lose the end of its chain; other amendments invalidate a final block;
+/// block connects; a node without peers would lose the end of its chain; an undamaged final block would be lost;
 /// a member's votes cannot be read; the disk is full or broken.
 /// The old database stays unchanged.
 pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<ReindexReport> {
@@ -78,7 +78,12 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
         recover::check_adoption(&stored.recoveries, &spec.recoveries, tip)?;
     }
     let records = Records::load(&mut old, &config.data, &spec).await?;
-    let amended = AmendedFinalBlock::find(&old, records.finality.as_ref(), stored.as_ref(), &spec)
+    let amended = AmendedFinalBlock::find(&old, records.votes.as_ref(), stored.as_ref(), &spec)
+        .filter(|_| !config.accept_older);
+    let final_block = records
+        .votes
+        .as_ref()
+        .and_then(Chain::recorded_final_block)
         .filter(|_| !config.accept_older);
     check_unpruned(&old, &config.data, amended)?;
     let before = old.height().map(|it| it.0);
@@ -93,11 +98,15 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
             runtime,
             source,
             ignores_clock,
+            final_block,
             report: ReindexReport::default(),
         };
         let done = rebuild.submit_all(&mut old, records);
         let (chain, report) = (rebuild.node.chain(), &rebuild.report);
-        let kept = done.map(|()| amended.map_or(Ok(()), |it| it.check_kept(chain, report)));
+        let kept = done.map(|()| match amended {
+            Some(amended) => amended.check_kept(chain, report),
+            None => rebuild.check_final_block(),
+        });
         (kept, rebuild, old)
     });
     let (kept, rebuild, old) = work.await.context("rebuilding")?;
@@ -165,8 +174,6 @@ async fn open_rebuilt(
 /// What does not follow from the blocks.
 struct Records {
     votes: Option<Bytes>,
-    /// The engine records with the highest final block: these votes, or those before an earlier rebuild.
-    finality: Option<Bytes>,
     evidence: Option<Bytes>,
     is_incomplete: bool,
 }
@@ -186,13 +193,9 @@ impl Records {
             tracing::warn!(%error, "the consensus engine's records cannot be read; rebuilding without them");
         }
         let evidence = old.record(EVIDENCE_RECORD).await;
-        let is_incomplete = votes.is_err() || evidence.is_err();
-        let votes = votes.ok().flatten();
-        let former = old.record(FORMER_FINALITY_RECORD).await.ok().flatten();
         Ok(Self {
-            is_incomplete,
-            finality: votes.clone().map(|it| finality::highest(it, former)),
-            votes,
+            is_incomplete: votes.is_err() || evidence.is_err(),
+            votes: votes.ok().flatten(),
             evidence: evidence.ok().flatten(),
         })
     }
@@ -257,6 +260,8 @@ struct Rebuild {
     source: Option<ReadOnlyStore>,
     /// Whether blocks that are ahead of the clock are kept. Sealed ones may be final, and the clock may be wrong.
     ignores_clock: bool,
+    /// The old database's last final block, unless the operator accepts its loss.
+    final_block: Option<FinalBlock>,
     report: ReindexReport,
 }
 
@@ -291,6 +296,7 @@ impl Rebuild {
         if let Some(tip) = old.tip() {
             self.fill_gap(tip)?;
         }
+        self.return_to_final_block()?;
         self.copy_records(records)?;
         self.node.flush()?;
         self.runtime.block_on(self.maintenance.checkpoint())?;
@@ -307,12 +313,9 @@ impl Rebuild {
         self.report.has_lost_records = records.is_incomplete;
         if let Some(votes) = &records.votes {
             self.node.chain_mut().import_voting_state(votes)?;
-        }
-        if let Some(former) = records.finality
-            && let Some(block) = Chain::recorded_final_block(&former)
-            && self.node.chain().active_hash(block.height)? == Some(block.hash)
-        {
-            self.node.set_record(FORMER_FINALITY_RECORD, former)?;
+            if self.final_block.is_some() {
+                self.node.chain_mut().import_finality(votes)?;
+            }
         }
         if let Some(evidence) = records.evidence {
             self.node.set_record(EVIDENCE_RECORD, evidence)?;

@@ -82,6 +82,11 @@ impl Consensus {
                     self.has_unwritten_records = true;
                     self.must_sync |= barrier;
                 }
+                // The engine has no record of a snapshot's final block, so after a rebuild it can lag behind.
+                Output::Final { block, .. }
+                    if self
+                        .finality()
+                        .is_some_and(|(last, _)| block.height < last.height) => {}
                 Output::Final { block, proof } => {
                     self.records.finality = Some((block, proof));
                     self.has_unwritten_records = true;

@@ -1,25 +1,53 @@
-//! Keeps a rebuild under other amendments from discarding final blocks.
+//! Keeps a rebuild from discarding final blocks.
 
 use anyhow::{Result, bail};
 use bytes::Bytes;
 use synod_chainspec::{Amendment, ChainSpec};
 use synod_engine::FinalBlock;
-use synod_node_core::Chain;
+use synod_node_core::{Chain, NodeError};
 use synod_sqlite::Salvage;
 
-use super::ReindexReport;
+use super::{Rebuild, ReindexReport};
 use crate::amendments::first_difference;
+use crate::clock;
 
-/// The engine records from before a rebuild that kept their final block. The votes for that block may have been in discarded
-/// ones, so the engine's final height can be lower for a while. The next rebuild must still keep the block.
-pub(super) const FORMER_FINALITY_RECORD: &str = "former-finality";
+impl Rebuild {
+    /// Invalidates the branches that are preferred to the final block's, because the votes for that block are missing.
+    pub(super) fn return_to_final_block(&mut self) -> Result<()> {
+        while let Some(block) = self.final_block
+            && let chain = self.node.chain()
+            && let Some(record) = chain.header(block.hash)?
+            && !record.status.is_failed()
+            && let fork = chain.fork_height(block.hash)?
+            && fork < block.height
+            && let Some(rival) = chain.active_hash(fork.next())?
+        {
+            match self.node.invalidate(rival, clock::now()) {
+                Ok(()) => {}
+                // The other branch is final too, so the rebuild will be refused.
+                Err(NodeError::Refused(_)) => break,
+                Err(NodeError::Storage(error)) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
 
-/// Returns the engine records that have the higher final block.
-pub(super) fn highest(present: Bytes, former: Option<Bytes>) -> Bytes {
-    let height = |records: &Bytes| Chain::recorded_final_block(records).map(|it| it.height);
-    former
-        .filter(|it| height(it) > height(&present))
-        .unwrap_or(present)
+    /// Checks that the rebuilt chain has the final block, unless damage has ended the chain below it.
+    pub(super) fn check_final_block(&self) -> Result<()> {
+        let chain = self.node.chain();
+        let is_refused = self.report.has_invalid_block && self.report.damaged == 0;
+        if let Some(FinalBlock { height, hash }) = self.final_block
+            && chain.active_hash(height)? != Some(hash)
+            && (is_refused || chain.has_block(hash)?)
+        {
+            bail!(
+                "reindexing would discard final blocks, so nothing was changed: the rebuilt chain lacks block {hash} at \
+                 height {height}. Reindex without any trusted checkpoint that is not on this node's chain. \
+                 To discard them anyway, add --accept-older to `synod-node run --reindex`"
+            );
+        }
+        Ok(())
+    }
 }
 
 /// A final block that may have been validated under other terms than the new chain spec gives it.

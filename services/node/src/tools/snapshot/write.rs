@@ -53,7 +53,7 @@ impl SnapshotPoint {
         let engine = node.chain().engine_start();
         ensure!(
             engine.is_some() || !node.chain().engine().has_finality(),
-            "no block is final yet, and a snapshot under the engine {} needs a final one",
+            "no block is final yet, or no new one since a reindex, and a snapshot under the engine {} needs a final one",
             node.chain().engine().name()
         );
         let (height, hash) = engine.as_ref().map_or((view.height, view.hash), |it| {

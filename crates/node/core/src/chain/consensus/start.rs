@@ -36,6 +36,26 @@ impl Chain {
         self.commit(Durability::Synced).map(drop)
     }
 
+    /// Stores the final block from the engine records of the database that this one replaces, if it is active and no later
+    /// block is final. The blocks alone may not prove it: its votes can be in discarded blocks, or in none. The engine
+    /// reads it when the chain is opened again.
+    ///
+    /// # Errors
+    /// The records are malformed, or storage failed.
+    pub fn import_finality(&mut self, records: &Bytes) -> Result<(), StorageError> {
+        let former = decode_records(records)?;
+        if let Some((block, _)) = former.finality
+            && self.active_hash(block.height)? == Some(block.hash)
+            && !self.is_final_height(block.height.next())
+        {
+            self.consensus.records.update(former.to_vec());
+            self.consensus.records.finality = former.finality;
+            self.consensus.has_unwritten_records = true;
+            self.commit(Durability::Synced)?;
+        }
+        Ok(())
+    }
+
     /// Starts the engine with its records and its state at a final block.
     pub(in crate::chain) fn start_engine(
         &mut self,
