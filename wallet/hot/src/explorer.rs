@@ -19,7 +19,7 @@ pub(crate) mod unspent;
 pub mod validators;
 
 use std::{
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, OnceLock},
     time::Duration,
 };
 
@@ -110,6 +110,8 @@ pub struct Explorer {
     timeout: Duration,
     /// See [`Self::expecting_fee_rate`].
     feed_fee_rate: Option<Arc<OnceLock<FeeRate>>>,
+    /// Shared by all clones, so that the wallets of a service need one request for it.
+    coin: Arc<Mutex<identity::ReportedCoin>>,
 }
 
 impl Explorer {
@@ -123,6 +125,7 @@ impl Explorer {
             http: pool::Pool::new(url, timeout.max(Duration::from_secs(1)))?,
             timeout,
             feed_fee_rate: None,
+            coin: Arc::default(),
         })
     }
 

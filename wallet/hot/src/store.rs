@@ -3,6 +3,7 @@
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
 pub(crate) mod accounts;
+mod allocation;
 pub(crate) mod approvals;
 mod backlog;
 mod batch;

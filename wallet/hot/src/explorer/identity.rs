@@ -1,5 +1,7 @@
 //! Which network an explorer serves (ADR 29).
 
+use std::sync::{MutexGuard, PoisonError};
+
 use serde::Deserialize;
 use synod_api::node::Allocation;
 use synod_wallet_core::amount::Ticker;
@@ -24,6 +26,15 @@ pub struct NetworkIdentity {
     pub(crate) ticker: Option<String>,
     /// Its first balances, which follow from the chain id and the first block.
     pub(crate) allocation: Option<Allocation>,
+}
+
+/// What the explorer last reported about the network's coin.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct ReportedCoin {
+    ticker: Option<Ticker>,
+    allocation: Option<Allocation>,
+    /// Whether another request would add nothing. An explorer may not have reached its node, or block 1, yet.
+    is_complete: bool,
 }
 
 /// A data directory of `synod up`. Two of them can have identical blocks.
@@ -128,7 +139,32 @@ impl Explorer {
 
     /// Returns the identity of the network; `None` from a plain Esplora server.
     pub(crate) async fn identity(&self) -> Result<Option<NetworkIdentity>, ExplorerError> {
-        NetworkIdentity::read(&self.http.send(BACKEND_INFO, None).await?)
+        let identity = NetworkIdentity::read(&self.http.send(BACKEND_INFO, None).await?)?;
+        let network = identity.as_ref();
+        *self.reported_coin() = ReportedCoin {
+            ticker: network.and_then(|it| it.ticker.as_ref()?.parse().ok()),
+            allocation: network.and_then(|it| it.allocation),
+            is_complete: network.is_none_or(|it| it.chain_id.is_some() && it.allocation.is_some()),
+        };
+        Ok(identity)
+    }
+
+    fn reported_coin(&self) -> MutexGuard<'_, ReportedCoin> {
+        self.coin.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the network's first balances, with a request unless they are known; `None` also if that fails.
+    pub(crate) async fn allocation(&self) -> Option<Allocation> {
+        let coin = *self.reported_coin();
+        if coin.is_complete {
+            return coin.allocation;
+        }
+        self.identity().await.ok()??.allocation
+    }
+
+    /// Returns the name of the network's coin without a request. It is known once a wallet has synced.
+    pub fn last_ticker(&self) -> Option<Ticker> {
+        self.reported_coin().ticker
     }
 
     /// Returns the name of the network's coin; `None` also if the explorer does not respond.

@@ -47,24 +47,21 @@ impl HotWallet {
         Ticker::current().or(self.ticker)
     }
 
-    /// Returns the coinbase outputs that are first balances; none if no explorer has reported them.
+    /// Returns the coinbase outputs that are first balances, and stores what the explorer reports for use without it.
     pub(super) async fn allocation(
         &self,
         explorer: Option<&Explorer>,
     ) -> Result<Allocation, HotError> {
-        let mut allocation = self
-            .store
-            .network()
-            .await?
-            .and_then(|it| it.identity.allocation);
-        // A service may have opened the wallet before its explorer knew them.
-        if let (None, Some(explorer)) = (allocation, explorer)
-            && let Ok(Ok(Some(identity))) =
-                tokio::time::timeout(IDENTITY_TIMEOUT, explorer.identity()).await
+        let stored = self.store.allocation().await?;
+        if let Some(explorer) = explorer
+            && let Ok(Some(reported)) =
+                tokio::time::timeout(IDENTITY_TIMEOUT, explorer.allocation()).await
+            && reported != stored
         {
-            allocation = identity.allocation;
+            self.store.set_allocation(reported).await?;
+            return Ok(reported);
         }
-        Ok(allocation.unwrap_or_default())
+        Ok(stored)
     }
 
     /// Opens a wallet on a network. If that cannot be identified, it is the one that was last used with its explorer.
@@ -156,7 +153,6 @@ impl NetworkSource<'_> {
         if identity.chain_id.is_some() {
             stored.ticker.clone_from(&identity.ticker);
         }
-        stored.allocation = identity.allocation.or(stored.allocation);
         stored.chain_id = identity.chain_id.clone().or(stored.chain_id.take());
         stored.first_block = stored
             .first_block

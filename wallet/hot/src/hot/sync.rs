@@ -93,6 +93,7 @@ impl<'w> Syncer<'w> {
             // Correctness: a query that waits while the network restarts gets its response from the reverted chain.
             self.follow_revert(explorer).await?;
             self.inherit_records(explorer).await?;
+            self.hot.allocation(Some(explorer)).await?;
             self.hot.store.watch_spends().await?;
             Ok(shown)
         })

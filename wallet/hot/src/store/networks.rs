@@ -183,8 +183,8 @@ impl Store {
 
     /// Stores a network as the one that was used last.
     pub(crate) async fn put_network(&self, network: &NetworkRow) -> Result<(), StoreError> {
-        let replace = "REPLACE INTO networks (key, chain_id, first_block, instance, reverts, explorer, ticker, allocation, last_use) \
-             VALUES (?, ?, ?, ?, ?, ?, ?, ?, (SELECT coalesce(max(last_use), 0) + 1 FROM networks))";
+        let replace = "REPLACE INTO networks (key, chain_id, first_block, instance, reverts, explorer, ticker, last_use) \
+             VALUES (?, ?, ?, ?, ?, ?, ?, (SELECT coalesce(max(last_use), 0) + 1 FROM networks))";
         let identity = &network.identity;
         sqlx::query(replace)
             .bind(&network.key)
@@ -194,11 +194,6 @@ impl Store {
             .bind(identity.instance.as_ref().map_or(0, |it| it.reverts))
             .bind(&network.explorer)
             .bind(&identity.ticker)
-            .bind(
-                identity
-                    .allocation
-                    .map(|it| serde_json::json!(it).to_string()),
-            )
             .execute(&mut *self.main().connection().await?)
             .await?;
         Ok(())
@@ -390,14 +385,6 @@ fn read(row: &SqliteRow) -> Result<NetworkRow, StoreError> {
     }
     let (instance, reverts): (Option<String>, u32) =
         (row.try_get("instance")?, row.try_get("reverts")?);
-    let allocation: Option<&str> = row.try_get("allocation").unwrap_or_default();
-    let allocation = allocation
-        .map(serde_json::from_str)
-        .transpose()
-        .map_err(|_| StoreError::Broken {
-            table: "networks",
-            what: "allocation",
-        })?;
     Ok(NetworkRow {
         key,
         identity: NetworkIdentity {
@@ -406,7 +393,7 @@ fn read(row: &SqliteRow) -> Result<NetworkRow, StoreError> {
             instance: instance.map(|id| Instance { id, reverts }),
             // A closed wallet is read without being migrated.
             ticker: row.try_get("ticker").unwrap_or_default(),
-            allocation,
+            allocation: None,
         },
         explorer: row.try_get("explorer")?,
     })

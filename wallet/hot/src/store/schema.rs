@@ -140,5 +140,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "allocation",
             include_str!("../../../../migrations/wallet/0027_allocation.sql"),
         ),
+        (
+            28,
+            "wallet allocation",
+            include_str!("../../../../migrations/wallet/0028_wallet_allocation.sql"),
+        ),
     ],
 );
