@@ -28,12 +28,13 @@ mod signers;
 mod spend;
 mod stake;
 mod sweep;
+mod ticker;
 mod wallets;
 mod webhooks;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
-use axum::Router;
+use axum::{Router, middleware::from_fn_with_state};
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
@@ -244,7 +245,8 @@ async fn sync_and_serve(
         payouts: Arc::default(),
     };
     let supervisor = payouts::Supervisor::new(&metrics, config.sync_interval);
-    let payouts = tokio::spawn(payouts::pay_when_due(state.clone(), supervisor));
+    let payouts = Box::pin(payouts::pay_when_due(state.clone(), supervisor));
+    let payouts = tokio::spawn(ticker::scope(Arc::clone(&wallets), payouts));
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
         tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));
@@ -282,7 +284,10 @@ fn router(
     (health, metrics): (Health, Metrics),
 ) -> Router {
     App::deferred(move || {
-        let routes = examples::add(http::routes()).with_state(state.clone());
+        let with_ticker = from_fn_with_state(Arc::clone(&state.wallets), ticker::scope_request);
+        let routes = examples::add(http::routes())
+            .route_layer(with_ticker)
+            .with_state(state.clone());
         let streams = examples::add(http::streams()).with_state(state.clone());
         let transfers = examples::add(http::transfers()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)

@@ -1,12 +1,14 @@
 """First balances, emission, fees and the name of a network's coin."""
 
 import contextlib
+import json
 import re
 import subprocess
 import tomllib
 
 import pytest
 from network import PATIENCE_S, SOMEBODY, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
+from synod_client import ControlError
 from test_explorer_figures import text
 from test_members import node_program
 
@@ -126,6 +128,18 @@ def test_a_first_balance_is_no_income_even_beside_a_reward_of_the_same_block(fou
     refusal = person.hot("send", "--to", f"{TAPROOT}:1gold", "--yes", "--json", code=6)
     assert "0.00000000 GOLD can be spent; 3.00000000 GOLD are immature" in refusal
     assert "2.00000000 GOLD can be spent after block 100, in 98 blocks" in refusal
+
+
+def test_the_wallets_of_a_development_network_know_its_ticker_and_first_balances(tmp_path):
+    network = Network(tmp_path, "--engine", "raft", "--nodes", "1", "--mine", "manual", "--ticker", "GOLD")
+    try:
+        with pytest.raises(ControlError, match=r"GOLD are needed, .* GOLD are immature, of which .* GOLD can be spent after block \d+"):
+            network.control.wallet("faucet").pay(SOMEBODY, 10**6 * COIN)
+    finally:
+        assert network.stop() == 0
+    command = [program("synod"), "wallet", "--data", tmp_path / "data", "-w", "faucet", "--offline", "--json", "history", "--statement"]
+    rows = json.loads(subprocess.check_output(command, timeout=PATIENCE_S))["data"]["rows"]
+    assert {it["kind"] for it in rows} == {"deposit"}
 
 
 def test_burned_coins_are_part_of_the_supply(tmp_path):
