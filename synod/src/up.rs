@@ -110,6 +110,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
     screen::warn_of_older_rules(&network.spec, &args);
+    screen::warn_of_nothing_to_name(&args);
     let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;

@@ -66,3 +66,8 @@ def test_named_wallets_are_found_and_differ_from_those_of_the_demo(tmp_path):
         assert "demo-alice pays demo-bob" in home and "Alice" not in home
     finally:
         assert network.stop() == 0
+
+
+def test_naming_no_wallet_gives_a_warning(tmp_path):
+    assert Network(tmp_path, "--test", "--nodes", "1", "--name-wallets").stop() == 0
+    assert "--name-wallets has no effect without --wallet" in (tmp_path / "up.log").read_text()
