@@ -59,11 +59,13 @@ impl MemorySize for SpentIndex {
 
 /// Weighs entries by their size in memory.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ByMemorySize;
+pub(crate) struct ByMemorySize {
+    min_bytes: u64,
+}
 
 impl<K, V: MemorySize> Weighter<K, V> for ByMemorySize {
     fn weight(&self, _: &K, value: &V) -> u64 {
-        ENTRY_BYTES + value.bytes()
+        (ENTRY_BYTES + value.bytes()).max(self.min_bytes)
     }
 }
 
@@ -100,6 +102,9 @@ impl Default for ResponseCaches {
 
 /// Makes a cache of at most `max_bytes`, whose entries take about `entry_bytes` each.
 ///
+/// An entry counts at least a quarter of that. Small blocks are cheap to read again, and would
+/// otherwise keep the memory rising for 100,000 blocks.
+///
 /// There is one shard: a block may take a large part of the limit, and an entry has to fit into its
 /// shard.
 fn limited_to<K: Hash + Eq, V: MemorySize + Clone>(
@@ -115,7 +120,9 @@ fn limited_to<K: Hash + Eq, V: MemorySize + Clone>(
         .expect("both capacities are set");
     Cache::with_options(
         options,
-        ByMemorySize,
+        ByMemorySize {
+            min_bytes: entry_bytes / 4,
+        },
         DefaultHashBuilder::default(),
         DefaultLifecycle::default(),
     )
@@ -133,6 +140,15 @@ mod tests {
             assert!(cache.weight() <= 1 << 20, "{key}");
         }
         assert!(cache.weight() > 1 << 19, "{}", cache.weight());
+    }
+
+    #[test]
+    fn small_blocks_are_limited_by_their_number() {
+        let cache: ByteCache<u32, Bytes> = limited_to(MAX_RAW_BLOCK_BYTES, 64 << 10);
+        for height in 0..20_000 {
+            cache.insert(height, Bytes::from_static(&[0; 250]));
+        }
+        assert!((1000..=4096).contains(&cache.len()), "{}", cache.len());
     }
 
     #[test]
