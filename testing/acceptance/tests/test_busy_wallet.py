@@ -207,6 +207,15 @@ def test_pending_withdrawals_add_no_work_to_a_deposit(network, shop, work):
     assert work(lambda: deposit(network, shop, address)) < 1.5 * quiet
 
 
+def test_a_batch_reads_its_payouts_once(shop, tmp_path):
+    shop.call("PUT", "/payout-queue", {"paused": True})
+    ids = [shop.call("POST", "/payouts", BODY["recipients"][0])["id"] for _ in range(17)]
+    with open(tmp_path / "up.log") as log:
+        log.read()
+        assert shop.call("POST", "/payout-queue/flush", {})["payouts"] == ids
+        assert len(re.findall(r"FROM payouts.*rows_returned=17\b", log.read())) == 1
+
+
 def test_a_page_of_coins_reads_no_other_coins(network, shop, work):
     address, txids = shop.new_address(), [shop.coins()[0]["outpoint"][:64]]
     quiet = work(lambda: shop.call("GET", "/coins?limit=1"))

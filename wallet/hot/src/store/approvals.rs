@@ -27,6 +27,15 @@ pub(crate) enum Charge {
 }
 
 impl Store {
+    /// Returns whether a token with limits has requested any of some payouts.
+    pub(crate) async fn is_any_limited(&self, ids: &[i64]) -> Result<bool, StoreError> {
+        let query = "SELECT EXISTS (SELECT 1 FROM json_each(?) CROSS JOIN payouts ON payouts.id = value WHERE limited_by IS NOT NULL)";
+        Ok(sqlx::query_scalar(query)
+            .bind(json!(ids).to_string())
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
+    }
+
     /// Counts a fee toward the limits of some payouts. If any needs approval for it, nothing is counted, the queued ones
     /// among those are held, and the first is returned with its reason.
     pub(crate) async fn charge(

@@ -6,7 +6,7 @@ use serde_json::json;
 use sqlx::Row;
 use synod_api::{
     AmountSat,
-    wallet::{ConfigurePayouts, PayoutQueue},
+    wallet::{ConfigurePayouts, PayoutQueue, PayoutSettings},
 };
 
 use synod_wallet_core::bitcoin::Amount;
@@ -39,8 +39,7 @@ impl Store {
         let number = |column: &'static str| unsigned::<u64>(TABLE, column, row.try_get(column)?);
         let broken = |what| StoreError::Broken { table: TABLE, what };
         let mut queue = PayoutQueue::default();
-        queue.settings =
-            serde_json::from_str(row.try_get("settings")?).map_err(|_| broken("settings"))?;
+        queue.settings = row::json(TABLE, "settings", &row)?;
         queue.restored = row.try_get("is_restored")?;
         queue.queued = row.try_get("queued")?;
         queue.held = row.try_get("held")?;
@@ -62,6 +61,14 @@ impl Store {
         }
         queue.due_at = (!queue.settings.paused && number("payable")? > 0).then_some(due_at);
         Ok(queue)
+    }
+
+    /// Returns the settings alone, without reading the queued payouts.
+    pub(crate) async fn payout_settings(&self) -> Result<PayoutSettings, StoreError> {
+        let row = sqlx::query("SELECT settings FROM payout_queue")
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
+        row::json(TABLE, "settings", &row)
     }
 
     /// Correctness: one statement merges the changes, so a concurrent caller cannot undo a pause.

@@ -55,7 +55,7 @@ impl<'w> Payouts<'w> {
                 }
                 return Ok(None);
             }
-            let settings = self.queue().await?.settings;
+            let settings = self.hot.store.payout_settings().await?;
             let terms = self.batch_terms(explorer, settings, funding).await?;
             // Without the turn, the change of a payment in flight would be missing from the budget.
             let _turn = self.hot.begin_spend(explorer).await?;
@@ -99,7 +99,7 @@ impl<'w> Payouts<'w> {
     ) -> BoxFuture<'w, Result<Option<Batch<'w>>, HotError>> {
         Box::pin(async move {
             let batching = self.shared.batching.lock().await;
-            let settings = self.queue().await?.settings;
+            let settings = self.hot.store.payout_settings().await?;
             let mut terms = self.batch_terms(Some(explorer), settings, funding).await?;
             let payouts = if let Some(payout) = payout {
                 check_payout(&payout)?;
@@ -143,7 +143,7 @@ impl<'w> Payouts<'w> {
                 .await?
                 .attempt
                 .ok_or(PayoutError::NotFailed(payout))?;
-            let settings = self.queue().await?.settings;
+            let settings = self.hot.store.payout_settings().await?;
             let mut terms = self.batch_terms(explorer, settings, funding).await?;
             if let Some(explorer) = explorer
                 && let Some(raised) = Rescue::new(self.hot, explorer, settings).await?.fee_rate()

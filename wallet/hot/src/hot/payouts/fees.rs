@@ -61,9 +61,12 @@ impl<'w> Payouts<'w> {
                 preview.review.fee_sat.unwrap_or(0),
                 &preview.request.purpose,
             );
-            if let Purpose::Batch(batch) = purpose {
+            if let Purpose::Batch(batch) = purpose
+                && self.hot.store.is_any_limited(&batch.payouts).await?
+            {
                 let rows = self.hot.store.find_payouts(&batch.payouts).await?;
-                let cap = configured_fee_rate(self.queue().await?.settings.max_fee_rate_sat_vb)?;
+                let settings = self.hot.store.payout_settings().await?;
+                let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?;
                 let charges = attempt_charges(
                     locked.recent(),
                     &preview.review.psbt().unsigned_tx,

@@ -67,9 +67,14 @@ impl<'w> Selector<'w> {
     pub(super) async fn select(&mut self) -> Result<Option<Vec<PayoutRow>>, HotError> {
         let (spendable, affordable) = (self.budget, self.take().await?);
         self.keep_headroom(&affordable).await?;
-        let mut found = None;
+        let is_crowded = !affordable.is_empty() && self.crowded > Amount::ZERO;
+        // Speed: with an unchanged budget, the first round would read the same payouts again.
+        let (mut first, mut found) = ((!is_crowded).then_some(affordable), None);
         for _ in 0..MAX_REDUCTIONS {
-            let selected = self.take().await?;
+            let selected = match first.take() {
+                Some(payouts) => payouts,
+                None => self.take().await?,
+            };
             let Some(smallest) = selected.iter().map(|payout| payout.amount).min() else {
                 break;
             };
@@ -98,7 +103,7 @@ impl<'w> Selector<'w> {
         if !self.is_dry_run {
             self.hot.store.set_aside(self.floor..=largest).await?;
         }
-        if found.is_none() && !affordable.is_empty() && self.crowded > Amount::ZERO {
+        if found.is_none() && is_crowded {
             return Err(PayoutError::ChainFull.into());
         }
         Ok(found)
