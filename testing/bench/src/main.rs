@@ -87,7 +87,7 @@ struct Options {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=200_000))]
     payouts: Option<u32>,
     /// The number of deposits for the benchmark `wallet-growth`, which takes half as many payouts and five times as many coins [default: 10000].
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(200..=15_000))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1_000..=15_000))]
     deposits: Option<u32>,
     /// The number of payments for the benchmark `soak` [default: 50000].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=400_000))]
