@@ -6,10 +6,7 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::{
-    bitcoin::Txid,
-    wallet::{ChainChange, LOOKAHEAD, WalletError},
-};
+use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, WalletError};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{FeedStatus, HotError, SyncScope},
@@ -93,29 +90,6 @@ impl OpenWallet {
         }
         state.refreshed_at = Some(began);
         Ok(())
-    }
-
-    /// Abandons a payment that the network lacks.
-    ///
-    /// Correctness: the feed may have yet to report that an evicted payment reached the mempool, which would bring it back.
-    /// So the feed is read first. A whole refresh would send the payment again.
-    pub(crate) fn abandon<'a>(
-        &'a self,
-        explorer: &'a Explorer,
-        txid: Txid,
-    ) -> BoxFuture<'a, Result<(), HotError>> {
-        Box::pin(async move {
-            let was_sent = self
-                .hot
-                .read_recent(|it| it.is_unconfirmed(txid) && !it.is_unsent(txid));
-            if was_sent.await? {
-                let mut state = self.synced.lock().await;
-                if self.follow_feed(explorer, &mut state).await?.is_none() {
-                    *state = SyncState::default();
-                }
-            }
-            self.hot.deliveries().give_up(txid, Some(explorer)).await
-        })
     }
 
     /// Makes refreshes wait until the guard is dropped.

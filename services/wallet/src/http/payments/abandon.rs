@@ -33,7 +33,10 @@ pub(crate) async fn give_up(
 ) -> Result<StatusCode, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let txid = Txid::from_byte_array(txid.to_internal());
-    let given_up = wallet.abandon(state.wallets.explorer(), txid);
+    let given_up = wallet
+        .hot()
+        .deliveries()
+        .give_up(txid, Some(state.wallets.explorer()));
     given_up.await.map_err(of_hot)?;
     wallet.announce_changes(None).await;
     Ok(StatusCode::NO_CONTENT)

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use synod_wallet_core::{
     bitcoin::Txid,
-    wallet::{ChainChange, NewScripts, ScriptUpdate},
+    wallet::{ChainChange, NewScripts, ScriptUpdate, Wallet},
 };
 
 use super::Syncer;
@@ -58,6 +58,15 @@ impl<'w> Syncer<'w> {
         let mut locked = self.lock_for_changes(changes).await?;
         let (mut count, mut new, mut is_relevant) = (0, Vec::new(), false);
         for change in changes {
+            // Correctness: the change may be older than the abandonment, and would have the payment sent again. Only a sync
+            // shows whether the network has it now.
+            if change
+                .added
+                .iter()
+                .any(|it| is_abandoned(locked.wallet(), it.0))
+            {
+                break;
+            }
             let Some(applied) = locked.edit().apply_change(change, self.hot.now()) else {
                 break;
             };
@@ -140,4 +149,14 @@ impl<'w> Syncer<'w> {
         self.save_sync(&mut locked).await?;
         Ok(is_accepted)
     }
+}
+
+/// Returns whether the wallet has stopped sending a payment that has no conflict.
+fn is_abandoned(wallet: &Wallet, txid: Txid) -> bool {
+    wallet.transaction(txid).is_some_and(|it| {
+        wallet.spends_own_coins(&it)
+            && !wallet.is_canonical(txid)
+            && !wallet.is_unsent(txid)
+            && !wallet.is_displaced(&it)
+    })
 }
