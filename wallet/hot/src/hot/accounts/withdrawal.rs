@@ -33,7 +33,8 @@ impl<'a> Accounts<'a> {
             let mut withdrawal = Withdrawal::default();
             withdrawal.id = id.to_string();
             withdrawal.txid = current(&attempts).map(|it| txid_hex(it.txid));
-            (withdrawal.state, _) = self.report(&request, &mut attempts).await?.names();
+            let (state, payer) = self.report(&request, &mut attempts).await?;
+            (withdrawal.state, _) = state.names();
             withdrawal.metadata = request.metadata;
             withdrawal.requested_by = request.token;
             let txids = Vec::from_iter(attempts.iter().map(|attempt| attempt.txid));
@@ -50,6 +51,11 @@ impl<'a> Accounts<'a> {
                 &mut withdrawal,
                 described.into_iter().map(|it| it.payment).collect(),
             );
+            if state == State::Suspended
+                && let Some(last) = withdrawal.attempts.last_mut()
+            {
+                last.error = Some(suspension_reason(last, payer));
+            }
             Ok(Some(withdrawal))
         })
     }
@@ -105,30 +111,48 @@ impl<'a> Accounts<'a> {
         Ok((request, attempts))
     }
 
-    /// Returns the state of a withdrawal. One that is cancelled may be refunded, so its request gets no further attempt.
-    async fn report(self, request: &Request, attempts: &mut [Attempt]) -> Result<State, HotError> {
-        let mut may_be_paid = false;
+    /// Returns the state of a withdrawal, and another transaction that may have paid it. A cancelled withdrawal may be refunded,
+    /// so its request gets no further attempt.
+    async fn report(
+        self,
+        request: &Request,
+        attempts: &mut [Attempt],
+    ) -> Result<(State, Option<Txid>), HotError> {
+        let mut payer = None;
         if current(attempts).is_none() {
-            may_be_paid = self
-                .hot
-                .find_other_payer(request, attempts)
-                .await?
-                .is_some();
+            payer = self.hot.find_other_payer(request, attempts).await?;
             self.hot
                 .mark_excluded(attempts, self.final_height, Some(self.explorer))
                 .await?;
         }
         match (
-            state(request, attempts.iter().map(|it| it.facts), may_be_paid),
+            state(request, attempts.iter().map(|it| it.facts), payer.is_some()),
             request.number.and(newest(attempts)),
         ) {
             // A retry has just been stored.
             (State::Cancelled, Some(row))
                 if !self.hot.store.cancel_request(request, row.id).await? =>
             {
-                Ok(State::Suspended)
+                Ok((State::Suspended, payer))
             }
-            (state, _) => Ok(state),
+            (state, _) => Ok((state, payer)),
+        }
+    }
+}
+
+/// Explains why a withdrawal with this last attempt is suspended.
+fn suspension_reason(last: &WalletPayment, payer: Option<Txid>) -> String {
+    match (payer, &last.error, last.replaced_by) {
+        (Some(payer), ..) => {
+            format!("transaction {payer} may have paid its recipients instead; do not refund it")
+        }
+        (None, Some(error), _) => error.clone(),
+        (None, None, Some(winner)) => {
+            format!("it was replaced by transaction {winner}, which is not irreversible yet")
+        }
+        (None, None, None) => {
+            "it was abandoned or has expired, but can still confirm; cancel it before a refund"
+                .to_owned()
         }
     }
 }
