@@ -32,7 +32,7 @@ impl HotWallet {
         fee_from_amount: bool,
     ) -> Result<(), HotError> {
         let _turn = self.turn().await?;
-        if Box::pin(self.recover_signed(request, fee_from_amount)).await? {
+        if Box::pin(self.recover_signed(request, fee_from_amount, None)).await? {
             return Ok(());
         }
         let (restore, wanted) = (
@@ -46,7 +46,9 @@ impl HotWallet {
             )
             .await?;
         let mut locked = self.lock().await?;
-        let earlier = match self.find_earlier(locked.wallet(), request).await? {
+        let payer = suspect(&spends, &wanted, fee_from_amount).map(|it| it.txid);
+        let outcome = self.find_earlier(locked.wallet(), request).await;
+        let earlier = match outcome.map_err(|error| with_payer(error, payer))? {
             RequestOutcome::Unpaid(earlier) => earlier,
             // The replacement of a PSBT pays the request, but only a claim makes it part of the PSBT's withdrawal. It need not be
             // unexplained: the spends of a watch-only wallet never are.
@@ -68,11 +70,30 @@ impl HotWallet {
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
-            return suspect(&spends, &wanted, fee_from_amount)
-                .map_or(Ok(()), |it| Err(HotError::MaybePaid(it.txid)));
+            return payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)));
         };
         self.claim_spend(&mut locked, request, spend, !earlier.is_empty())
             .await
+    }
+
+    /// Assigns a payment that is held or has ended to the lost spend that the caller names. The caller has synced the wallet.
+    /// Fails unless that spend then pays the request.
+    pub async fn assign_payment(
+        &self,
+        request: &Request,
+        fee_from_amount: bool,
+        txid: Txid,
+    ) -> Result<(), HotError> {
+        let _turn = self.turn().await?;
+        Box::pin(self.recover_signed(request, fee_from_amount, Some(txid))).await?;
+        let locked = self.lock().await?;
+        match self.find_earlier(locked.wallet(), request).await {
+            Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => Ok(()),
+            Ok(_) | Err(HotError::RequestFailed(_)) => Err(HotError::NotFound(format!(
+                "unclaimed transaction {txid} for a held or ended payment with this key"
+            ))),
+            Err(error) => Err(error),
+        }
     }
 
     /// Assigns a payment that is held or has failed to the spend with which a standby has paid it; returns whether there is one.
@@ -80,22 +101,32 @@ impl HotWallet {
         &self,
         request: &Request,
         fee_from_amount: bool,
+        named: Option<Txid>,
     ) -> Result<bool, HotError> {
         let stored = self.find_request(request).await?;
-        let Some(stored) =
-            stored.filter(|it| it.instruction == Instruction::Pay && it.has_options_of(request))
-        else {
+        let Some(stored) = stored.filter(|it| {
+            named.is_some() || (it.instruction == Instruction::Pay && it.has_options_of(request))
+        }) else {
             return Ok(false);
         };
         let wanted = wanted(request.purpose.payees());
-        let spends = self
-            .lost_spends(common_script(&wanted, true), false)
+        let lost = self
+            .lost_spends(common_script(&wanted, true), named.is_some())
             .await?;
         let mut locked = self.lock().await?;
         let attempts = self.attempts_of(locked.wallet(), &stored).await?;
-        let spends = self
-            .standby_spends(locked.wallet(), &attempts, spends)
-            .await?;
+        let mut spends = Vec::new();
+        for spend in self.standby_spends(&attempts, lost).await? {
+            let is_claimable = match named {
+                Some(txid) => spend.txid == txid,
+                None => {
+                    !self
+                        .had_ended(locked.wallet(), &attempts, spend.txid)
+                        .await?
+                }
+            };
+            spends.extend(is_claimable.then_some(spend));
+        }
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
@@ -105,7 +136,7 @@ impl HotWallet {
         self.deliveries()
             .abandon_all(&mut locked, &attempts)
             .await?;
-        self.store.release_replaced(&stored).await?;
+        self.store.reopen_request(&stored).await?;
         self.claim_spend(&mut locked, request, spend, true).await?;
         Ok(true)
     }
@@ -285,6 +316,17 @@ impl HotWallet {
         };
         spend.batch = Some((row.id, batch));
         Ok(record)
+    }
+}
+
+/// Keeps the caller of a failed request from refunding what a lost spend may have paid.
+fn with_payer(error: HotError, payer: Option<Txid>) -> HotError {
+    match (error, payer) {
+        (HotError::RequestFailed(_), Some(txid)) => HotError::RequestFailed(format!(
+            "it has ended in this copy of the wallet, but transaction {txid} may have paid it; before a refund, see \
+             `paid_by` in docs/wallet-restore.md"
+        )),
+        (error, _) => error,
     }
 }
 

@@ -4,7 +4,8 @@ use std::{collections::HashMap, slice::from_ref};
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
-    bitcoin::{Transaction, Txid},
+    NETWORK,
+    bitcoin::{Address, Transaction, Txid},
     wallet::{Obstacle, Wallet},
 };
 
@@ -32,7 +33,7 @@ impl HotWallet {
         if self.store.find_listed(txid).await?.is_none() {
             return Err(HotError::NotFound(format!("transaction {txid}")));
         }
-        if let Some(&stored) = self.duplicate_spends().await?.get(&txid) {
+        if let Some(&stored) = self.duplicate_spends(true).await?.get(&txid) {
             return Err(PayoutError::DuplicateSpend(txid, stored).into());
         }
         let mut locked = self.lock_recent().await?;
@@ -43,13 +44,25 @@ impl HotWallet {
     }
 
     /// Returns the unexplained spends that repeat a held or ended transaction, each with the txid of that transaction.
+    /// `with_closed` includes rejected and closed payments, which only a dismissal would report as cancelled.
     ///
     /// Correctness: only a claim may explain such a spend. Otherwise the request would be sent, retried or refunded, although
     /// the spend has paid it.
-    pub(super) fn duplicate_spends(&self) -> BoxFuture<'_, Result<HashMap<Txid, Txid>, HotError>> {
+    pub(super) fn duplicate_spends(
+        &self,
+        with_closed: bool,
+    ) -> BoxFuture<'_, Result<HashMap<Txid, Txid>, HotError>> {
         Box::pin(async move {
             let (spends, mut found) = (self.lost_spends(None, false).await?, HashMap::new());
-            for row in self.store.ended_attempts().await? {
+            if spends.is_empty() {
+                return Ok(found);
+            }
+            let addresses = if with_closed {
+                addresses(&spends)
+            } else {
+                Vec::new()
+            };
+            for row in self.store.ended_attempts_including(&addresses).await? {
                 for spend in self.spends_instead_of(&row, spends.clone()).await? {
                     found.insert(spend.txid, row.txid);
                 }
@@ -77,10 +90,8 @@ impl HotWallet {
         else {
             return Ok(Vec::new());
         };
-        let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
-        let locked = self.lock_about(&txids).await?;
         if purpose.batch().is_some() {
-            let payouts = wanted(&self.store.retryable_payees(row).await?);
+            let payouts = wanted(&self.store.open_payees(row).await?);
             spends.retain(|spend| {
                 payouts
                     .iter()
@@ -93,8 +104,7 @@ impl HotWallet {
             );
             spends.retain(|it| match_payment(from_ref(it), &wanted, is_reduced).is_some());
         }
-        self.standby_spends(locked.wallet(), &attempts, spends)
-            .await
+        self.standby_spends(&attempts, spends).await
     }
 
     /// Returns the unexplained spends that hold an undelivered transaction, because they may have paid its request.
@@ -136,7 +146,6 @@ impl HotWallet {
     /// network lacks. Unlike a retry, such a spend need not conflict with them.
     pub(super) async fn standby_spends(
         &self,
-        wallet: &Wallet,
         attempts: &[Attempt],
         spends: Vec<LostSpend>,
     ) -> Result<Vec<LostSpend>, HotError> {
@@ -144,32 +153,50 @@ impl HotWallet {
         let signed = attempts
             .iter()
             .find(|it| it.facts.state() != State::Cancelled);
-        let Some(signed) = signed.filter(|_| is_stopped) else {
+        let Some(first) = signed.or(attempts.first()).filter(|_| is_stopped) else {
             return Ok(Vec::new());
-        };
-        let cancellation = match wallet.obstacle(&signed.transaction) {
-            Some(Obstacle::Conflict(winner)) if !self.store.was_unexplained(winner).await? => {
-                Some(winner)
-            }
-            _ => None,
         };
         let mut found = Vec::new();
         for spend in spends {
-            // A spend that follows the cancellation belongs to a new request.
-            if let Some(cancellation) = cancellation
-                && self
-                    .store
-                    .is_listed_before(cancellation, spend.txid)
-                    .await?
-            {
-                continue;
-            }
-            if self.store.is_listed_before(signed.txid, spend.txid).await? {
+            if self.store.is_listed_before(first.txid, spend.txid).await? {
                 found.push(spend);
             }
         }
         Ok(found)
     }
+
+    /// Returns whether each attempt of a payment was rejected, or excluded by a transaction of this wallet before a spend.
+    ///
+    /// Correctness: the application may then have paid with a new key. That request would be paid twice if the old one took its
+    /// spend. A copy that never knew the old key may also have paid that, so only the caller knows which request the spend is for.
+    pub(super) async fn had_ended(
+        &self,
+        wallet: &Wallet,
+        attempts: &[Attempt],
+        spend: Txid,
+    ) -> Result<bool, HotError> {
+        for attempt in attempts {
+            if attempt.facts.state() == State::Cancelled {
+                continue;
+            }
+            let Some(Obstacle::Conflict(winner)) = wallet.obstacle(&attempt.transaction) else {
+                return Ok(false);
+            };
+            if self.store.was_unexplained(winner).await?
+                || !self.store.is_listed_before(winner, spend).await?
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Returns the addresses that some spends pay.
+fn addresses(spends: &[LostSpend]) -> Vec<String> {
+    let scripts = spends.iter().flat_map(|it| it.outputs.keys());
+    let addresses = scripts.filter_map(|it| Address::from_script(it, NETWORK).ok());
+    addresses.map(|it| it.to_string()).collect()
 }
 
 /// Returns whether a transaction pays less than was requested, because its fee comes from the amount.

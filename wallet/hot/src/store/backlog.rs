@@ -24,6 +24,19 @@ impl Store {
             .await
     }
 
+    /// Returns [`Self::ended_attempts`], and also the rejected and closed attempts of keyed payments to some addresses.
+    pub(crate) async fn ended_attempts_including(
+        &self,
+        addresses: &[String],
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = sqlx::query(select!(
+            "WHERE state IN ('failed', 'released', 'replaced') AND (id IN ended_attempts OR kind = 'payment' \
+             AND key IS NOT NULL AND NOT is_undone AND details ->> '$[0][0]' IN (SELECT value FROM json_each(?)))"
+        ));
+        let addresses = serde_json::json!(addresses).to_string();
+        self.fetch_payments(query.bind(addresses)).await
+    }
+
     /// Records that the requests of some ended attempts are cancelled, or paid in a final or deep block.
     pub(crate) async fn close_attempts(&self, numbers: &[i64]) -> Result<(), StoreError> {
         sqlx::query(
@@ -41,13 +54,9 @@ impl Store {
         rows.iter().map(|row| read(row, State::Queued)).collect()
     }
 
-    /// Returns the addresses and amounts that a retry of this batch would pay.
-    pub(crate) async fn retryable_payees(
-        &self,
-        batch: &PaymentRow,
-    ) -> Result<Vec<Payee>, StoreError> {
-        let query = "SELECT address, amount_sat FROM payouts CROSS JOIN requests USING (request) \
-             WHERE batch = ? AND attempt = ? AND instruction = 'pay'";
+    /// Returns the addresses and amounts of the payouts whose newest attempt is this batch, unless they are cancelled.
+    pub(crate) async fn open_payees(&self, batch: &PaymentRow) -> Result<Vec<Payee>, StoreError> {
+        let query = "SELECT address, amount_sat FROM payouts WHERE batch = ? AND attempt = ? AND stage != 'cancelled'";
         let query = sqlx::query_as(query)
             .bind(batch.lineage()[0].0)
             .bind(batch.id);

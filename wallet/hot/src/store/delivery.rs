@@ -144,9 +144,12 @@ impl Store {
         Ok(done.rows_affected() > 0)
     }
 
-    /// Gives up the attempts of a request that a fee bump or a cancellation has replaced, so that it can get another.
-    pub(crate) async fn release_replaced(&self, request: &Request) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payments SET state = 'released' WHERE request = ? AND state IN ('broadcast', 'replaced')")
+    /// Lets a request get another attempt: gives up those that were replaced, and takes back its cancellation.
+    pub(crate) async fn reopen_request(&self, request: &Request) -> Result<(), StoreError> {
+        let update = "UPDATE payments SET state = 'released' WHERE request = ? AND state IN ('broadcast', 'replaced'); \
+             UPDATE requests SET instruction = 'pay' WHERE request = ?";
+        sqlx::query(update)
+            .bind(request.number)
             .bind(request.number)
             .execute(&mut *self.connection().await?)
             .await?;

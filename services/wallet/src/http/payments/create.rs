@@ -3,8 +3,12 @@
 use axum::{Extension, extract::State, http::HeaderMap, response::Response};
 use serde::Deserialize;
 use serde_json::json;
-use synod_api::wallet::{FullPaymentBody, PaymentRequest};
+use synod_api::{
+    HashHex,
+    wallet::{FullPaymentBody, PaymentRequest},
+};
 use synod_service::{ApiError, Path, Query};
+use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::PayRequest,
@@ -78,6 +82,9 @@ pub(crate) struct PaymentQuery {
     /// request, that is the payment. Needs an `Idempotency-Key`, and a restored backup or an unexplained spend (else `not-restored`).
     /// `false` pays despite such a spend.
     restored: Option<bool>,
+    /// Declares that another copy of the wallet has paid this held or ended request with this transaction. Nothing is sent:
+    /// the response is that transaction, or 404 if it has other recipients or belongs to another request.
+    paid_by: Option<HashHex>,
 }
 
 /// Send a payment
@@ -120,7 +127,14 @@ pub(crate) async fn create(
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
     let request = stored_request(&body, idempotency_key(&headers)?)?.by(&caller);
-    if query.restored == Some(true) && !is_dry_run {
+    if let Some(txid) = query.paid_by.filter(|_| !is_dry_run) {
+        let txid = Txid::from_byte_array(txid.to_internal());
+        wallet.refresh(explorer).await?;
+        let assigned = wallet
+            .hot()
+            .assign_payment(&request, body.fee_from_amount, txid);
+        Box::pin(assigned).await.map_err(of_hot)?;
+    } else if query.restored == Some(true) && !is_dry_run {
         if request.key.is_none() {
             return Err(ApiError::bad_request(
                 "`restored` needs an Idempotency-Key.",

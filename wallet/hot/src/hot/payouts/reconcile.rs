@@ -52,7 +52,7 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        let kept = Vec::from_iter(self.hot.duplicate_spends().await?.into_keys());
+        let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
         if let Some(target) = sweep_target {
             self.recover_sweeps(target, &kept).await?;
         }
@@ -191,13 +191,9 @@ impl Payouts<'_> {
         if attempts.is_empty() || hot.read(are_excluded).await? {
             return Ok(lost);
         }
-        if payout.request.instruction == Instruction::Cancel {
-            return Ok(Vec::new());
-        }
         let unexplained = hot.store.find_candidates(Some(&script), false).await?;
         lost.retain(|it| unexplained.contains(&it.txid));
-        let locked = hot.lock().await?;
-        hot.standby_spends(locked.wallet(), attempts, lost).await
+        hot.standby_spends(attempts, lost).await
     }
 }
 
