@@ -4,7 +4,7 @@
 // `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
 // `pictures` each page is drawn there. `point` selects a chart to hover over. Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
-import axe from 'axe-core';
+import axe from 'axe-core/axe.min.js';
 import { chromium } from 'playwright-core';
 
 const AT_ONCE = 2;
@@ -38,7 +38,7 @@ async function checkAccess(page, rules) {
   const runOnly = rules ? { type: 'rule', values: rules } : { type: 'tag', values: STANDARD };
   const options = { runOnly, resultTypes: ['violations'], preload: false };
   if (!rules) options.rules = { 'target-size': { enabled: true } };
-  const { violations } = await page.evaluate(given => window.axe.run(document, given), options);
+  const violations = await page.evaluate(async given => (await window.axe.run(document, given)).violations, options);
   return violations.flatMap(({ id, nodes }) =>
     nodes.slice(0, 3).map(it => `${id}: ${it.target} ${it.failureSummary.replace(/\s+/g, ' ')} ${it.html.slice(0, 200)}`));
 }
