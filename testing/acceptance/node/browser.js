@@ -1,14 +1,18 @@
 // Opens pages in headless Chromium, wide and narrow, in each theme, and says what is wrong with them.
 //
-// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press, point }] }], tabs: { url, count } } from standard input:
+// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press, point, early }] }], tabs: { url, count } } from standard input:
 // `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
-// `pictures` each page is drawn there. `point` selects a chart to hover over. Prints a line of JSON for each page: { site, path, faults: [text] }.
+// `pictures` each page is drawn there. `point` selects a chart to hover over, and `early` what a phone must show without scrolling.
+// Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
 import axe from 'axe-core/axe.min.js';
 import { chromium } from 'playwright-core';
 
 const AT_ONCE = 2;
 const HEIGHT = 900;
+const PHONE_WIDTH = 390;
+// How far below the navigation a phone still shows a whole row.
+const EARLY_PX = 360;
 const TABS_TIMEOUT_MS = 90_000;
 const STANDARD = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
 // What depends on the theme, and what on the width; all the rest is looked at once.
@@ -94,6 +98,11 @@ async function visit(page, site, wanted, pictures) {
       await page.hover(wanted.point);
       await page.waitForSelector('.readout:has-text("UTC")');
       await page.mouse.move(0, 0);
+    }
+    if (wanted.early) {
+      await page.setViewportSize({ width: PHONE_WIDTH, height: HEIGHT });
+      const top = await page.$eval(wanted.early, it => it.getBoundingClientRect().top - it.closest('main').getBoundingClientRect().top);
+      if (top > EARLY_PX) faults.push(`${wanted.early} begins ${top} px below the navigation`);
     }
     await page.evaluate(() => document.querySelectorAll('details.fold').forEach(it => { it.open = true; }));
     await page.evaluate(axe.source);

@@ -153,8 +153,8 @@ class Sealed:
         owner = get(f"{self.url}/v1/validators").json["validators"][0]["owner"]
         return [page(path) for path in (
             "/", "/validators", "/validators?lang=zh", f"/validator/{delegate}", f"/owner/{owner}",
-            "/finality", "/evidence", f"/block/{height}", f"/statement?validator={delegate}&lang=zh",
-        )] + [operated(self.network)]
+            "/finality", "/evidence", f"/statement?validator={delegate}&lang=zh",
+        )] + [page(f"/block/{height}", early="#transactions tbody tr"), operated(self.network)]
 
     def stop(self):
         assert self.network.stop() == 0
