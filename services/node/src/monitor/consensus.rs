@@ -97,7 +97,8 @@ pub(crate) fn unlisted_members(state: &AppState, overview: &MemberOverview) -> O
     (!options.is_empty()).then(|| {
         format!(
             "A present or proposed member is missing from this node's --member list, so it cannot connect here, although \
-             every member counts toward the quorum; restart the node with `{}` added",
+             every member counts toward the quorum; restart the node with `{}` added. If the list is in a configuration \
+             file or a variable, add the key there instead, because the option replaces that list",
             options.join(" ")
         )
     })

@@ -62,7 +62,8 @@ pub fn run(amendment: &NewAmendment) -> Result<String> {
     {
         eprintln!(
             "warning: with more seats, a period in which the whole network is slow can jail most delegates, and leave \
-             finality to the rest; add jail_outliers_only to --terms"
+             finality to the rest; delete {}, add jail_outliers_only to --terms, and repeat the command",
+            file.display()
         );
     }
     Ok(format!(

@@ -11,8 +11,8 @@ pub(super) fn warn(spec: &ChainSpec) {
     let costs = Vec::from_iter(omitted.iter().filter_map(|it| cost(it.term)));
     if !costs.is_empty() {
         eprintln!(
-            "warning: without --terms recommended, {}. Found the network again with that option, or add the terms \
-             later with `synod-node amend`",
+            "warning: without --terms recommended, {}. Found the network again with that option, a new file and a new \
+             data directory, or add the terms later with `synod-node amend`",
             costs.join(", and ")
         );
     }
