@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use synod_api::node::{Template, TemplateQuery};
-use synod_api::{ClientError, HashHex, Payout};
+use synod_api::{ClientError, HashHex, NodeClient, Payout};
 use synod_service::{Backoff, Check, Shutdown};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -194,12 +194,11 @@ impl Follower {
             longpoll: known.map(|it| it.longpoll_id.clone()),
             ..TemplateQuery::default()
         };
-        let node = self.state.node();
         let mut asked = Instant::now();
         if let Some(known) = known.filter(|_| for_mempool) {
             let pause = MEMPOOL_PAUSE.saturating_sub(known.received.elapsed());
             if !pause.is_zero()
-                && let Ok(template) = timeout(pause, node.template(&query)).await
+                && let Ok(template) = timeout(pause, self.fetch_template(&query)).await
             {
                 let template = template?;
                 return Ok(TemplateResponse { template, asked });
@@ -207,8 +206,18 @@ impl Follower {
             query.longpoll_mempool = Some(true);
             asked = Instant::now();
         }
-        let template = node.template(&query).await?;
+        let template = self.fetch_template(&query).await?;
         Ok(TemplateResponse { template, asked })
+    }
+
+    /// Makes the pool avoid a node that gives no template, although it may have peers and the most blocks.
+    async fn fetch_template(&self, query: &TemplateQuery) -> Result<Template, ClientError> {
+        let send = |node: NodeClient| async move { node.template(query).await };
+        let failure = |result: &Result<Template, ClientError>| {
+            let error = result.as_ref().err()?;
+            error.is_transient().then(|| error.to_string())
+        };
+        self.state.nodes.request(send, failure).await
     }
 
     fn accept(

@@ -4,6 +4,7 @@ import contextlib
 import re
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -206,3 +207,22 @@ def test_a_miner_leaves_a_node_without_peers_although_that_has_more_blocks(site)
     wait_for("the switch", lambda: miner.get("/v1/status").json["node"] == second.url)
     [block] = miner.post("/v1/mine", {"blocks": 1}).json["blocks"]
     wait_for("the block", lambda: peer.get("/v1/chain").json["best_block_hash"] == block)
+
+
+def test_a_miner_leaves_a_node_whose_tip_is_in_the_future(site, tmp_path):
+    spec = tmp_path / "network.toml"
+    found = [program("synod-node"), "create-network", "--engine=pow", "--terms=recommended", "--hash-rate=10", spec]
+    subprocess.run(found, check=True, timeout=PATIENCE_S)
+    fast, second = site.node(network=spec), site.node(network=spec)
+    fast.post("/dev/v1/time", {"unix": int(time.time()) + 8 * 3600})
+    mine(fast, 3)
+    fast.process.stop()
+    corrected = Service(fast.data, "node", ["run", "--network", spec, "--peer", second.url])
+    site.stack.callback(corrected.process.kill)
+    corrected.wait_ready()
+    options = ["--policy", "manual", "--payout", SOMEBODY, "--node", corrected.url]
+    assert corrected.get(f"/v1/mining/template?payout={SOMEBODY}").status == 503
+    site.start("miner", *options).assert_fails("node", "tip is in the future")
+    miner = site.start("miner", *options, "--node", second.url)
+    [block] = miner.post("/v1/mine", {"blocks": 1}).json["blocks"]
+    assert second.get("/v1/chain").json["best_block_hash"] == block

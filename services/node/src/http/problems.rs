@@ -93,6 +93,8 @@ synod_service::problems! {
     SyncProblem {
         /// The node is far behind a configured peer, or in its first sync from one
         FarBehind = 503 => "far-behind",
+        /// The tip is so far ahead of the node's clock that the node would refuse the next block
+        FutureTip = 503 => "future-tip",
     }
 
     /// Why blocks cannot pay to an address.

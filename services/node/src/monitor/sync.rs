@@ -2,7 +2,8 @@
 
 use synod_gossip::PeerState;
 use synod_gossip::registry::PeerAhead;
-use synod_node_core::ChainView;
+use synod_ledger::Rules;
+use synod_node_core::{BlockTemplate, ChainView};
 use synod_primitives::PeerId;
 
 use crate::clock;
@@ -203,6 +204,16 @@ pub(super) fn clock(state: &AppState, view: &ChainView, peers: &[PeerState]) -> 
         )),
         None => (is_real && ahead_s > limits.max_future_s).then(|| future_tip(state, ahead_s)),
     }
+}
+
+/// Returns a warning if the node would refuse every block of a template, because its tip is in the future.
+pub(crate) fn future_template(state: &AppState, template: &BlockTemplate) -> Option<String> {
+    let now = clock::now();
+    let wait_s = u64::from(template.min_time).checked_sub(now)?;
+    let ahead_s = u64::from(state.chain.view().header.time).saturating_sub(now);
+    let allowed_s = Rules::from(&state.spec).max_future_s(template.height);
+    (wait_s.min(ahead_s) > allowed_s && !super::is_test_network(state))
+        .then(|| future_tip(state, ahead_s))
 }
 
 fn future_tip(state: &AppState, ahead_s: u64) -> String {

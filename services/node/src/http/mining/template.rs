@@ -20,7 +20,7 @@ use crate::http::problems::{PayoutProblem, SyncProblem};
 use crate::http::render::response;
 use crate::mining::IssuedTemplate;
 use crate::mining::payout_script;
-use crate::monitor::sync::template_refusal;
+use crate::monitor::sync::{future_template, template_refusal};
 use crate::state::AppState;
 
 /// Returns a block template.
@@ -59,6 +59,9 @@ pub(crate) async fn get_template(
         .run(move |node, now| Ok(node.template(script, now)))
         .await
         .map_err(error::unavailable)?;
+    if let Some(warning) = future_template(&state, &template) {
+        return Err(SyncProblem::FutureTip.error(warning));
+    }
     let tip_time = state.chain.view().header.time;
     let issued = state.templates.insert(&query.payout, template);
     let write = || {
