@@ -289,7 +289,11 @@ async fn check_payment(
     node: NodeArgs,
     options: &tools::check_payment::Options,
 ) -> Result<ExitCode> {
-    let report = tools::check_payment::run(&without_data(node)?, options).await?;
+    // Security: in a node's file or environment, `member` lists its peers. Those include followers, and no former members.
+    let signers = node.member.clone();
+    let mut config = without_data(node)?;
+    config.member = signers;
+    let report = tools::check_payment::run(&config, options).await?;
     println!("{}", report.text);
     Ok(match report.is_proven {
         true => ExitCode::SUCCESS,

@@ -197,6 +197,13 @@ def test_a_proof_or_node_of_another_network_is_refused(consortium, proof, tmp_pa
     assert "cannot query" in error and "secret" not in error
 
 
+def test_the_peer_list_of_a_node_does_not_name_the_signers(consortium, proof, tmp_path):
+    follower, config = run("synod-node", "member", "--data", tmp_path / "follower").strip(), tmp_path / "node.toml"
+    config.write_text(f"member = {[follower, *(it['key'] for it in consortium.members())]}")
+    assert consortium.check(proof, "--config", config) == consortium.check(proof)
+    assert "is not a member" in consortium.check(proof, "--config", config, "--member", follower, code=1)
+
+
 def test_a_block_without_a_certificate_is_unproven(consortium, proof):
     bootstrap, unsigned = consortium.coinbase_proof(1), proof | {"certificate": None}
     for it in consortium.coinbase_proof(0), bootstrap, unsigned | {"height": 1}:
