@@ -299,3 +299,7 @@ def test_a_block_that_a_recovery_discarded_is_not_proven(ledger, tmp_path):
     for options in [], members:
         assert "may have discarded" in ledger.check(lost, EXPECT, *options, spec=recovered, code=3)
     assert not verify(lost, tomllib.loads(recovered.read_text()), ledger.chain_id)["is_final"]
+    for proof in kept, lost:
+        finality = get(f"{ledger.node()}/v1/blocks/{ledger.verify(proof)['block']}/finality").text.encode()
+        report = run("synod-node", "check-finality", "--network", recovered, "-", stdin=finality)
+        assert ("may have discarded" in report) == (proof is lost)

@@ -29,15 +29,28 @@ pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
         let response: FullFinalityProof =
             serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
         let changes = decode_changes(&response.member_changes)?;
-        verify(
-            &config.spec()?,
+        let spec = config.spec()?;
+        let summary = verify(
+            &spec,
             named_members(config)?
                 .as_deref()
                 .map_or(TrustedMembers::FromSpec(&changes), TrustedMembers::Named),
             &response.finality,
-        )
+        )?;
+        Ok(summary + recovery_caveat(&spec, response.finality.height))
     });
     checked.with_context(|| file.display().to_string())
+}
+
+/// Returns a further line for the report on a block above a recovery, and otherwise nothing.
+///
+/// Security: a certificate does not sign the recoveries, so that of a discarded block stays valid if its signers stay members.
+pub(super) fn recovery_caveat(spec: &ChainSpec, height: u32) -> &'static str {
+    if spec.recoveries.iter().any(|it| it.height.0 < height) {
+        "\nnot shown: that the block is still on the chain, since a recovery may have discarded it; look it up on a node that you trust"
+    } else {
+        ""
+    }
 }
 
 /// Reads a file, or for `-` standard input, in UTF-8 or UTF-16.

@@ -5,6 +5,7 @@ use synod_chainspec::ChainSpec;
 use synod_script::{Address, Network};
 
 use super::inclusion::Included;
+use crate::tools::check_finality::recovery_caveat;
 
 /// Whether a write's effect follows from its inclusion. Blocks also contain writes that were ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +65,7 @@ impl Report {
             owner.format(Network::Regtest),
             block(grant),
         );
+        text += recovery_caveat(spec, write.height);
         if !is_owner {
             text += "\nnot shown: that the writer was not removed between the two transactions; if it was, the write had no effect";
         }

@@ -267,6 +267,11 @@ fn a_replayed_change_does_not_readmit_a_member_that_a_recovery_has_removed() {
         response["member_changes"][0]["height"] = json!(changed_at);
         let (code, text) = check_under(&recovered, &["--owner", OWNER], &response);
         assert_eq!(code, expected, "{text}");
+        assert_eq!(
+            text.contains("may have discarded"),
+            code == 0 && height > 10,
+            "{text}"
+        );
     }
 }
 
