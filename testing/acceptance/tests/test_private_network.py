@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import tomllib
 
 import pytest
 from founders import Founder, each
@@ -69,6 +70,15 @@ def assert_serves_only_peers(url):
             status = request(method.upper(), url + re.sub(r"\{.*?\}", "1", path), {} if method == "post" else None).status
             assert status in ((401, 403) if path.startswith("/p2p/") else (404,)), (method, path, status)
     assert "height" not in get(f"{url}/metrics").text
+
+
+@pytest.mark.parametrize("leaving", ["a", "b", "c", ""])
+def test_any_member_can_leave_and_a_missing_key_is_reported(tmp_path, leaving):
+    script = f"systemctl() {{ :; }}; KEY1=a KEY2=b KEY3=c\n{PEERS}{LOGIN}KEY3={leaving}\n{LEAVE}".replace("/etc/synod", str(tmp_path))
+    (tmp_path / "nginx.conf").touch()
+    done = subprocess.run(["bash", "-ec", script], env=os.environ | VALUES, timeout=PATIENCE_S, check=False)
+    assert (done.returncode == 0) == bool(leaving)
+    assert tomllib.loads((tmp_path / "node.toml").read_text())["member"] == [it for it in "abc" if it != leaving]
 
 
 @pytest.mark.skipif(not NGINX, reason="nginx is not installed")
