@@ -1,13 +1,17 @@
 """Wallet features that meet: standbys, sweeps, retries, limits, restores, restarts and statements."""
 
 import contextlib
+import fcntl
+import os
+import signal
 import sqlite3
+import subprocess
 import time
 
 import pytest
-from synod_client import WALLET_PASSPHRASE, Network, Wallet
+from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
-from network import get, wait_for
+from network import PATIENCE_S, get, program, wait_for
 from test_requests import Shop, limited, refusal
 
 HOUR = 3600
@@ -49,6 +53,22 @@ def sweep_above(shop, above_sat):
 
 def await_sweep(shop):
     return wait_for("the sweep", lambda: shop.wallet.withdrawals(state="pending"))[0]
+
+
+@contextlib.contextmanager
+def paused(shop):
+    """Stops the service's background work, at a time when it has none of the wallet's locks."""
+    child = shop.program.process.child
+    with contextlib.ExitStack() as locks:
+        for name in ".shop.records.lock", ".shop.sqlite.lock":
+            fcntl.flock(locks.enter_context((shop.files / name).open()), fcntl.LOCK_EX)
+        locks.enter_context(contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite", PATIENCE_S))).execute("BEGIN IMMEDIATE")
+        child.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, child.pid, os.WSTOPPED)
+    try:
+        yield
+    finally:
+        child.send_signal(signal.SIGCONT)
 
 
 def dismiss(shop, txid):
@@ -159,6 +179,38 @@ def test_a_cancelled_payment_does_not_claim_the_spend_of_its_successor(shop, net
     assert shop.post("/payments?restored=true", "again")["txid"] == paid
 
 
+@pytest.mark.parametrize("end", ["cancelled", "reported", "rejected"])
+def test_an_ended_payment_claims_the_spend_that_its_caller_names(shop, network, end):
+    if end == "rejected":
+        assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    else:
+        shop.wallet.cancel(shop.post("/payments", "order")["txid"])
+        network.mine(6)
+    if end == "reported":
+        assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["cancelled"]
+    with shop.forgotten():
+        paid, other = (shop.post("/payments", None, amount)["txid"] for amount in (50_000, 60_000))
+    assert shop.wallet.payment(paid)["state"] == "confirmed"
+    if end != "reported":
+        assert refusal(dismiss, shop, paid) == "duplicate-spend"
+    with pytest.raises(ControlError, match=paid):
+        shop.post("/payments?restored=true", "order")
+    assert refusal(shop.post, f"/payments?paid_by={other}", "order") == "not-found"
+    assert [shop.post(f"/payments?paid_by={paid}", "order")["txid"] for _ in range(2)] == [paid] * 2
+    assert refusal(shop.post, f"/payments?paid_by={paid}", "new") == "not-found"
+    assert [(it["state"], it["txid"]) for it in shop.wallet.withdrawals(request_id="order")] == [("confirmed", paid)]
+    assert (shop.wallet.payout_queue()["unexplained_spends"], shop.paid()) == ([other], [50_000, 60_000])
+
+
+def test_a_payout_with_an_open_cancellation_claims_what_a_standby_has_paid(shop, network):
+    first, second = pay_on_both_hosts(shop, network, "/payouts")
+    refusal(shop.wallet.cancel_payout, shop.wallet.payouts()[0]["id"])
+    shop.wallet.call("DELETE", f"/payments/{first}")
+    assert refusal(dismiss, shop, second) == "duplicate-spend"
+    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", second)]
+
+
 def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
     shop.post("/payouts", "first")
     shop.copy(shop.files, shop.folder / "standby")
@@ -178,10 +230,17 @@ def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
     assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", large)] * 2
 
 
-def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop, network):
+@pytest.mark.parametrize("by", ["service", "command"])
+def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop, network, by):
     first, _ = (shop.post("/payments", key)["txid"] for key in ("parent", "child"))
-    network.drop(first)
-    shop.wallet.call("DELETE", f"/payments/{first}")
+    if by == "service":
+        network.drop(first)
+        shop.wallet.call("DELETE", f"/payments/{first}")
+    else:
+        with paused(shop):
+            network.drop(first)
+            command = [program("synod-wallet"), "-w", "shop", "tx", "drop", first]
+            subprocess.run(command, env=os.environ | shop.program.environment, check=True, timeout=PATIENCE_S)
     network.mine()
     assert ([it["state"] for it in shop.wallet.withdrawals()], shop.paid()) == (["suspended"] * 2, [])
 
@@ -212,6 +271,7 @@ def test_what_has_not_ended_is_counted_after_a_restart_without_a_request(shop, n
     shop.program.start()
     await_gauges(shop, payouts_failed=1, withdrawals_suspended=1)
     shop.copy(shop.files, shop.folder / "copy")
+    assert "expired" in shop.wallet.withdrawals(state="suspended")[0]["attempts"][-1]["error"]
     shop.wallet.cancel_payout(payout)
     shop.wallet.cancel(draft)
     network.mine(6)
@@ -360,6 +420,7 @@ def test_a_psbt_that_another_program_has_replaced_raises_an_alert(shop, network,
     paid = shop.service.call("POST", "/v1/wallets/other/payments", body)["txid"]
     network.mine(6)
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+    assert paid in shop.wallet.withdrawals(request_id="order")[0]["attempts"][-1]["error"]
     shop.copy(shop.files, shop.folder / "copy")
     await_gauges(shop, withdrawals_suspended=1)
     if paid_sat == 50_000:
