@@ -135,6 +135,8 @@ class QuietPhase:
         """A request whose PSBT another program has paid claims that transaction instead."""
         for withdrawal in self.suspended():
             spend = self.application.spend_of(withdrawal)
+            if not withdrawal["attempts"][-1]["error"]:
+                self.journal.violation("no-reason", withdrawal)
             if spend.is_replaced and self.application.send_again(spend, route="payments?restored=true").outcome == ACCEPTED:
                 continue
             with self.trying():

@@ -158,6 +158,10 @@ class Application(Client):
     def exceeds_limits(self, cost_sat):
         return any(self.limits[it] is not None and cost_sat > self.limits[it] for it in ("per_payment_sat", "per_day_sat"))
 
+    def may_expire(self, spend):
+        """Returns whether a payout can have had a hold that has expired."""
+        return spend.token and (self.limits["hold_s"] or spend.day < self.deployment.day)
+
     def limited_payout(self):
         """A payout that alone exceeds a limit is held or approved, and so never counts toward the daily one."""
         spend = self.queue_payout(self.token["token"])
@@ -249,6 +253,17 @@ class Application(Client):
             elif not self.call(f"withdrawals?request_id={spend.key}")["items"]:
                 spend.responses += [response, response]
         return undecided
+
+    def claim_ended(self):
+        """Names the transactions with which another copy has paid what is a draft or has failed in this one."""
+        spends = {it.body["recipients"][0]["address"]: it for it in self.spends(*DIRECT)}
+        drafts = {it["request_id"]: it for it in self.listed("payments", "draft")}
+        for payment in self.listed("payments", "pending", "confirmed"):
+            if not payment["request_id"] and payment["recipients"] and (spend := spends.get(payment["recipients"][0]["address"])):
+                if spend.key in drafts:
+                    self.abandon_draft(drafts.pop(spend.key))
+                if self.send_again(spend, route=f"payments?paid_by={payment['txid']}").outcome == ACCEPTED:
+                    spend.route = "payments"
 
     def repeat_payouts(self):
         known = {it["request_id"] for it in self.deployment.items("hot", "payouts")}

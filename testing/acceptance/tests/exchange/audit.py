@@ -18,12 +18,12 @@ class Audit(Checker):
             with self.journal.checking(check.__name__):
                 check()
 
-    def payments(self, spend):
+    def attempts(self, spend):
         """A redelegation can have the same output as a delegation, but it spends stake."""
-        return [txid for txid in super().payments(spend) if all(it.scriptPubKey.is_witness_v0_keyhash() for it in self.prevouts(txid))]
+        return [txid for txid in super().attempts(spend) if all(it.scriptPubKey.is_witness_v0_keyhash() for it in self.prevouts(txid))]
 
     def prevouts(self, txid):
-        return [self.confirmed[parent].vout[index] for parent, index in inputs(self.confirmed[txid])]
+        return [self.known[parent].vout[index] for parent, index in inputs(self.known[txid]) if parent in self.known]
 
     def check_keys(self):
         for spend in self.journal.spends:
@@ -51,8 +51,7 @@ class Audit(Checker):
             if payments := self.payments(spend):
                 self.journal.violation("refunded-but-paid", f"{spend} in {payments}")
             return
-        # Its hold may have expired.
-        if spend.token and spend.cancellation == REFUSED and (self.application.limits["hold_s"] or spend.day < self.deployment.day):
+        if spend.cancellation == REFUSED and self.application.may_expire(spend):
             spend.cancellation = UNKNOWN
         super().check_payout(spend)
 

@@ -53,6 +53,8 @@ class Spend:
     is_replaced: bool = False
     # Whether a restore has come after it.
     is_restored: bool = False
+    # Whether a reconciliation has ended after it.
+    is_reconciled: bool = False
     # Whether it has met a case that, according to docs/wallet-restore.md, detection cannot see.
     is_unprotected: bool = False
     responses: list[Response] = dataclasses.field(default_factory=list)

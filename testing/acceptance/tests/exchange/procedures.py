@@ -16,7 +16,7 @@ from .application import MATCHED, UNMATCHED, is_open
 from .checker import by_txid, read_chain
 from .customers import EXAMPLE, Exchange
 from .deployment import RequestFailed, Service
-from .journal import ACCEPTED
+from .journal import ACCEPTED, UNKNOWN
 from .plan import QUEUE_SETTINGS, RESTORES, SWEEP_ABOVE_SAT
 
 # The service looks after its queues, sweeps and metrics every 5 seconds.
@@ -156,7 +156,19 @@ class Operator:
         self.crash()
         self.copy = self.new_folder("copy-")
         copy_wallet("hot", self.files, self.copy)
+        self.refund_cancelled()
         return self.restart()
+
+    def refund_cancelled(self):
+        """The application refunds the payouts whose holds have expired or whose cancellations have taken effect.
+
+        It would learn of them from events. They are read from the stopped wallet's file, because a request would cause a sync.
+        """
+        with contextlib.closing(sqlite3.connect(f"{(self.files / 'hot.sqlite').as_uri()}?mode=ro", uri=True)) as database:
+            keys = {key for [key] in database.execute("SELECT key FROM payouts JOIN requests USING (request) WHERE stage = 'cancelled'")}
+        for spend in self.application.spends("payout"):
+            if spend.key in keys and (spend.cancellation == UNKNOWN or self.application.may_expire(spend)):
+                spend.cancellation = ACCEPTED
 
     def lose_files(self):
         for file in self.files.glob("hot.*"):
@@ -189,7 +201,9 @@ class Operator:
             self.apply_settings()
             self.call("payout-queue?restored=true&reconciled=true", method="PUT")
         for spend in self.application.owed(*MATCHED, *UNMATCHED)[-8:]:
-            self.application.send_again(spend)
+            # The manual forbids repeating a request that cannot be matched, and its hold has ended with its dismissal.
+            if spend.kind in MATCHED or not spend.is_reconciled:
+                self.application.send_again(spend)
         self.idle()
 
     def restore_backup(self):
@@ -209,6 +223,7 @@ class Operator:
         self.old_host = self.new_folder("host-"), list(self.journal.spends)
         for name in "hot", "vault":
             copy_wallet(name, self.files, self.old_host[0] / "wallets")
+        self.refund_cancelled()
         return self.restore_files()
 
     def take_old_host(self):
@@ -278,8 +293,11 @@ class Operator:
             self.journal.violation("reconciled-early", "the example has ended the reconciliation of another application")
         application.repeat_payouts()
         application.repeat_refunds()
+        application.claim_ended()
         self.dismiss_unmatched()
         self.call("payout-queue?reconciled=true", method="PUT")
+        for spend in self.journal.spends:
+            spend.is_reconciled = True
         application.use_revoked_token()
         return True
 
