@@ -175,7 +175,7 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
     fi
     suite "random restarts" env SYNOD_RESTART_SEEDS=5 testing/acceptance/run.sh tests/test_restarts.py -k random
     suite "operators' mistakes" env SYNOD_OPERATOR_SEEDS=2 testing/acceptance/run.sh tests/test_operator_mistakes.py -k random -n 2 --dist load
-    suite "leaked key, idle explorer, pruned reindex" env SYNOD_OPERATOR_SEEDS=1 testing/acceptance/postgres.sh testing/acceptance/run.sh tests/test_{leaked_key,frozen_explorer,reindex_guard}.py -k "leaked or idle or pruned"
+    suite "leaked key, idle explorer, long reindexes" env SYNOD_OPERATOR_SEEDS=1 testing/acceptance/postgres.sh testing/acceptance/run.sh tests/test_{leaked_key,frozen_explorer,reindex_guard}.py -k "leaked or idle or pruned or rival"
     suite "restores of a wallet's files" env SYNOD_EXCHANGE_VOLUMES=1 SYNOD_EXCHANGE_SECONDS=60 testing/acceptance/run.sh tests/test_exchange_accounts.py
     suite "combinations of wallet features" env SYNOD_FEATURE_MINUTES=15 testing/acceptance/run.sh tests/test_exchange_features.py -k search
     suite "recovery procedures" env SYNOD_RECOVERIES=1 testing/acceptance/run.sh tests/test_replace_machine.py tests/test_recovery_procedures.py -n 2

@@ -29,6 +29,7 @@ class Founder:
         self.url, self.validator_url = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         self.node = self.validator = self.key = self.spec = None
         self.variables, self.links = {}, []
+        self.final_height = 0
         self.options, self.key_options = [], ["--data", self.keys, "--passphrase-file", folder / "pass"]
 
     def new_member_key(self):
@@ -46,6 +47,8 @@ class Founder:
 
     def try_start(self, spec, *options):
         """Restarts the node; returns its error if it refuses."""
+        if self.node and self.node.child.poll() is None:
+            self.chain()
         self.stop_node()
         log = self.folder / "node.log"
         command = [program("synod-node"), "run", "--dev", "--data", self.data, "--listen", self.url.removeprefix("http://")]
@@ -54,6 +57,9 @@ class Founder:
         if self.node.child.poll() is not None:
             return log.read_text().rpartition("synod-node: ")[2]
         self.spec = spec
+        if "--accept-older" in options:
+            self.final_height = 0
+        self.chain()
         return ""
 
     def start(self, spec, *options):
@@ -95,7 +101,12 @@ class Founder:
             process.kill()
 
     def chain(self):
-        return get(f"{self.url}/v1/chain").json
+        """Also checks that the final height never falls, so it is called before and after each restart."""
+        chain = get(f"{self.url}/v1/chain").json
+        height = (chain["finalized"] or {"height": 0})["height"]
+        assert height >= self.final_height, f"the final height fell from {self.final_height} to {height}"
+        self.final_height = height
+        return chain
 
     def _authorization(self):
         return bearer((self.data / "token").read_text().strip())
@@ -119,6 +130,7 @@ class Founders:
     def __init__(self, folder, engine):
         self.folder, self.engine, self.spec = folder, engine, folder / "0.toml"
         self.all, self.healthy, self.finals, self.followed = [], [], {}, []
+        self.last_amendment_height = 0
 
     def _add(self):
         self.all.append(Founder(self.folder / f"founder-{len(self.all)}"))
@@ -130,6 +142,7 @@ class Founders:
         return file, run("synod-node", *command, "--network", self.spec, file)
 
     def amended(self, terms, height):
+        self.last_amendment_height = height
         return self._write_spec("amend", "--height", height, "--terms", terms)[0]
 
     def tip(self):
@@ -244,6 +257,15 @@ class Founders:
                 self._postpone(terms, founder)
                 return
         self.spec = spec
+
+    def amend_above_final(self, terms):
+        """All founders are late, but the height is not final yet. So they discard the votes for their final block."""
+        while self._settled(self.healthy[0]) < self.last_amendment_height:
+            self.settle()
+        self._stop_validators()
+        wait_for("one final block", lambda: len({self._settled(it) for it in self.healthy}) == 1)
+        self.spec = self.amended(terms, self._settled(self.healthy[0]) + 1)
+        self._start_all()
 
     def _postpone(self, terms, refusing):
         self._follow("a later height")

@@ -48,6 +48,7 @@ def random_plan(engine, seed):
         extras = [("mine_with_fast_clock", draw.randrange(count), draw.choice([1, 8]))]
     elif engine in STAKED:
         plan = amendments("recommended", f"seats={10 * count},reward_interval_blocks=3")
+        plan.append(("amend_above_final", "reward_interval_blocks=5"))
         extras = [("restore_key", draw.randrange(count))]
     else:
         plan, extras = [("admit",)], []

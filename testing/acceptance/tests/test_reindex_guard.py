@@ -6,7 +6,8 @@ import sqlite3
 
 import pytest
 from founders import Founder
-from network import Network, free_port, get, wait_for
+from machine_faults import Clock
+from network import SOMEBODY, Network, free_port, get, post, wait_for
 from test_operator_mistakes import IS_EXTENDED
 from test_replace_machine import run
 
@@ -62,10 +63,88 @@ def test_a_block_stays_protected_when_a_reindex_discards_the_votes_for_it(stoppe
     for _ in range(2):
         node.start(above, "--reindex")
         assert node.chain()["best_block_hash"] == chain["finalized"]["hash"]
+        assert node.chain()["finalized"] == chain["finalized"]
         assert "would discard final blocks" in node.try_start(at, "--reindex")
     node.start(at, "--reindex", "--accept-older")
     # That option also drops the blocks that are ahead of the clock.
     assert node.chain()["height"] < final
+
+
+def raw_blocks(network):
+    headers = get(f"{network.node()}/v1/chain/headers?from=1&limit=2000").json["items"]
+    return [get(f"{network.node()}/v1/blocks/{it['hash']}/raw").body for it in headers]
+
+
+@pytest.fixture(scope="module", params=["pos", "dpos"])
+def forked(request, tmp_path_factory):
+    """A spec, the blocks of a chain, its final block, and a rival branch up to that height from a copy of the network."""
+    folder, copy = tmp_path_factory.mktemp("chain"), tmp_path_factory.mktemp("copy")
+    options = ["--engine", request.param, "--nodes", "1", "--validators", "2", "--mine", "manual"]
+    with contextlib.ExitStack() as stack:
+        network = Network(folder, *options)
+        stack.callback(network.stop)
+        fork = get(f"{network.node()}/v1/chain").json["height"]
+        network.stop()
+        shutil.copytree(folder / "data", copy / "data")
+        network.start()
+        while (final := get(f"{network.node()}/v1/chain").json["finalized"])["height"] <= fork:
+            network.control.mine(1)
+        if request.param == "pos":
+            # The next block carries the deciding votes.
+            network.control.mine(1)
+        blocks = raw_blocks(network)
+        network.stop()
+        other = Network(copy, *options)
+        stack.callback(other.stop)
+        other.faucet(SOMEBODY, 10_000)
+        other.control.mine(final["height"] - fork)
+        return folder / "data/network.toml", blocks, final, raw_blocks(other)[fork : final["height"]]
+
+
+@pytest.mark.skipif(not IS_EXTENDED, reason="starts three networks for each engine; set SYNOD_OPERATOR_SEEDS")
+@pytest.mark.parametrize("is_stored", [True, False], ids=["stored rival", "later rival"])
+def test_no_rival_replaces_a_final_block_whose_votes_were_discarded(forked, tmp_path, request, is_stored):
+    spec, blocks, final, rival = forked
+    node, fork, above = Founder(tmp_path / "founder"), final["height"] - len(rival), tmp_path / "above.toml"
+    request.addfinalizer(node.kill)
+    node.options = ["--peer", f"http://127.0.0.1:{free_port()}", "--trust-checkpoint", "tip"]
+    # Blocks that are mined on request are ahead of the real clock.
+    clock = Clock(node.folder)
+    clock.set_offset(600)
+    node.variables = clock.variables
+    node.start(spec)
+    # Of two equal branches, the one that arrived first is preferred.
+    for block in [*blocks[:fork], *rival * is_stored, *blocks[fork:]]:
+        assert (response := post(f"{node.url}/v1/blocks", block)).status < 300, response.text
+    assert node.chain()["finalized"] == final
+    run("synod-node", "amend", "--network", spec, "--height", final["height"] + 1, "--terms", "reward_interval_blocks=1000", above)
+    for options in ["--reindex"], [], ["--reindex"]:
+        node.start(above, *options)
+        assert post(f"{node.url}/v1/blocks", rival[0]).status >= 400
+        assert node.chain()["best_block_hash"] == final["hash"]
+        assert node.chain()["finalized"] == node.get("/v1/finality").json["finalized"] == final
+        node.kill()
+
+
+def test_a_wrong_checkpoint_discards_no_final_block(stopped, node):
+    _, spec, _, chain = stopped
+    for height in chain["finalized"]["height"], chain["height"] + 10:
+        assert "would discard final blocks" in node.try_start(spec, "--reindex", "--trust-checkpoint", f"{height}:{'11' * 32}")
+    node.start(spec)
+    assert node.chain()["finalized"] == chain["finalized"]
+
+
+def test_an_interrupted_reindex_keeps_the_final_height(stopped, node, tmp_path):
+    _, spec, _, chain = stopped
+    above, height = tmp_path / "above.toml", chain["finalized"]["height"] + 1
+    run("synod-node", "amend", "--network", spec, "--height", height, "--terms", "reward_interval_blocks=1000", above)
+    # A file in place of this directory stops the reindex just before it swaps the databases.
+    (node.data / "replaced").touch()
+    assert node.try_start(above, "--reindex") and (node.data / "reindex").exists()
+    (node.data / "replaced").unlink()
+    for arguments in [spec], [above, "--reindex"], [above]:
+        node.start(*arguments)
+        assert node.chain()["finalized"] == chain["finalized"]
 
 
 @pytest.mark.parametrize("statement", [SPEC, VOTES, STATE], ids=["spec", "votes", "state"])
