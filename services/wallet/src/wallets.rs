@@ -345,6 +345,7 @@ impl Wallets {
             .remove(name)
             .filter(|retained| !has_new_keys && retained.belong_to(&opening));
         let wallet = OpenWallet {
+            checksum: hot.descriptors().checksum(),
             hot,
             birthday: opening.birthday,
             wallet_kind: opening.wallet_kind,

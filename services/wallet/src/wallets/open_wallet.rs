@@ -27,6 +27,8 @@ use crate::{feed::Feed, listings::Listings, records::MergeQueue, webhooks::Webho
 /// One open wallet.
 #[derive(Debug)]
 pub struct OpenWallet {
+    /// The checksum of its descriptor, which each request with a wallet token compares.
+    pub(super) checksum: String,
     pub(super) hot: HotWallet,
     pub(super) birthday: u32,
     pub(super) wallet_kind: WalletKind,

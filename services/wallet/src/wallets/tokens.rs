@@ -219,7 +219,7 @@ impl Wallets {
 
     fn checksum(&self, registry: &Registry, name: &str) -> Result<String, WalletsError> {
         Ok(match registry.open.get(name) {
-            Some(entry) => entry.wallet.hot.descriptors().checksum(),
+            Some(entry) => entry.wallet.checksum.clone(),
             None => self.read_access(registry, name)?.descriptors.checksum(),
         })
     }
