@@ -202,6 +202,18 @@ def test_an_ended_payment_claims_the_spend_that_its_caller_names(shop, network, 
     assert (shop.wallet.payout_queue()["unexplained_spends"], shop.paid()) == ([other], [50_000, 60_000])
 
 
+def test_a_reconciliation_does_not_cancel_a_rejected_payment_that_was_paid_before_the_backup(shop):
+    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    with shop.forgotten():
+        paid = shop.post("/payments", None)["txid"]
+    shop.post("/payouts", "other", 60_000)
+    assert shop.wallet.payment(paid)["state"] == "confirmed"
+    restore_backup(shop)
+    shop.wallet.finish_reconciliation()
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+    assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
+
+
 def test_a_payout_with_an_open_cancellation_claims_what_a_standby_has_paid(shop, network):
     first, second = pay_on_both_hosts(shop, network, "/payouts")
     refusal(shop.wallet.cancel_payout, shop.wallet.payouts()[0]["id"])

@@ -44,7 +44,7 @@ impl HotWallet {
     }
 
     /// Returns the unexplained spends that repeat a held or ended transaction, each with the txid of that transaction.
-    /// `with_closed` includes rejected and closed payments, which only a dismissal would report as cancelled.
+    /// `with_closed` includes rejected and closed payments.
     ///
     /// Correctness: only a claim may explain such a spend. Otherwise the request would be sent, retried or refunded, although
     /// the spend has paid it.

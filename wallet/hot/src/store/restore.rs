@@ -48,6 +48,16 @@ impl Store {
         self.execute(update).await
     }
 
+    /// Returns whether the backup that was restored already had a spend.
+    pub(crate) async fn precedes_backup(&self, txid: Txid) -> Result<bool, StoreError> {
+        let query = "SELECT 1 FROM payment_list WHERE txid = ? AND position <= (SELECT backup_position FROM restore)";
+        let row = sqlx::query(query)
+            .bind(txid.to_byte_array().to_vec())
+            .fetch_optional(&mut *self.connection().await?)
+            .await?;
+        Ok(row.is_some())
+    }
+
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
     /// Presumed sweeps and the spends in `kept` stay unexplained.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {

@@ -52,7 +52,13 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
+        let mut kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
+        // Correctness: a spend from before the backup keeps a withdrawal from being refunded only while it is unexplained.
+        for txid in self.hot.duplicate_spends(true).await?.into_keys() {
+            if self.hot.store.precedes_backup(txid).await? {
+                kept.push(txid);
+            }
+        }
         if let Some(target) = sweep_target {
             self.recover_sweeps(target, &kept).await?;
         }
