@@ -126,6 +126,32 @@ def test_no_rival_replaces_a_final_block_whose_votes_were_discarded(forked, tmp_
         node.kill()
 
 
+def test_a_block_without_a_quorum_does_not_become_final(tmp_path, request):
+    options, spec = ["--engine", "bft", "--nodes", "1", "--mine", "manual"], tmp_path / "data/network.toml"
+    network, node = Network(tmp_path, *options), Founder(tmp_path / "follower")
+    request.addfinalizer(network.stop)
+    request.addfinalizer(node.kill)
+    common = raw_blocks(network)
+    network.stop()
+    shutil.copytree(tmp_path / "data", tmp_path / "copy/data")
+    other = Network(tmp_path / "copy", *options)
+    request.addfinalizer(other.stop)
+    other.faucet(SOMEBODY, 10_000)
+    other.control.mine(1)
+    rival = raw_blocks(other)[len(common)]
+    other.stop()
+    network.start()
+    network.control.mine(3)
+    node.start(spec)
+    # A block's certificate is in its child, so the rival and the last block have none.
+    for block in [*common, rival, *raw_blocks(network)[len(common) :]]:
+        assert (response := post(f"{node.url}/v1/blocks", block)).status < 300, response.text
+    final = node.chain()["finalized"]
+    assert final["height"] == len(common) + 2
+    node.start(spec, "--reindex")
+    assert node.chain()["finalized"] == final
+
+
 def test_a_wrong_checkpoint_discards_no_final_block(stopped, node):
     _, spec, _, chain = stopped
     for height in chain["finalized"]["height"], chain["height"] + 10:

@@ -6,6 +6,7 @@
 
 mod finality;
 mod gaps;
+mod undecided;
 
 use std::path::Path;
 
@@ -40,7 +41,7 @@ pub struct ReindexReport {
     pub read: u64,
     /// Blocks that are damaged.
     pub damaged: u64,
-    /// Blocks that break a rule, or whose ancestors are missing.
+    /// Blocks that break a rule, that were never decided, or whose ancestors are missing.
     pub refused: u64,
     /// Whether a block was refused although none of its ancestors is missing.
     pub has_invalid_block: bool,
@@ -91,6 +92,7 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
     let (node, reader, maintenance) = open_rebuilt(config, &built, &spec).await?;
     let runtime = Handle::current();
     let ignores_clock = spec.consensus.engine.kind().is_sealed() && !config.accept_older;
+    let has_members = spec.consensus.engine.kind().has_members;
     let work = tokio::task::spawn_blocking(move || {
         let mut rebuild = Rebuild {
             node,
@@ -98,6 +100,7 @@ pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<R
             runtime,
             source,
             ignores_clock,
+            has_members,
             final_block,
             report: ReindexReport::default(),
         };
@@ -260,6 +263,7 @@ struct Rebuild {
     source: Option<ReadOnlyStore>,
     /// Whether blocks that are ahead of the clock are kept. Sealed ones may be final, and the clock may be wrong.
     ignores_clock: bool,
+    has_members: bool,
     /// The old database's last final block, unless the operator accepts its loss.
     final_block: Option<FinalBlock>,
     report: ReindexReport,
@@ -269,6 +273,7 @@ impl Rebuild {
     /// Submits all blocks in the order in which their headers arrived, so that parents come before
     /// children.
     fn submit_all(&mut self, old: &mut Salvage, records: Records) -> Result<()> {
+        let undecided = self.undecided_blocks(old)?;
         let mut after = 0;
         for batch in 1.. {
             let blocks = self
@@ -279,8 +284,9 @@ impl Rebuild {
             };
             after = *last;
             let mut raws = Vec::with_capacity(blocks.len());
-            for (_, block) in blocks {
+            for (cursor, block) in blocks {
                 match block {
+                    Ok(_) if undecided.contains(&cursor) => self.report.refused += 1,
                     Ok(raw) => raws.push(raw),
                     Err(error) => {
                         self.report.damaged += 1;
