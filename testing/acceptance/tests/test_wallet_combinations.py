@@ -75,8 +75,12 @@ def dismiss(shop, txid):
     return shop.wallet.call("PUT", f"/payout-queue?dismiss={txid}")
 
 
-def restore_backup(shop):
-    backup = shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
+def back_up(shop):
+    return shop.wallet.call("POST", "/backup", {"passphrase": WALLET_PASSPHRASE})["backup"]
+
+
+def restore_backup(shop, backup=None):
+    backup = backup or back_up(shop)
     shop.wallet.call("DELETE", "?confirmed=true")
     shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
 
@@ -212,6 +216,22 @@ def test_a_reconciliation_does_not_cancel_a_rejected_payment_that_was_paid_befor
     shop.wallet.finish_reconciliation()
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
     assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
+
+
+def test_a_rejected_payment_whose_retry_a_restore_has_lost_alerts_until_it_is_claimed(shop, network):
+    shop.post("/payouts", "other", 60_000)
+    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    backup = back_up(shop)
+    paid = shop.post("/payments", "order")["txid"]
+    network.mine()
+    # The second backup has the spend among its own transactions.
+    for restored in backup, None:
+        restore_backup(shop, restored)
+        shop.wallet.finish_reconciliation()
+        assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+        await_gauges(shop, withdrawals_suspended=1)
+    assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
+    await_gauges(shop, withdrawals_suspended=0)
 
 
 def test_a_payout_with_an_open_cancellation_claims_what_a_standby_has_paid(shop, network):
@@ -365,7 +385,7 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
     with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
         database.executescript(
             "DROP VIEW ended_attempts; DROP INDEX unclosed_payments; DROP TABLE expected_deposits;"
-            "ALTER TABLE networks DROP COLUMN allocation;"
+            "ALTER TABLE wallet DROP COLUMN allocation; DROP INDEX suspected_payers; ALTER TABLE payments DROP COLUMN suspected_payer;"
             "ALTER TABLE payments DROP COLUMN is_closed; ALTER TABLE unexplained_spends DROP COLUMN swept_to;"
             "DROP TRIGGER charge_added; DROP TRIGGER charge_changing; DROP TRIGGER charge_changed;"
             "DROP TABLE token_usage; DROP VIEW token_charges; DROP INDEX held_payouts;"

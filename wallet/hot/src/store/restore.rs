@@ -48,14 +48,14 @@ impl Store {
         self.execute(update).await
     }
 
-    /// Returns whether the backup that was restored already had a spend.
-    pub(crate) async fn precedes_backup(&self, txid: Txid) -> Result<bool, StoreError> {
-        let query = "SELECT 1 FROM payment_list WHERE txid = ? AND position <= (SELECT backup_position FROM restore)";
-        let row = sqlx::query(query)
-            .bind(txid.to_byte_array().to_vec())
-            .fetch_optional(&mut *self.connection().await?)
+    /// Records that a spend may have paid the request of an attempt, which is then examined again.
+    pub(crate) async fn suspect_payer(&self, attempt: Txid, spend: Txid) -> Result<(), StoreError> {
+        sqlx::query("UPDATE payments SET suspected_payer = ?, is_closed = 0 WHERE txid = ?")
+            .bind(&spend[..])
+            .bind(&attempt[..])
+            .execute(&mut *self.connection().await?)
             .await?;
-        Ok(row.is_some())
+        Ok(())
     }
 
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
@@ -128,8 +128,8 @@ impl Store {
         Ok(())
     }
 
-    /// Returns the unexplained spends, and `since_backup` all transactions after the backup, oldest first. With a script, only
-    /// those that contain its bytes. Without one, a presumed sweep is left out unless a queued payout has its address.
+    /// Returns the unexplained spends, and `since_backup` the suspected payers and all transactions after the backup, oldest first.
+    /// With a script, only those that contain its bytes. Without one, a presumed sweep is left out unless a queued payout has its address.
     pub(crate) async fn find_candidates(
         &self,
         script: Option<&Script>,
@@ -137,8 +137,9 @@ impl Store {
     ) -> Result<Vec<Txid>, StoreError> {
         let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) WHERE status = 'open' \
              AND (swept_to IS NULL OR ?1 IS NOT NULL OR swept_to IN (SELECT address FROM payouts WHERE stage = 'queued')) \
-             UNION SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2) \
-             AND txid NOT IN (SELECT txid FROM unexplained_spends WHERE status = 'dismissed')) \
+             UNION SELECT txid, position FROM (SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2) \
+             UNION ALL SELECT txid, position FROM payment_list WHERE txid IN (SELECT suspected_payer FROM payments WHERE ?2 AND suspected_payer IS NOT NULL)) \
+             WHERE txid NOT IN (SELECT txid FROM unexplained_spends WHERE status = 'dismissed')) \
              CROSS JOIN transactions USING (txid) WHERE ?1 IS NULL OR instr(raw, ?1) ORDER BY position";
         let query = sqlx::query_scalar(query)
             .bind(script.map(Script::to_bytes))

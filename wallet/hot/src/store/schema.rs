@@ -145,5 +145,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "wallet allocation",
             include_str!("../../../../migrations/wallet/0028_wallet_allocation.sql"),
         ),
+        (
+            29,
+            "suspected payers",
+            include_str!("../../../../migrations/wallet/0029_suspected_payers.sql"),
+        ),
     ],
 );

@@ -52,11 +52,12 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        let mut kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
-        // Correctness: a spend from before the backup keeps a withdrawal from being refunded only while it is unexplained.
-        for txid in self.hot.duplicate_spends(true).await?.into_keys() {
-            if self.hot.store.precedes_backup(txid).await? {
-                kept.push(txid);
+        let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
+        // Correctness: the other spends stop holding new requests. A rejected request that one of them may have paid must
+        // still raise an alert, and not be refunded, also after a further restore.
+        for (spend, attempt) in self.hot.duplicate_spends(true).await? {
+            if !kept.contains(&spend) {
+                self.hot.store.suspect_payer(attempt, spend).await?;
             }
         }
         if let Some(target) = sweep_target {
