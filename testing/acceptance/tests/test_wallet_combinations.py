@@ -277,6 +277,21 @@ def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop
     assert ([it["state"] for it in shop.wallet.withdrawals()], shop.paid()) == (["suspended"] * 2, [])
 
 
+@pytest.mark.parametrize("amendment", ["cancel", "bump"])
+def test_a_payment_whose_replacement_was_abandoned_can_be_cancelled(shop, network, amendment):
+    first = shop.post("/payments", "order")["txid"]
+    replacement = shop.wallet.call("POST", f"/payments/{first}/{amendment}", {})["txid"]
+    assert shop.wallet.payment(replacement)["state"] == "pending"
+    with paused(shop):
+        network.drop(replacement)
+        command = [program("synod-wallet"), "-w", "shop", "tx", "drop", replacement]
+        subprocess.run(command, env=os.environ | shop.program.environment, check=True, timeout=PATIENCE_S)
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
+    shop.wallet.cancel(first)
+    network.mine(6)
+    assert ([it["state"] for it in shop.wallet.withdrawals(request_id="order")], shop.paid()) == (["cancelled"], [])
+
+
 def test_a_failed_batch_is_still_owed(shop, network):
     payout = shop.post("/payouts", "order", 3_000_000)["id"]
     shop.wallet.cancel(shop.wallet.flush_payouts()["payment"]["txid"])

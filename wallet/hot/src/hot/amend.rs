@@ -100,15 +100,19 @@ impl HotWallet {
         Ok(order)
     }
 
-    /// Returns the transaction of an abandoned payment or a released PSBT, unless the network has it or a conflict.
+    /// Returns a transaction that is no longer sent and can still confirm, unless the network has it or a conflict.
+    /// Examples are an abandoned payment, a released PSBT, and a payment whose cancellation was abandoned.
     async fn find_abandoned(&self, txid: Txid) -> Result<Option<Transaction>, HotError> {
-        if self
-            .newest_row(txid)
-            .await?
-            .is_some_and(|row| row.state != PaymentState::Released)
-        {
-            return Ok(None);
-        }
+        let stored = self.newest_row(txid).await?.map(|row| row.state);
+        let has_ended = |wallet: &Wallet, transaction: &Transaction| match stored {
+            None | Some(PaymentState::Released) => true,
+            Some(PaymentState::Replaced) => {
+                let mut conflicts = wallet.conflicts(transaction).into_iter();
+                !conflicts.any(|it| wallet.is_unsent(it))
+            }
+            Some(PaymentState::Failed) => wallet.was_accepted(txid),
+            Some(PaymentState::Draft | PaymentState::Signed | PaymentState::Broadcast) => false,
+        };
         let draft = self
             .store
             .find_listed(txid)
@@ -116,7 +120,8 @@ impl HotWallet {
             .and_then(|listed| listed.draft);
         self.read(|wallet| {
             wallet.transaction(txid).or(draft).filter(|it| {
-                wallet.spends_own_coins(it)
+                has_ended(wallet, it)
+                    && wallet.spends_own_coins(it)
                     && !wallet.is_canonical(txid)
                     && !wallet.is_displaced(it)
             })

@@ -148,7 +148,9 @@ fn suspension_reason(last: &WalletPayment, payer: Option<Txid>) -> String {
         }
         (None, Some(error), _) => error.clone(),
         (None, None, Some(winner)) => {
-            format!("it was replaced by transaction {winner}, which is not irreversible yet")
+            format!(
+                "it was replaced by transaction {winner}, which is not irreversible yet; if that was abandoned, cancel it again"
+            )
         }
         (None, None, None) => {
             "it was abandoned or has expired, but can still confirm; cancel it before a refund"
