@@ -1290,7 +1290,7 @@ export interface components {
             created_at?: number | null;
             /** @description Who pays whom. */
             direction: components["schemas"]["PaymentDirection"];
-            /** @description Why it failed; null unless it is `failed`. */
+            /** @description Why it failed or is not sent. In the last attempt of a `suspended` withdrawal, why that is suspended. */
             error?: string | null;
             fee_sat?: components["schemas"]["AmountSat"] | null;
             /** @description True when it can never be reverted: members or validators have made its block final. */

@@ -38,7 +38,7 @@ pub struct WalletPayment {
     pub replaces: Option<HashHex>,
     /// The transaction that took its place; null unless it is `replaced`.
     pub replaced_by: Option<HashHex>,
-    /// Why it failed; null unless it is `failed`.
+    /// Why it failed or is not sent. In the last attempt of a `suspended` withdrawal, why that is suspended.
     pub error: Option<String>,
     /// When the wallet created it or first saw it unconfirmed, else its block's time, in Unix seconds.
     pub created_at: Option<u64>,
