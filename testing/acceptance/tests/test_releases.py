@@ -42,10 +42,20 @@ class Stored:
         wait_for("the miner to search", lambda: (get(f"{miner['url']}/v1/status").json["height"] or 0) > height)
         assert post(f"{miner['url']}/v1/stop", headers=bearer(miner["token"])).status == 200
 
+    def mine(self):
+        """At the stored difficulty, the random search for a block can outlast a request."""
+
+        def search():
+            response = post(f"{self.network.node()}/dev/v1/mine", {"blocks": 1, "payout": SOMEBODY})
+            assert response.status == 200 or response.json["code"] == "timeout", response.text
+            return response.status == 200
+
+        wait_for("a block", search)
+
     def confirm(self, *txids):
         """Returns when payments are in blocks."""
         if self.engine == "pow":
-            self.network.mine()
+            self.mine()
         for txid in txids:
             self.network.wait_confirmed(txid)
 
@@ -165,7 +175,7 @@ def test_a_snapshot_is_reverted_to(release, tmp_path):
     network = stored.network
     try:
         kept = json.loads((tmp_path / "data" / "snapshots" / "kept" / "snapshot.json").read_text())
-        network.mine()
+        stored.mine()
         later = get(f"{network.node()}/v1/chain").json["best_block_hash"]
         stored.person.run("synod", "snapshot", "revert", "kept", "--data", "data")
         assert get(f"{network.api}/block-height/{kept['height']}").text == kept["best_block_hash"]
