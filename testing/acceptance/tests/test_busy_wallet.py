@@ -113,6 +113,19 @@ def test_a_watch_only_copy_finds_the_change_after_many_payments_that_never_confi
     assert watch(network, shop).balance()["total_sat"] == shop.balance()["total_sat"]
 
 
+def test_a_watch_only_copy_finds_the_change_that_followed_an_abandoned_chain(network, shop):
+    first, *_ = (pay(network).json["txid"] for _ in range(MAX_CHAIN))
+    network.faucet(shop.new_address(), 1_000_000)
+    [coin] = (it["outpoint"] for it in shop.coins() if it["keychain"] == "external")
+    later = pay(network, **{"from": [coin], "unconfirmed": True}).json
+    last = pay(network, **{"from": [it["outpoint"] for it in shop.coins() if later["txid"] in it["outpoint"]], "unconfirmed": True}).json
+    network.drop(first)
+    shop.call("DELETE", f"/payments/{first}")
+    network.mine()
+    change_sat = 980_000 - later["fee_sat"] - last["fee_sat"]
+    assert sorted(it["amount_sat"] for it in watch(network, shop).coins()) == [change_sat, 100_000_000]
+
+
 def test_refused_payments_add_no_work_to_later_requests(network, shop, work):
     def refuse(key=None):
         assert pay(network, key and {"Idempotency-Key": key}, fee_rate_sat_vb=0.01, **{"from": [coin]}).json["code"] == "tx-rejected"
@@ -180,7 +193,7 @@ def test_a_loop_of_payments_with_curl_succeeds_on_the_default_network(tmp_path):
         assert len({json.loads(subprocess.check_output(command))["txid"] for _ in range(count)}) == count
 
 
-def test_a_rescan_finds_change_behind_the_gap_that_0_6_0_has_left(network, shop, tmp_path):
+def test_a_copy_finds_change_behind_the_gap_that_0_6_0_has_left(network, shop, tmp_path):
     def cli(*arguments):
         options = ["--dir", tmp_path / "cli", "--explorer", network.endpoints["explorer"]["api"], "--json", "--yes"]
         return json.loads(subprocess.check_output([program("synod-wallet"), *options, *arguments]))["data"]
@@ -191,11 +204,12 @@ def test_a_rescan_finds_change_behind_the_gap_that_0_6_0_has_left(network, shop,
     paid = pay(network, recipients=[{"address": change, "amount_sat": 100_000_000}], fee_from_amount=True).json
     network.mine()
     audit, expected_sat = watch(network, shop), 100_000_000 - paid["fee_sat"]
-    assert audit.balance()["total_sat"] == 0
+    assert audit.balance()["total_sat"] == expected_sat
     audit.call("POST", "/rescan", {"gap_limit": 1000})
     assert audit.balance()["total_sat"] == expected_sat
     (tmp_path / "shop.txt").write_text(f"{public['external_descriptor']}\n{public['internal_descriptor']}\n")
     cli("create", "audit", "--watch-only", tmp_path / "shop.txt")
+    assert cli("balance")["total_sat"] == expected_sat
     cli("sync", "--full", "--gap-limit", "1000")
     assert cli("balance")["total_sat"] == expected_sat
 

@@ -332,7 +332,7 @@ impl Wallet {
         let txid = transaction.compute_txid();
         self.mark_sent(txid);
         self.evict_conflicts_of(&transaction, seen_at_unix);
-        self.insert(transaction);
+        self.insert_found(transaction);
         self.mark_seen(txid, seen_at_unix);
     }
 

@@ -1,8 +1,12 @@
-//! Choosing change addresses, so that a scan of the chain finds all change.
+//! Choosing and recognizing change addresses, so that a scan of the chain finds all change.
 
-use bdk_wallet::{KeychainKind::Internal, bitcoin::ScriptBuf};
+use bdk_wallet::{
+    KeychainKind::Internal,
+    bitcoin::{ScriptBuf, Transaction},
+};
 
 use super::{BuildError, Wallet};
+use crate::psbt::RECOVERY_GAP;
 
 /// The gap limit of BIP44. Watch-only copies and other programs scan at least this far.
 const GAP_LIMIT: u32 = 20;
@@ -34,6 +38,26 @@ impl Wallet {
         let script = self.descriptors.script_at(Internal, number);
         let script = script.map_err(|error| BuildError::Other(error.to_string()))?;
         Ok((number, script))
+    }
+
+    /// Inserts a transaction from the network, which another copy of the wallet may have built.
+    pub(super) fn insert_found(&mut self, transaction: Transaction) {
+        // A scan can return a spend before the coins that it spends, and then returns it again.
+        if self.position.height.is_none() || !self.knows(transaction.compute_txid()) {
+            self.seek_change(&transaction);
+        }
+        self.insert(transaction);
+    }
+
+    /// Derives further change addresses if a spend has none of the known ones. That needs no request, because the spend
+    /// contains the script.
+    ///
+    /// Correctness: the other copy may have left a gap. For example, it sends 26 payments and then cancels the first 25.
+    pub(super) fn seek_change(&mut self, transaction: &Transaction) {
+        let mut scripts = transaction.output.iter().map(|it| &it.script_pubkey);
+        if self.spends_own_coins(transaction) && !scripts.any(|it| self.is_change(it)) {
+            self.derive(Internal, self.revealed().internal + RECOVERY_GAP);
+        }
     }
 
     /// Returns whether a change address is unused, or was used only by transactions that never reached the network.

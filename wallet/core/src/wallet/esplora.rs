@@ -61,6 +61,10 @@ impl Wallet {
                 self.mark_confirmed(&transaction, anchor.confirmation_time);
             }
         }
+        for transaction in &changes.tx_graph.txs {
+            self.seek_change(transaction);
+            self.insert(transaction.clone());
+        }
         self.record(changes);
         self.reconcile_mempool(&seen, now_unix);
         self.thin_blocks();

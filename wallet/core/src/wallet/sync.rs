@@ -326,7 +326,7 @@ impl Wallet {
             .insert(news.covered, &mut self.staged.local_chain);
         for (txid, transaction) in news.pending {
             if let Some(transaction) = transaction {
-                self.insert(transaction);
+                self.insert_found(transaction);
             }
             run.pending.insert(txid);
         }
@@ -467,7 +467,7 @@ impl Wallet {
             }
             self.view.mark_changed(txid);
             self.mark_confirmed(&transaction, anchor.confirmation_time);
-            self.insert(transaction);
+            self.insert_found(transaction);
             let changes = self.graph.insert_anchor(txid, anchor);
             self.record(changes);
             self.blocks.insert(block, &mut self.staged.local_chain);
@@ -503,15 +503,19 @@ impl Wallet {
         for keychain in KEYCHAINS {
             let end = self.scripts_end(keychain, gap);
             // Correctness: a scan with a larger gap has marked more scripts as synced. Only derived ones are queried.
-            let last = end.max(self.watched(keychain)) - 1;
-            // Speed: BDK creates a secp256k1 context even if it has nothing to derive.
-            if self.graph.index.spk_at_index(keychain, last).is_none() {
-                let changes = self.graph.index.lookahead_to_target(keychain, last);
-                self.record(changes);
-            }
+            self.derive(keychain, end.max(self.watched(keychain)) - 1);
             ends.insert(keychain, end);
         }
         ends
+    }
+
+    /// Derives the scripts of a keychain up to an index, so that outputs to them are recognized.
+    pub(super) fn derive(&mut self, keychain: KeychainKind, last: u32) {
+        // Speed: BDK creates a secp256k1 context even if it has nothing to derive.
+        if self.graph.index.spk_at_index(keychain, last).is_none() {
+            let changes = self.graph.index.lookahead_to_target(keychain, last);
+            self.record(changes);
+        }
     }
 
     fn scripts_end(&self, keychain: KeychainKind, gap: u32) -> u32 {

@@ -9,12 +9,13 @@ mod revert;
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
+    bdk_wallet::KeychainKind,
     bitcoin::{OutPoint, Txid},
     wallet::SyncRun,
 };
 
 pub use self::{arrivals::SyncStart, feed::FeedStatus};
-use super::{Extent, HotError, HotWallet, LockedWallet, RecentWallet};
+use super::{Extent, HotError, HotWallet, LockedWallet, RecentWallet, STOP_GAP};
 use crate::{
     explorer::Explorer,
     store::{Findings, PaymentState},
@@ -126,7 +127,10 @@ impl<'w> Syncer<'w> {
                     .next_query(&mut run);
                 let Some(query) = query else { break };
                 let Some((news, state)) = explorer.script_update(&query).await? else {
-                    self.sync_by_address(explorer, scope).await?;
+                    let mut scope = scope;
+                    while !self.sync_by_address(explorer, scope).await? {
+                        scope = SyncScope::Everything(STOP_GAP);
+                    }
                     break;
                 };
                 if run.is_at_first_scripts() {
@@ -185,14 +189,16 @@ impl<'w> Syncer<'w> {
         })
     }
 
-    /// Syncs with an explorer that has only the Esplora API, address by address.
-    async fn sync_by_address(self, explorer: &Explorer, scope: SyncScope) -> Result<(), HotError> {
+    /// Syncs with an explorer that has only the Esplora API, address by address. Returns `false` if a scan must follow.
+    async fn sync_by_address(
+        self,
+        explorer: &Explorer,
+        scope: SyncScope,
+    ) -> Result<bool, HotError> {
         let now = self.hot.now();
         let gap = match scope {
             SyncScope::Everything(gap) | SyncScope::NewNetwork(gap) => Some(gap),
-            SyncScope::Incremental if self.hot.store.synced_at().await?.is_none() => {
-                Some(super::STOP_GAP)
-            }
+            SyncScope::Incremental if self.hot.store.synced_at().await?.is_none() => Some(STOP_GAP),
             SyncScope::Incremental => None,
         };
         let update = match gap {
@@ -206,8 +212,14 @@ impl<'w> Syncer<'w> {
             }
         };
         let mut locked = self.hot.lock().await?;
+        let last_active = update.last_active_indices.get(&KeychainKind::Internal);
+        let known_change = last_active
+            .map_or(0, |it| it + 1)
+            .max(locked.wallet().revealed().internal);
         locked.edit().apply(update, now)?;
-        self.save_sync(&mut locked).await
+        self.save_sync(&mut locked).await?;
+        // Change that was found beyond the queried addresses may be spent already.
+        Ok(locked.wallet().revealed().internal <= known_change + STOP_GAP)
     }
 
     async fn save_sync(self, locked: &mut LockedWallet<'_>) -> Result<(), HotError> {

@@ -134,7 +134,7 @@ impl Wallet {
                 && !transaction.is_coinbase()
                 && self.graph.index.is_tx_relevant(transaction)
             {
-                self.insert(transaction.clone());
+                self.insert_found(transaction.clone());
                 self.mark_seen(*txid, now_unix);
                 self.evict(*txid, now_unix);
                 new.push(*txid);
@@ -226,7 +226,7 @@ impl Wallet {
             .then(|| &self.expected_in_mempool() - &gone)
     }
 
-    fn knows(&self, txid: Txid) -> bool {
+    pub(in crate::wallet) fn knows(&self, txid: Txid) -> bool {
         self.graph.graph().get_tx(txid).is_some()
     }
 }
