@@ -144,7 +144,7 @@ pub struct Request {
     pub key: Option<String>,
     /// What is paid to whom.
     pub purpose: Purpose,
-    /// The options that a repetition must have; `None` if an earlier version stored none. A retry may change them.
+    /// The options that a repetition must have; `None` if they are unknown, so that any match. A retry may change them.
     pub fingerprint: Option<String>,
     /// The fee rate that the caller has given. An estimate is not compared, because it changes between repetitions.
     pub fee_rate: Option<FeeRate>,

@@ -136,8 +136,17 @@ impl HotWallet {
         self.deliveries()
             .abandon_all(&mut locked, &attempts)
             .await?;
-        self.store.reopen_request(&stored).await?;
-        self.claim_spend(&mut locked, request, spend, true).await?;
+        let claiming = match named {
+            // The operator's options need not be the application's, and neither need those with which the other copy has paid.
+            Some(_) => &Request {
+                fingerprint: None,
+                is_single: stored.is_single,
+                raises_fee: stored.raises_fee,
+                ..request.clone()
+            },
+            None => request,
+        };
+        self.claim_spend(&mut locked, claiming, spend, true).await?;
         Ok(true)
     }
 
@@ -194,7 +203,7 @@ impl HotWallet {
     }
 
     /// The keys of such a wallet are elsewhere, so spends without a request are normal.
-    fn is_watch_only(&self) -> bool {
+    pub(super) fn is_watch_only(&self) -> bool {
         let file = format!("{}{WATCH_ONLY_ENDING}", self.name);
         self.lock_path.with_file_name(file).exists()
     }

@@ -144,18 +144,6 @@ impl Store {
         Ok(done.rows_affected() > 0)
     }
 
-    /// Lets a request get another attempt: gives up those that were replaced, and takes back its cancellation.
-    pub(crate) async fn reopen_request(&self, request: &Request) -> Result<(), StoreError> {
-        let update = "UPDATE payments SET state = 'released' WHERE request = ? AND state IN ('broadcast', 'replaced'); \
-             UPDATE requests SET instruction = 'pay' WHERE request = ?";
-        sqlx::query(update)
-            .bind(request.number)
-            .bind(request.number)
-            .execute(&mut *self.connection().await?)
-            .await?;
-        Ok(())
-    }
-
     pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
         sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?")
             .bind(payment)

@@ -9,6 +9,7 @@ use super::{
     Batch, PaymentState, PayoutRow, Store, StoreError,
     accounts::close_withdrawal,
     payments::adopt,
+    requests,
     row::{hash, txid_list},
 };
 use crate::request::{BatchRequest, Payee, Purpose, Request, lost_spend::LostSpend};
@@ -209,10 +210,11 @@ impl Store {
         is_retry: bool,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
-            adopt(connection, request, txid, state, self.now()).await?;
             if is_retry {
+                reopen(connection, request).await?;
                 close_withdrawal(connection, txid, self.now()).await?;
             }
+            adopt(connection, request, txid, state, self.now()).await?;
             Ok(())
         })
         .await
@@ -259,6 +261,19 @@ impl Store {
         })
         .await
     }
+}
+
+/// Lets a request get another attempt: gives up those that were replaced, and takes back its cancellation.
+///
+/// Correctness: the same commit must store that attempt. Otherwise a crash would let a cancelled request be paid.
+async fn reopen(connection: &mut SqliteConnection, request: &Request) -> Result<(), StoreError> {
+    let stored = requests::find(connection, request).await?;
+    let number = stored.and_then(|it| it.number);
+    let update = "UPDATE payments SET state = 'released' WHERE request = ? AND state IN ('broadcast', 'replaced'); \
+         UPDATE requests SET instruction = 'pay' WHERE request = ?";
+    let query = sqlx::query(update).bind(number).bind(number);
+    query.execute(connection).await?;
+    Ok(())
 }
 
 /// Adds the statements that record those of a sync's spends that are new, and have no attempt.
