@@ -86,9 +86,9 @@ def restore_backup(shop, backup=None):
 
 
 def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False, key="order"):
-    """Returns the evicted transaction of the host, which runs again, and the confirmed one of its standby."""
+    """Returns the draft or evicted transaction of the host, which runs again, and the confirmed one of its standby."""
 
-    def pay(coin):
+    def pay(route, coin):
         shop.wallet.call("POST", "/coins/freeze", {"coins": [it["outpoint"] for it in coins if it != coin]})
         return shop.post(route, key).get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
 
@@ -98,14 +98,15 @@ def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False, 
     shop.copy(shop.files, shop.folder / "standby")
     if unshared_sat:
         shop.post(route, "unshared", unshared_sat)
-    first = pay(coins[0])
+    first = pay(route, coins[0])
     if is_bumped:
         first = shop.wallet.call("POST", f"/payments/{first}/bump", {})["txid"]
     shop.program.kill()
     shop.files.rename(shop.folder / "host")
-    network.drop(first)
+    if route != "/psbts":
+        network.drop(first)
     shop.copy(shop.folder / "standby", shop.files)
-    second = pay(coins[1])
+    second = pay("/payments" if route == "/psbts" else route, coins[1])
     network.mine()
     shop.copy(shop.folder / "host", shop.files)
     return first, second
@@ -125,6 +126,66 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
         assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
     assert refusal(dismiss, shop, second) == "duplicate-spend"
     assert (shop.wallet.payment(first)["state"], shop.paid()) == ("unsent", [50_000])
+
+
+def test_a_returning_host_neither_signs_nor_sends_a_draft_that_its_standby_has_paid(shop, network):
+    def run(*arguments):
+        command = [program("synod-wallet"), "-w", "shop", "--yes", "--password-file", "password", *arguments]
+        done = subprocess.run(command, cwd=shop.folder, env=os.environ | shop.program.environment, capture_output=True, timeout=PATIENCE_S)
+        return done.returncode, second in done.stderr.decode()
+
+    def assert_held():
+        assert refusal(shop.wallet.call, "POST", "/psbts/sign", {"psbt": draft["psbt"]}) == "payment-restored"
+        assert refusal(shop.service.call, "POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True}) == "payment-restored"
+
+    first, second = pay_on_both_hosts(shop, network, "/psbts")
+    draft = shop.wallet.payment(first)
+    shop.service.call("POST", "/v1/wallets", {"name": "signer", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "type": "wpkh"})
+    signed = shop.service.call("POST", "/v1/wallets/signer/psbts/sign", {"psbt": draft["psbt"]})["psbt"]
+    assert_held()
+    (shop.folder / "draft.psbt").write_text(draft["psbt"])
+    (shop.folder / "signed.psbt").write_text(signed)
+    assert [run("psbt", "sign", "draft.psbt"), run("tx", "broadcast", "signed.psbt")] == [(5, True)] * 2
+    assert refusal(dismiss, shop, second) == "duplicate-spend"
+    shop.wallet.call("DELETE", f"/psbts/{draft['payment']}")
+    assert_held()
+    assert shop.post("/payments?restored=true", "order")["txid"] == second
+    assert_held()
+    assert [(it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("confirmed", second)]
+    assert shop.paid() == [50_000]
+
+
+def test_a_claim_by_the_operator_lets_the_application_repeat_its_request(shop, network):
+    shop.wallet.cancel(shop.post("/payments", "order", label="order 4")["txid"])
+    network.mine(6)
+    with shop.forgotten():
+        paid = shop.post("/payments", None)["txid"]
+    assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
+    assert shop.post("/payments", "order", label="order 4")["txid"] == paid
+    assert shop.paid() == [50_000]
+
+
+def test_a_claim_that_cannot_be_stored_leaves_its_request_cancelled(shop):
+    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["cancelled"]
+    with shop.forgotten():
+        paid = shop.post("/payments", None)["txid"]
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite", PATIENCE_S)) as database:
+        database.execute("CREATE TRIGGER fault BEFORE INSERT ON payments BEGIN SELECT raise(ABORT, 'the disk is full'); END")
+        refusal(shop.post, f"/payments?paid_by={paid}", "order")
+        database.execute("DROP TRIGGER fault")
+    assert refusal(shop.post, "/payments?restored=false", "order") == "payment-failed"
+    assert shop.paid() == [50_000]
+
+
+def test_a_cancelled_payout_that_another_copy_has_paid_raises_an_alert(shop):
+    shop.wallet.cancel_payout(shop.post("/payouts", "order")["id"])
+    with shop.forgotten():
+        paid = shop.post("/payments", None)["txid"]
+    queue = shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert queue["unclaimed_outputs"] == [{"txid": paid, "address": shop.payee, "amount_sat": 50_000}]
+    assert [it["state"] for it in shop.wallet.payouts()] == ["cancelled"]
+    await_gauges(shop, unexplained_spends=1)
 
 
 def test_the_duplicate_of_a_payment_without_a_key_is_dismissed_after_that_is_abandoned(shop, network):

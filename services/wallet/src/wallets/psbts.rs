@@ -61,6 +61,8 @@ impl Wallets {
             Some(shared) => self.find(shared.public.name.as_str()).await?,
             None => wallet,
         };
+        let sync = owner.refresh(&self.explorer);
+        Box::pin(owner.hot.check_psbt(&psbt.unsigned_tx, sync)).await?;
         let chain_state = owner.hot.chain_state(Some(&self.explorer), &psbt).await?;
         blocking(move || sign(&session, &name, &key, psbt, chain_state)).await
     }

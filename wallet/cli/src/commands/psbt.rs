@@ -5,10 +5,10 @@ use std::io::Write as _;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
-    bitcoin::Psbt,
+    bitcoin::{Psbt, Transaction},
     psbt::{ChainState, Review},
 };
-use synod_wallet_hot::{inputs::lacks_proof, store::PaymentRow};
+use synod_wallet_hot::{hot::HotWallet, inputs::lacks_proof, store::PaymentRow};
 use synod_wallet_offline::{
     commands::psbt::{self as offline, OutputArgs, psbt_output, render_prompt},
     exit::Failure,
@@ -51,12 +51,18 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         }
         PsbtCommand::Local(offline::PsbtCommand::Inspect(args)) => {
             let psbts = read_whole(hot, &args.file).await?;
-            let chain_state = chain_state(hot, &psbts[0]).await;
+            let chain_state = chain_state(hot, owner(hot, &psbts[0]).await, &psbts[0]).await;
             return offline::inspect(&hot.session, &args, psbts, chain_state);
         }
         PsbtCommand::Local(offline::PsbtCommand::Sign(args)) => {
             let psbts = read_whole(hot, &args.file).await?;
-            let chain_state = chain_state(hot, &psbts[0]).await;
+            let owner = owner(hot, &psbts[0]).await;
+            if let Some(wallet) = &owner {
+                for psbt in &psbts {
+                    check_unpaid(hot, wallet, &psbt.unsigned_tx).await?;
+                }
+            }
+            let chain_state = chain_state(hot, owner, &psbts[0]).await;
             return offline::run_sign(&hot.session, &args, psbts, chain_state);
         }
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
@@ -87,15 +93,29 @@ async fn read_whole(hot: &HotSession, file: &str) -> Result<Vec<Psbt>, Failure> 
     Ok(psbts)
 }
 
+/// Opens the wallet that a PSBT spends from, if there is one.
+async fn owner(hot: &HotSession, psbt: &Psbt) -> Option<HotWallet> {
+    let public = offline::wallet_for(&hot.session, psbt).ok()??;
+    let mut owner = hot.clone();
+    owner.session.wallet = Some(public.name.as_str().to_owned());
+    owner.wallet().await.ok()
+}
+
+/// Fails if another copy of the wallet may have paid the request of a PSBT.
+pub(super) async fn check_unpaid(
+    hot: &HotSession,
+    wallet: &HotWallet,
+    transaction: &Transaction,
+) -> Result<(), Failure> {
+    let sync = async { wallet.refresh(hot.network()?).await.ok() };
+    Box::pin(wallet.check_psbt(transaction, sync))
+        .await
+        .map_err(failure)
+}
+
 /// Returns what the wallet that a PSBT spends from knows for its review; without such a wallet, what a cold one does.
-async fn chain_state(hot: &HotSession, psbt: &Psbt) -> ChainState {
-    let known = async {
-        let public = offline::wallet_for(&hot.session, psbt).ok()??;
-        let mut owner = hot.clone();
-        owner.session.wallet = Some(public.name.as_str().to_owned());
-        let wallet = owner.wallet().await.ok()?;
-        wallet.chain_state(hot.network(), psbt).await.ok()
-    };
+async fn chain_state(hot: &HotSession, owner: Option<HotWallet>, psbt: &Psbt) -> ChainState {
+    let known = async { owner?.chain_state(hot.network(), psbt).await.ok() };
     known.await.unwrap_or_else(offline::offline_chain_state)
 }
 

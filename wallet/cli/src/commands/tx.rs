@@ -196,8 +196,19 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
         .session
         .public_wallet()
         .is_ok_and(|public| Store::path(home.dir(), public.name.as_str()).exists());
-    let (mut txids, mut failures, mut wallet) = (Vec::new(), Vec::new(), None);
+    let wallet = if has_database {
+        hot.wallet().await.ok()
+    } else {
+        None
+    };
+    let (mut txids, mut failures) = (Vec::new(), Vec::new());
     for transaction in &transactions {
+        if let Some(wallet) = &wallet
+            && let Err(held) = super::psbt::check_unpaid(hot, wallet, transaction).await
+        {
+            failures.push(held);
+            continue;
+        }
         // A batch can be repeated after some of it has confirmed.
         let sent = match transactions.len() {
             1 => hot.explorer.broadcast(transaction).await,
@@ -209,9 +220,6 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
                 continue;
             }
             break;
-        }
-        if has_database && wallet.is_none() {
-            wallet = hot.wallet().await.ok();
         }
         if let Some(wallet) = &wallet {
             wallet.deliveries().record_broadcast(transaction).await;

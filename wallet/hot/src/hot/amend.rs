@@ -74,10 +74,8 @@ impl HotWallet {
         explorer: Option<&Explorer>,
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
-        if request.amendment == Amendment::Bump
-            && let Some(payer) = self.holding_spends(request.txid).await?.pop()
-        {
-            return Err(HotError::MaybePaid(payer));
+        if request.amendment == Amendment::Bump {
+            self.check_not_held(request.txid).await?;
         }
         let (request, basis) = (*request, self.basis(explorer, request).await?);
         let purpose = purpose(&request, basis.fee_from_amount);

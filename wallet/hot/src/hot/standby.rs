@@ -1,6 +1,9 @@
 //! Unexplained spends that repeat a stored transaction: this wallet and its standby have each built one for the same request.
 
-use std::{collections::HashMap, slice::from_ref};
+use std::{
+    collections::{HashMap, HashSet},
+    slice::from_ref,
+};
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
@@ -12,6 +15,7 @@ use synod_wallet_core::{
 use super::{
     HotError, HotWallet, PayoutError, RecentWallet,
     attempts::{Attempt, current},
+    payment_id::unsigned_txid,
     restored::outputs,
 };
 use crate::{
@@ -21,7 +25,7 @@ use crate::{
         restore::find_payer,
         state::State,
     },
-    store::PaymentRow,
+    store::{PaymentRow, PaymentState},
 };
 
 impl HotWallet {
@@ -67,8 +71,11 @@ impl HotWallet {
                     found.insert(spend.txid, row.txid);
                 }
             }
-            for transaction in self.read_recent(RecentWallet::undelivered).await? {
-                let txid = transaction.compute_txid();
+            let undelivered = self.read_recent(RecentWallet::undelivered).await?;
+            let drafts = self.store.payments_in(PaymentState::Draft).await?;
+            let signed = undelivered.iter().map(|it| it.compute_txid());
+            let txids = Vec::from_iter(signed.chain(drafts.iter().map(|it| it.txid)));
+            for txid in txids {
                 for spend in self.holding_spends(txid).await? {
                     found.insert(spend, txid);
                 }
@@ -107,7 +114,54 @@ impl HotWallet {
         self.standby_spends(&attempts, spends).await
     }
 
-    /// Returns the unexplained spends that hold an undelivered transaction, because they may have paid its request.
+    /// Checks that a PSBT may be signed or sent. `sync` runs first if the wallet has created that PSBT. Its result is ignored,
+    /// because signing also works without an explorer.
+    ///
+    /// # Errors
+    /// [`HotError::MaybePaid`] if another copy of the wallet may have paid its request; when the database fails.
+    pub async fn check_psbt(
+        &self,
+        transaction: &Transaction,
+        sync: impl Future,
+    ) -> Result<(), HotError> {
+        let txid = unsigned_txid(transaction.clone());
+        let Some(row) = self.newest_row(txid).await?.filter(|it| {
+            matches!(it.state, PaymentState::Draft | PaymentState::Released)
+                && !self.is_watch_only()
+        }) else {
+            return Ok(());
+        };
+        sync.await;
+        self.check_not_held(txid).await?;
+        // A claim ends the hold, but the PSBT stays valid if the claimed spend has other coins.
+        let attempts = Box::pin(self.attempts_beside(&row)).await?;
+        let coins: HashSet<_> = transaction
+            .input
+            .iter()
+            .map(|it| it.previous_output)
+            .collect();
+        for attempt in attempts {
+            if !attempt
+                .transaction
+                .input
+                .iter()
+                .any(|it| coins.contains(&it.previous_output))
+                && attempt.facts.state() >= State::Unsent
+                && self.store.was_unexplained(attempt.txid).await?
+            {
+                return Err(HotError::MaybePaid(attempt.txid));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if an unexplained spend holds a PSBT or an undelivered transaction.
+    pub(super) async fn check_not_held(&self, txid: Txid) -> Result<(), HotError> {
+        let payer = self.holding_spends(txid).await?.pop();
+        payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)))
+    }
+
+    /// Returns the unexplained spends that hold a transaction which the network lacks, because they may have paid its request.
     pub(super) fn holding_spends(&self, txid: Txid) -> BoxFuture<'_, Result<Vec<Txid>, HotError>> {
         Box::pin(async move {
             let mut spends = Vec::new();
@@ -122,9 +176,11 @@ impl HotWallet {
             }
             let locked = self.lock_about(&[txid]).await?;
             let wallet = locked.wallet();
-            let Some(transaction) = wallet
-                .transaction(txid)
-                .filter(|_| wallet.is_undelivered(txid))
+            let Some(Attempt { transaction, .. }) =
+                self.attempt(wallet, txid).await?.filter(|it| {
+                    wallet.is_undelivered(txid)
+                        || matches!(it.facts.state(), State::Draft | State::Suspended)
+                })
             else {
                 return Ok(Vec::new());
             };

@@ -10,14 +10,14 @@ use synod_wallet_core::{
     bitcoin::{Transaction, consensus::encode::serialize_hex},
     psbt,
 };
-use synod_wallet_hot::{responses::txid_hex, store::Work};
+use synod_wallet_hot::{hot::HotError, responses::txid_hex, store::Work};
 
 use super::{read, refused};
 use crate::{
     AppState,
     bodies::idempotency_key,
     error::of_hot,
-    problems::{PsbtProblem, WalletProblem},
+    problems::{PsbtProblem, RestoredPaymentProblem, WalletProblem},
 };
 
 /// Finalize a fully signed PSBT
@@ -37,6 +37,7 @@ use crate::{
         (status = 200, description = "The transaction; with `broadcast` it has reached the network.", body = FinalizedPsbt),
         WalletProblem,
         PsbtProblem,
+        RestoredPaymentProblem,
     ),
 )]
 pub(crate) async fn finalize(
@@ -74,23 +75,30 @@ pub(crate) async fn finalize(
     Ok((headers, Json(finalized)))
 }
 
-/// Sends a transaction, and hands it to the wallets whose coins it spends.
+/// Sends a transaction unless a wallet holds it, and hands it to the wallets whose coins it spends.
 async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), ApiError> {
     let explorer = state.wallets.explorer();
+    let coin = transaction.input.first().map(|it| it.previous_output);
+    let work = Work::Draft(coin.unwrap_or_default());
+    let mut round = state.wallets.round(work).await;
+    while let Some(wallet) = round.next().await {
+        let checked = wallet
+            .hot()
+            .check_psbt(transaction, wallet.refresh(explorer));
+        // The round includes unrelated wallets, whose failures must not stop the broadcast.
+        if let Err(error @ HotError::MaybePaid(_)) = Box::pin(checked).await {
+            return Err(of_hot(error));
+        }
+    }
     let sent = explorer.deliver(transaction, std::future::pending()).await;
     sent.map_err(|error| of_hot(error.into()))?;
-    if let Some(input) = transaction.input.first() {
-        let mut round = state
-            .wallets
-            .round(Work::Draft(input.previous_output))
+    let mut round = state.wallets.round(work).await;
+    while let Some(wallet) = round.next().await {
+        wallet
+            .hot()
+            .deliveries()
+            .record_broadcast(transaction)
             .await;
-        while let Some(wallet) = round.next().await {
-            wallet
-                .hot()
-                .deliveries()
-                .record_broadcast(transaction)
-                .await;
-        }
     }
     Ok(())
 }

@@ -7,7 +7,10 @@ use synod_wallet_core::psbt::encode_base64;
 use synod_wallet_hot::responses::txid_hex;
 
 use super::read;
-use crate::{AppState, problems::WalletProblem};
+use crate::{
+    AppState,
+    problems::{RestoredPaymentProblem, WalletProblem},
+};
 
 /// Sign a PSBT
 ///
@@ -24,6 +27,7 @@ use crate::{AppState, problems::WalletProblem};
     responses(
         (status = 200, description = "The PSBT with the new signatures.", body = SignedPsbt),
         WalletProblem,
+        RestoredPaymentProblem,
     ),
 )]
 pub(crate) async fn sign(
