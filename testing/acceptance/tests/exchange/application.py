@@ -99,23 +99,36 @@ class Application(Client):
         body = {"recipients": [recipient], "raise_fee": self.random.random() < 0.5, "retry": self.random.random() < 0.5}
         return self.submit("withdrawal", "hot", "payments", body, **marks)
 
+    def extend_chain(self, wait_s):
+        recipient, marks = self.recipient()
+        recipient["amount_sat"] = marks["amount_sat"] = 20_000 + marks["amount_sat"] % 10_000
+        coins = sorted(self.deployment.items("hot", "coins"), key=lambda it: (it["confirmations"] == 0, it["amount_sat"]))
+        body = {"recipients": [recipient], "from": [it["outpoint"] for it in coins[-1:]], "retry": self.random.random() < 0.5}
+        return self.submit("withdrawal", "hot", "payments", body, headers={"Prefer": f"wait={wait_s}"}, **marks)
+
+    def fill_chain(self):
+        """Extends one chain until a payment is refused, and returns whether one was."""
+        return not all(self.extend_chain(0).outcome == ACCEPTED for _ in range(MAX_CHAIN + 1))
+
     def pay_in_loop(self):
-        """Extends one chain until a payment is refused. The next ones wait: one in vain, and one until a block is mined."""
-
-        def pay(wait_s):
-            recipient, marks = self.recipient()
-            recipient["amount_sat"] = marks["amount_sat"] = 20_000 + marks["amount_sat"] % 10_000
-            coins = sorted(self.deployment.items("hot", "coins"), key=lambda it: (it["confirmations"] == 0, it["amount_sat"]))
-            body = {"recipients": [recipient], "from": [it["outpoint"] for it in coins[-1:]], "retry": self.random.random() < 0.5}
-            return self.submit("withdrawal", "hot", "payments", body, headers={"Prefer": f"wait={wait_s}"}, **marks)
-
-        if all(pay(0).outcome == ACCEPTED for _ in range(MAX_CHAIN + 1)):
+        """After a full chain, two payments wait: one in vain, and one until a block is mined."""
+        if not self.fill_chain():
             return False
         with ThreadPoolExecutor() as pool:
-            waiting = pool.submit(pay, 5)
-            pay(1)
+            waiting = pool.submit(self.extend_chain, 5)
+            self.extend_chain(1)
             self.deployment.control("POST", "mine", {})
         return waiting.result()
+
+    def abandon_chain(self):
+        """Gives up a full chain of payments after a later one, which leaves a gap in the change addresses."""
+        count = len(self.journal.spends)
+        self.fill_chain()
+        self.withdraw_rest()
+        if root := self.journal.spends[count].txid:
+            self.deployment.control("DELETE", f"transactions/{root}")
+            self.call(f"payments/{root}", method="DELETE")
+        return root
 
     def pay_now(self, script=None):
         """Pays directly or in a batch."""

@@ -37,6 +37,7 @@ EXTRAS = {
     "vault": {"pay_vault": 2, "set_sweep": 1, "restore_hastily": 0.7},
     "failback": {"fail_back": 0.7},
     "signer": {"replace_draft": 1},
+    "gaps": {"abandon_chain": 0.5},
 }
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}

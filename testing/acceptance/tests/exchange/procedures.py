@@ -235,7 +235,7 @@ class Operator:
         return folder
 
     def restore_old_host(self):
-        """The operator first tries to get rid of the holds by dismissing their spends."""
+        """The operator first tries to get rid of the holds by dismissing their spends, and the application tries to sign a draft."""
         self.crash()
         folder = self.take_old_host()
         self.lose_files()
@@ -247,6 +247,9 @@ class Operator:
                     self.call(f"payments/{payment['txid']}", method="DELETE")
                 self.journal.count("operations", "dismiss_duplicate")
                 self.call(f"payout-queue?dismiss={txid}", method="PUT")
+        self.call("unlock", self.passphrase)
+        with contextlib.suppress(RequestFailed):
+            self.application.sign()
         return self.reconcile()
 
     def held_payments(self):

@@ -41,7 +41,8 @@ class BusyFaults(Faults):
             self.scenario.perform("abandon")
 
     def fail_back(self):
-        """The host fails with an unsent payment. Its standby takes over, and later hands back to it."""
+        """The host fails with a draft and an unsent payment. Its standby takes over, and later hands back to it."""
+        self.scenario.perform("draft")
         with self.stopped(NODES[0]):
             self.scenario.perform("pay_now")
             self.scenario.perform("crash")
