@@ -26,7 +26,7 @@ use crate::problems::{
 /// How a wallet of several signers pays.
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
 
-const RESTORED: &str = "If it has, repeat a payment with `?restored=true`; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
+const RESTORED: &str = "If it has, repeat a payment with `?restored=true`, after DELETE .../psbts/{payment} if it is a draft; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
 
 const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one. The wallets of `synod wallet create` are in another directory, which `synod wallet serve --listen ADDRESS` serves.";
 

@@ -130,13 +130,16 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
 
 def test_a_returning_host_neither_signs_nor_sends_a_draft_that_its_standby_has_paid(shop, network):
     def run(*arguments):
-        command = [program("synod-wallet"), "-w", "shop", "--yes", "--password-file", "password", *arguments]
+        command = [program("synod-wallet"), "--yes", "--password-file", "password", *arguments]
         done = subprocess.run(command, cwd=shop.folder, env=os.environ | shop.program.environment, capture_output=True, timeout=PATIENCE_S)
         return done.returncode, second in done.stderr.decode()
 
+    def send():
+        shop.service.call("POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True})
+
     def assert_held():
         assert refusal(shop.wallet.call, "POST", "/psbts/sign", {"psbt": draft["psbt"]}) == "payment-restored"
-        assert refusal(shop.service.call, "POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True}) == "payment-restored"
+        assert refusal(send) == "payment-restored"
 
     first, second = pay_on_both_hosts(shop, network, "/psbts")
     draft = shop.wallet.payment(first)
@@ -145,12 +148,15 @@ def test_a_returning_host_neither_signs_nor_sends_a_draft_that_its_standby_has_p
     assert_held()
     (shop.folder / "draft.psbt").write_text(draft["psbt"])
     (shop.folder / "signed.psbt").write_text(signed)
-    assert [run("psbt", "sign", "draft.psbt"), run("tx", "broadcast", "signed.psbt")] == [(5, True)] * 2
+    assert [run("psbt", "sign", "draft.psbt", "-w", "shop"), run("tx", "broadcast", "signed.psbt")] == [(5, True)] * 2
     assert refusal(dismiss, shop, second) == "duplicate-spend"
     shop.wallet.call("DELETE", f"/psbts/{draft['payment']}")
     assert_held()
     assert shop.post("/payments?restored=true", "order")["txid"] == second
     assert_held()
+    shop.program.kill()
+    shop.program.start()
+    assert refusal(send) == "payment-restored"
     assert [(it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("confirmed", second)]
     assert shop.paid() == [50_000]
 

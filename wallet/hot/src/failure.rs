@@ -36,7 +36,7 @@ pub fn failure(error: HotError) -> Failure {
             Failure::new(Exit::Refused, code, e)
         }
         e @ HotError::MaybePaid(txid) => Failure::new(Exit::Refused, code, e).hint(format!(
-            "if it has, repeat `send` with --restored, or for payouts follow docs/wallet-restore.md; if not, run `synod-wallet payout queue --dismiss {txid}`"
+            "if it has, repeat `send` with --restored, or for payouts and PSBTs follow docs/wallet-restore.md; if not, run `synod-wallet payout queue --dismiss {txid}`"
         )),
         e @ (HotError::RequestMismatch | HotError::RequestInUse(_) | HotError::RequestFailed(_)) => {
             Failure::new(Exit::Refused, code, e)

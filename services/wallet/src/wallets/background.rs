@@ -50,6 +50,14 @@ impl Wallets {
         }
     }
 
+    /// As [`Self::round`], for a request that must not miss a wallet because the service has only just started.
+    pub(crate) async fn complete_round(&self, work: Work) -> Result<Round<'_>, WalletsError> {
+        if !self.registry.lock().await.is_scanned {
+            Box::pin(self.scan(&mut BTreeSet::new(), &Shutdown::new())).await?;
+        }
+        Ok(self.round(work).await)
+    }
+
     /// Returns a wallet that is open or has this work, without counting that as a use.
     async fn find_for(
         &self,
@@ -148,6 +156,7 @@ impl Wallets {
             names.binary_search(name).is_ok() || self.file_version(name).iter().any(Option::is_some)
         };
         let mut registry = self.registry.lock().await;
+        registry.is_scanned = true;
         registry.closed.retain(|name, _| exists(name));
         registry
             .retained

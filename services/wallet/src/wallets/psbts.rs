@@ -62,7 +62,12 @@ impl Wallets {
             None => wallet,
         };
         let sync = owner.refresh(&self.explorer);
-        Box::pin(owner.hot.check_psbt(&psbt.unsigned_tx, sync)).await?;
+        Box::pin(
+            owner
+                .hot
+                .check_psbt(&psbt.unsigned_tx, Some(&self.explorer), sync),
+        )
+        .await?;
         let chain_state = owner.hot.chain_state(Some(&self.explorer), &psbt).await?;
         blocking(move || sign(&session, &name, &key, psbt, chain_state)).await
     }

@@ -32,6 +32,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 pub(super) struct Registry {
     pub(super) open: BTreeMap<String, Entry>,
     pub(super) closed: BTreeMap<String, ClosedWallet>,
+    /// Whether `closed` has been filled from the directory.
+    pub(super) is_scanned: bool,
     /// Read from their file when they are first needed.
     pub(super) summaries: Option<Summaries>,
     pub(super) retained: BTreeMap<String, RetainedKeys>,

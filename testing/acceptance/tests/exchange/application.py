@@ -217,10 +217,15 @@ class Application(Client):
         recipient, marks = self.recipient()
         return self.submit("psbt", "hot", "psbts", {"recipients": [recipient]}, **marks)
 
+    def signed_psbt(self, txid):
+        return self.call("psbts/sign", {"psbt": self.call(f"payments/{txid}")["psbt"]})["psbt"]
+
+    def send_psbt(self, psbt):
+        return self.deployment.call("psbts/finalize", {"psbt": psbt, "broadcast": True})
+
     def sign(self, draft=None):
         if draft := draft or self.pick(self.listed("payments", "draft")):
-            signed = self.call("psbts/sign", {"psbt": self.call(f"payments/{draft['txid']}")["psbt"]})
-            return self.deployment.call("psbts/finalize", {"psbt": signed["psbt"], "broadcast": True})
+            return self.send_psbt(self.signed_psbt(draft["txid"]))
 
     def abandon_draft(self, draft=None):
         if draft := draft or self.pick(self.listed("payments", "draft")):

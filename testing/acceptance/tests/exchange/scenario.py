@@ -41,8 +41,11 @@ class BusyFaults(Faults):
             self.scenario.perform("abandon")
 
     def fail_back(self):
-        """The host fails with a draft and an unsent payment. Its standby takes over, and later hands back to it."""
-        self.scenario.perform("draft")
+        """The host fails with a signed draft and an unsent payment. Its standby takes over, and later hands back to it."""
+        application, signed = self.scenario.application, None
+        with contextlib.suppress(RequestFailed):
+            if txid := application.draft().txid:
+                signed = application.signed_psbt(txid)
         with self.stopped(NODES[0]):
             self.scenario.perform("pay_now")
             self.scenario.perform("crash")
@@ -50,6 +53,9 @@ class BusyFaults(Faults):
         self.scenario.receive_deposits()
         self.scenario.operator.start_standby()
         self.scenario.operator.restore_old_host()
+        if signed:
+            with contextlib.suppress(RequestFailed):
+                application.send_psbt(signed)
 
 
 class Scenario:

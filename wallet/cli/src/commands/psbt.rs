@@ -8,10 +8,15 @@ use synod_wallet_core::{
     bitcoin::{Psbt, Transaction},
     psbt::{ChainState, Review},
 };
-use synod_wallet_hot::{hot::HotWallet, inputs::lacks_proof, store::PaymentRow};
+use synod_wallet_hot::{
+    hot::{HotWallet, unsigned_txid},
+    inputs::lacks_proof,
+    store::{PaymentRow, Store, Work},
+};
 use synod_wallet_offline::{
     commands::psbt::{self as offline, OutputArgs, psbt_output, render_prompt},
     exit::Failure,
+    home::WalletKind,
     output::Output,
 };
 
@@ -96,19 +101,51 @@ async fn read_whole(hot: &HotSession, file: &str) -> Result<Vec<Psbt>, Failure> 
 /// Opens the wallet that a PSBT spends from, if there is one.
 async fn owner(hot: &HotSession, psbt: &Psbt) -> Option<HotWallet> {
     let public = offline::wallet_for(&hot.session, psbt).ok()??;
-    let mut owner = hot.clone();
-    owner.session.wallet = Some(public.name.as_str().to_owned());
-    owner.wallet().await.ok()
+    open(hot, public.name.as_str()).await
+}
+
+async fn open(hot: &HotSession, name: &str) -> Option<HotWallet> {
+    let mut named = hot.clone();
+    named.session.wallet = Some(name.to_owned());
+    named.wallet().await.ok()
+}
+
+/// As [`check_unpaid`], in the wallets that have created the PSBTs of some transactions. Without `-w`, that can be any wallet.
+pub(super) async fn check_sendable(
+    hot: &HotSession,
+    transactions: &[Transaction],
+) -> Result<(), Failure> {
+    let (home, selected) = (&hot.session.home, hot.session.wallet.as_deref());
+    let work = Vec::from_iter(
+        transactions
+            .iter()
+            .map(|it| Work::Psbt(unsigned_txid(it.clone()))),
+    );
+    for (name, kind) in home.wallets().unwrap_or_default() {
+        if kind == WalletKind::WatchOnly || selected.is_some_and(|it| it != name.as_str()) {
+            continue;
+        }
+        let path = Store::last_path(home.dir(), name.as_str(), &hot.explorer).await;
+        let summary = Store::summary(&path).await.unwrap_or_default();
+        if work.iter().any(|it| summary.work.contains(it))
+            && let Some(wallet) = open(hot, name.as_str()).await
+        {
+            for transaction in transactions {
+                check_unpaid(hot, &wallet, transaction).await?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Fails if another copy of the wallet may have paid the request of a PSBT.
-pub(super) async fn check_unpaid(
+async fn check_unpaid(
     hot: &HotSession,
     wallet: &HotWallet,
     transaction: &Transaction,
 ) -> Result<(), Failure> {
-    let sync = async { wallet.refresh(hot.network()?).await.ok() };
-    Box::pin(wallet.check_psbt(transaction, sync))
+    let sync = wallet.refresh(&hot.explorer);
+    Box::pin(wallet.check_psbt(transaction, hot.network(), sync))
         .await
         .map_err(failure)
 }

@@ -191,24 +191,14 @@ async fn give_up(hot: &HotSession, txid: &TxidPrefix) -> Result<Output, Failure>
 
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {
     let transactions = read_transactions(&args.file)?;
+    super::psbt::check_sendable(hot, &transactions).await?;
     let home = &hot.session.home;
     let has_database = hot
         .session
         .public_wallet()
         .is_ok_and(|public| Store::path(home.dir(), public.name.as_str()).exists());
-    let wallet = if has_database {
-        hot.wallet().await.ok()
-    } else {
-        None
-    };
-    let (mut txids, mut failures) = (Vec::new(), Vec::new());
+    let (mut txids, mut failures, mut wallet) = (Vec::new(), Vec::new(), None);
     for transaction in &transactions {
-        if let Some(wallet) = &wallet
-            && let Err(held) = super::psbt::check_unpaid(hot, wallet, transaction).await
-        {
-            failures.push(held);
-            continue;
-        }
         // A batch can be repeated after some of it has confirmed.
         let sent = match transactions.len() {
             1 => hot.explorer.broadcast(transaction).await,
@@ -220,6 +210,9 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
                 continue;
             }
             break;
+        }
+        if has_database && wallet.is_none() {
+            wallet = hot.wallet().await.ok();
         }
         if let Some(wallet) = &wallet {
             wallet.deliveries().record_broadcast(transaction).await;

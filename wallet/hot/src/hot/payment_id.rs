@@ -134,7 +134,7 @@ impl HotWallet {
 }
 
 /// Returns the txid of a transaction's PSBT. Signing changes it unless all inputs are native SegWit.
-pub(super) fn unsigned_txid(mut transaction: Transaction) -> Txid {
+pub fn unsigned_txid(mut transaction: Transaction) -> Txid {
     for input in &mut transaction.input {
         input.script_sig = ScriptBuf::new();
     }

@@ -3,6 +3,7 @@
 use std::{
     collections::{HashMap, HashSet},
     slice::from_ref,
+    time::Duration,
 };
 
 use futures_util::future::BoxFuture;
@@ -19,6 +20,7 @@ use super::{
     restored::outputs,
 };
 use crate::{
+    explorer::Explorer,
     request::{
         Instruction, Purpose,
         lost_spend::{LostSpend, match_payment, match_payout, wanted},
@@ -27,6 +29,9 @@ use crate::{
     },
     store::{PaymentRow, PaymentState},
 };
+
+/// How long the check of a PSBT waits for the first response of the explorer.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl HotWallet {
     /// Declares that an unexplained spend has paid none of the wallet's requests.
@@ -114,14 +119,15 @@ impl HotWallet {
         self.standby_spends(&attempts, spends).await
     }
 
-    /// Checks that a PSBT may be signed or sent. `sync` runs first if the wallet has created that PSBT. Its result is ignored,
-    /// because signing also works without an explorer.
+    /// Checks that a PSBT may be signed or sent. `sync` runs first if the wallet has created that PSBT and the explorer
+    /// responds. Its result is ignored, because signing also works without an explorer.
     ///
     /// # Errors
     /// [`HotError::MaybePaid`] if another copy of the wallet may have paid its request; when the database fails.
     pub async fn check_psbt(
         &self,
         transaction: &Transaction,
+        explorer: Option<&Explorer>,
         sync: impl Future,
     ) -> Result<(), HotError> {
         let txid = unsigned_txid(transaction.clone());
@@ -131,7 +137,11 @@ impl HotWallet {
         }) else {
             return Ok(());
         };
-        sync.await;
+        if let Some(explorer) = explorer
+            && let Ok(Ok(_)) = tokio::time::timeout(PROBE_TIMEOUT, explorer.height()).await
+        {
+            sync.await;
+        }
         self.check_not_held(txid).await?;
         // A claim ends the hold, but the PSBT stays valid if the claimed spend has other coins.
         let attempts = Box::pin(self.attempts_beside(&row)).await?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use sqlx::{Connection, SqliteConnection, sqlite::SqliteConnectOptions};
-use synod_wallet_core::bitcoin::OutPoint;
+use synod_wallet_core::bitcoin::{OutPoint, Txid};
 
 use super::{Store, StoreError, row};
 
@@ -18,6 +18,8 @@ pub enum Work {
     Payouts,
     /// It has reserved this coin for a PSBT, whose broadcast it must record.
     Draft(OutPoint),
+    /// It has created a PSBT with this unsigned txid, which it must check before a broadcast, even if that was abandoned.
+    Psbt(Txid),
 }
 
 /// A wallet has a kind of work if one of that kind's queries returns a row.
@@ -107,6 +109,12 @@ impl Store {
         for (txid, vout) in reserved {
             let txid = row::hash("reservations", "txid", &txid)?;
             work.push(Work::Draft(OutPoint::new(txid, vout)));
+        }
+        let unsent = "SELECT txid FROM payments WHERE state IN ('draft', 'released') AND txid NOT IN (SELECT txid FROM anchors)";
+        let psbts: Vec<Vec<u8>> =
+            empty_if_missing(sqlx::query_scalar(unsent).fetch_all(&mut connection).await)?;
+        for txid in psbts {
+            work.push(Work::Psbt(row::hash("payments", "txid", &txid)?));
         }
         connection.close().await?;
         Ok(Summary { height, work })

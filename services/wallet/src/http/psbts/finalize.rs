@@ -10,7 +10,11 @@ use synod_wallet_core::{
     bitcoin::{Transaction, consensus::encode::serialize_hex},
     psbt,
 };
-use synod_wallet_hot::{hot::HotError, responses::txid_hex, store::Work};
+use synod_wallet_hot::{
+    hot::{HotError, unsigned_txid},
+    responses::txid_hex,
+    store::Work,
+};
 
 use super::{read, refused};
 use crate::{
@@ -78,13 +82,13 @@ pub(crate) async fn finalize(
 /// Sends a transaction unless a wallet holds it, and hands it to the wallets whose coins it spends.
 async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), ApiError> {
     let explorer = state.wallets.explorer();
-    let coin = transaction.input.first().map(|it| it.previous_output);
-    let work = Work::Draft(coin.unwrap_or_default());
-    let mut round = state.wallets.round(work).await;
+    let work = Work::Psbt(unsigned_txid(transaction.clone()));
+    let mut round = state.wallets.complete_round(work).await?;
     while let Some(wallet) = round.next().await {
-        let checked = wallet
-            .hot()
-            .check_psbt(transaction, wallet.refresh(explorer));
+        let checked =
+            wallet
+                .hot()
+                .check_psbt(transaction, Some(explorer), wallet.refresh(explorer));
         // The round includes unrelated wallets, whose failures must not stop the broadcast.
         if let Err(error @ HotError::MaybePaid(_)) = Box::pin(checked).await {
             return Err(of_hot(error));
@@ -92,13 +96,18 @@ async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), Ap
     }
     let sent = explorer.deliver(transaction, std::future::pending()).await;
     sent.map_err(|error| of_hot(error.into()))?;
-    let mut round = state.wallets.round(work).await;
-    while let Some(wallet) = round.next().await {
-        wallet
-            .hot()
-            .deliveries()
-            .record_broadcast(transaction)
+    if let Some(input) = transaction.input.first() {
+        let mut round = state
+            .wallets
+            .round(Work::Draft(input.previous_output))
             .await;
+        while let Some(wallet) = round.next().await {
+            wallet
+                .hot()
+                .deliveries()
+                .record_broadcast(transaction)
+                .await;
+        }
     }
     Ok(())
 }
