@@ -329,6 +329,32 @@ def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
     assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", large)] * 2
 
 
+@pytest.mark.parametrize("unknown_sat", [[], [70_000]])
+def test_a_standby_that_merges_two_batches_leaves_no_alert(shop, network, unknown_sat):
+    def request(amounts_sat):
+        for amount_sat in amounts_sat:
+            shop.post("/payouts", f"order {amount_sat}", amount_sat)
+
+    shop.copy(shop.files, shop.folder / "standby")
+    for amount_sat in 50_000, 60_000:
+        request([amount_sat])
+        txid = shop.wallet.flush_payouts()["payment"]["txid"]
+        network.drop(txid)
+        shop.wallet.call("DELETE", f"/payments/{txid}")
+    amounts_sat = [50_000, 60_000, *unknown_sat]
+    with shop.forgotten():
+        shop.copy(shop.folder / "standby", shop.files)
+        request(amounts_sat)
+        merged = shop.wallet.flush_payouts()["payment"]["txid"]
+    shop.wallet.balance()
+    queue = shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert [it["amount_sat"] for it in queue.get("unclaimed_outputs", [])] == unknown_sat
+    request(amounts_sat)
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert {(it["state"], it["txid"]) for it in shop.wallet.payouts()} == {("confirmed", merged)}
+    assert shop.paid() == amounts_sat
+
+
 @pytest.mark.parametrize("by", ["service", "command"])
 def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop, network, by):
     first, _ = (shop.post("/payments", key)["txid"] for key in ("parent", "child"))

@@ -1,6 +1,6 @@
 //! Spends whose requests a restore has lost: detecting them, holding what they may have paid, and claiming them for payments.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
@@ -318,6 +318,9 @@ impl HotWallet {
         };
         if spend.is_remainder {
             spend.remove_claimed(wanted(&self.store.claims(row.id, &batch).await?));
+            if !is_stored {
+                Box::pin(self.remove_merged_batches(wallet, spend)).await?;
+            }
         }
         let record = Record::Batch {
             is_built_here: is_stored && !batch.is_recovered,
@@ -325,6 +328,31 @@ impl HotWallet {
         };
         spend.batch = Some((row.id, batch));
         Ok(record)
+    }
+
+    /// Removes from a spend the payouts of the further batches whose fee bump it is. For example, this copy has signed two
+    /// batches, and its standby has paid both in one transaction with the same coins.
+    async fn remove_merged_batches(
+        &self,
+        wallet: &Wallet,
+        spend: &mut LostSpend,
+    ) -> Result<(), HotError> {
+        let conflicts = wallet
+            .transaction(spend.txid)
+            .map(|it| wallet.conflicts(&it));
+        let mut seen = HashSet::from([spend.payment_id]);
+        for conflict in conflicts.unwrap_or_default() {
+            let id = self.payment_id(wallet, conflict).await?;
+            if seen.insert(id)
+                && let Some(row) = self.store.newest_batch(id).await?
+            {
+                let attempts = self.attempts_of(wallet, &row.request).await?;
+                if attempts.iter().any(|it| it.txid == spend.txid) {
+                    spend.remove_claimed(wanted(&self.store.open_payees(&row).await?));
+                }
+            }
+        }
+        Ok(())
     }
 }
 
