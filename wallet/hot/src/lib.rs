@@ -41,7 +41,8 @@
 //! |---|---|
 //! | undelivered | the wallet keeps sending it, and the network lacks it |
 //! | obstructed | a conflict, a stale coinbase or a missing ancestor prevents its submission |
-//! | ended | the wallet no longer sends it; a `Settlement` says how a delivery has ended |
+//! | ended | the wallet no longer sends it; an `Ending` says how a delivery has ended |
+//! | void | it has ended without its owner, and is never sent again. The database calls that `lost` |
 //! | exposed | a node may have it and it can confirm, so a retry must conflict with it |
 //! | displaced | it has a conflict in the mempool or in a block |
 //! | excluded | it has a conflict that is final or deep, so it cannot confirm |
@@ -50,7 +51,7 @@
 //!
 //! | term | meaning |
 //! |---|---|
-//! | lost spend | a spend of the wallet's coins without a stored request; unrelated to an attempt that has ended as `Lost` |
+//! | lost spend | a spend of the wallet's coins without a stored request |
 //! | unexplained spend | a lost spend that a sync has detected, and that blocks the requests that it may have paid |
 //! | duplicate spend | an unexplained spend that pays the same as an earlier attempt, which is undelivered or has ended |
 //! | presumed sweep | an unexplained spend to the sweep's target, which raises no alert |

@@ -72,7 +72,7 @@ pub use self::{
     work::{Summary, Work},
 };
 pub(crate) use self::{
-    delivery::Settlement,
+    delivery::Ending,
     labels::OnExisting,
     payment_list::Listed,
     payouts::{Admission, PayoutRow},
@@ -342,7 +342,7 @@ impl Store {
             self.checked_at.store(now.unsigned_abs(), Ordering::Relaxed);
             return Ok(None);
         }
-        let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Settlement::Accepted)));
+        let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Ending::Accepted)));
         let revision = self.write(async |connection| {
             let mut batch = change_set::statements(changes, order)?;
             delivery::end_deliveries(connection, &mut batch, &accepted).await?;

@@ -106,14 +106,14 @@ fn refusal<'a>(request: &Request, attempts: &'a [Attempt]) -> Option<&'a str> {
         .iter()
         .filter_map(|it| it.row.as_ref())
         .rfind(|row| row.request.number == request.number);
-    let is_lost = |row: &PaymentRow| {
+    let is_past_retry = |row: &PaymentRow| {
         !row.state.is_given_up()
             || matches!(
                 row.end_reason,
-                Some(EndReason::Conflicted | EndReason::Lost)
+                Some(EndReason::Conflicted | EndReason::Void)
             )
     };
-    if own.is_some_and(is_lost) || attempts.iter().any(|it| it.facts.was_accepted) {
+    if own.is_some_and(is_past_retry) || attempts.iter().any(|it| it.facts.was_accepted) {
         let error = own.and_then(|row| row.error.as_deref());
         Some(error.unwrap_or("it was cancelled, or other payments spent its coins"))
     } else if request.is_single {
@@ -249,7 +249,7 @@ impl HotWallet {
         let (batch, rows) = (request.purpose.batch(), self.store.attempts(request).await?);
         let mut stored = batch.map_or_else(Vec::new, |it| it.earlier.clone());
         stored.extend(rows.iter().map(|row| (row.id, row.txid)));
-        let (mut own, mut disowned) = (Vec::new(), Vec::new());
+        let (mut own, mut attempts) = (Vec::new(), Vec::new());
         for (at, &(number, txid)) in stored.iter().enumerate() {
             let is_rebuilt = stored[at + 1..].iter().any(|(_, later)| *later == txid);
             let Some(mut attempt) = self.attempt(wallet, txid).await?.filter(|_| !is_rebuilt)
@@ -272,10 +272,10 @@ impl HotWallet {
                     ..Facts::default()
                 },
             );
-            disowned.push(attempt);
+            attempts.push(attempt);
         }
-        disowned.extend(self.with_bumps(wallet, own).await?);
-        Ok(disowned)
+        attempts.extend(self.with_bumps(wallet, own).await?);
+        Ok(attempts)
     }
 
     /// Appends the fee bumps of some attempts. Those from another copy of the wallet have no request, and are recognized by

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     explorer::{Explorer, ExplorerError},
     request::delivery::{Refusal, Step, Undelivered},
-    store::Settlement,
+    store::Ending,
 };
 
 /// The result of one submission.
@@ -134,7 +134,7 @@ impl Deliveries<'_> {
                 }
                 self.requeue(&mut locked, transaction).await?;
                 return self
-                    .settle(&mut locked, transaction, Settlement::Accepted)
+                    .end_delivery(&mut locked, transaction, Ending::Accepted)
                     .await;
             }
             locked
@@ -219,7 +219,7 @@ impl Deliveries<'_> {
                 Some(delivery) => delivery,
                 None if !is_first && self.is_late_claim(explorer, transaction).await? => {
                     let mut locked = self.hot.lock_undelivered(txid).await?;
-                    self.settle(&mut locked, transaction, Settlement::Late)
+                    self.end_delivery(&mut locked, transaction, Ending::Late)
                         .await?;
                     Delivery::Failed(String::new())
                 }
@@ -292,10 +292,10 @@ impl Deliveries<'_> {
         let reason = match explorer.deliver(transaction, pending()).await {
             Ok(()) => {
                 let stored = async {
-                    self.settle(
+                    self.end_delivery(
                         &mut self.hot.lock_undelivered(txid).await?,
                         transaction,
-                        Settlement::Accepted,
+                        Ending::Accepted,
                     )
                     .await
                 };
@@ -315,10 +315,10 @@ impl Deliveries<'_> {
             is_due: transaction.lock_time.to_consensus_u32() <= self.hot.height().await?,
         };
         if refusal.is_final() {
-            self.settle(
+            self.end_delivery(
                 &mut self.hot.lock_undelivered(txid).await?,
                 transaction,
-                Settlement::Rejected(&reason),
+                Ending::Rejected(&reason),
             )
             .await?;
             return Ok(Delivery::Failed(reason));
@@ -364,39 +364,39 @@ impl Deliveries<'_> {
         let is_attempt = |winner| {
             wallet.conflicts(transaction).contains(&winner) && wallet.pays_same(transaction, winner)
         };
-        let settlement = if winner.is_some_and(is_attempt) {
-            Settlement::Replaced
+        let ending = if winner.is_some_and(is_attempt) {
+            Ending::Replaced
         } else {
             tracing::warn!(wallet = self.hot.name, txid = %transaction.compute_txid(), "payment lost");
-            Settlement::Conflicted
+            Ending::Conflicted
         };
-        self.settle(&mut locked, transaction, settlement).await?;
+        self.end_delivery(&mut locked, transaction, ending).await?;
         Ok(Delivery::Failed(
             "bad-txns-inputs-missingorspent".to_owned(),
         ))
     }
 
     /// Stores the end of a delivery. Unless the transaction was accepted, its descendants are lost.
-    async fn settle(
+    async fn end_delivery(
         self,
         locked: &mut LockedWallet<'_>,
         transaction: &Transaction,
-        settlement: Settlement<'_>,
+        ending: Ending<'_>,
     ) -> Result<(), HotError> {
         let (txid, wallet) = (transaction.compute_txid(), locked.edit());
-        let mut settlements = vec![(txid, settlement)];
-        if settlement != Settlement::Accepted {
+        let mut endings = vec![(txid, ending)];
+        if ending != Ending::Accepted {
             let mut descendants = BTreeSet::from_iter(wallet.undelivered_descendants(txid));
-            if settlement == Settlement::Abandoned {
+            if ending == Ending::Abandoned {
                 // No sync may have found yet that the mempool has lost them too.
                 descendants.extend(wallet.dependent_payments(txid));
             }
-            let inherited = match settlement {
-                Settlement::Conflicted | Settlement::Replaced => Settlement::Conflicted,
-                _ => Settlement::Lost,
+            let inherited = match ending {
+                Ending::Conflicted | Ending::Replaced => Ending::Conflicted,
+                _ => Ending::Void,
             };
-            settlements.extend(descendants.into_iter().map(|child| (child, inherited)));
-            for (txid, _) in &settlements {
+            endings.extend(descendants.into_iter().map(|child| (child, inherited)));
+            for (txid, _) in &endings {
                 wallet.mark_evicted(*txid, self.hot.now());
             }
         } else if matches!(wallet.obstacle(transaction), Some(Obstacle::Conflict(_)))
@@ -411,7 +411,7 @@ impl Deliveries<'_> {
         let revision = self
             .hot
             .store
-            .settle(&settlements, changes.as_ref())
+            .end_delivery(&endings, changes.as_ref())
             .await?;
         locked.committed(Some(revision));
         Ok(())
@@ -425,10 +425,10 @@ impl Deliveries<'_> {
     ) -> Result<(), HotError> {
         for attempt in attempts.iter().rev() {
             if locked.wallet().is_undelivered(attempt.txid) {
-                self.settle(locked, &attempt.transaction, Settlement::Abandoned)
+                self.end_delivery(locked, &attempt.transaction, Ending::Abandoned)
                     .await?;
             }
-            self.hot.store.mark_lost(attempt.txid).await?;
+            self.hot.store.mark_void(attempt.txid).await?;
         }
         Ok(())
     }
@@ -470,7 +470,7 @@ impl Deliveries<'_> {
                 && (wallet.obstacle(&transaction).is_some()
                     || !wallet.spends_own_coins(&transaction))
             {
-                self.settle(&mut locked, &transaction, Settlement::Lost)
+                self.end_delivery(&mut locked, &transaction, Ending::Void)
                     .await?;
             }
         }
@@ -484,7 +484,7 @@ impl Deliveries<'_> {
     /// explorer is unreachable.
     pub async fn give_up(self, txid: Txid, explorer: Option<&Explorer>) -> Result<(), HotError> {
         let _turn = self.hot.turn().await?;
-        if self.hot.store.mark_lost(txid).await? {
+        if self.hot.store.mark_void(txid).await? {
             return Ok(());
         }
         let not_found = || HotError::NotFound(format!("unsent payment {txid}"));
@@ -510,11 +510,11 @@ impl Deliveries<'_> {
             return Err(not_found());
         }
         if was_unsent && (is_known || !wallet.is_unsent(txid)) {
-            self.settle(&mut locked, &transaction, Settlement::Accepted)
+            self.end_delivery(&mut locked, &transaction, Ending::Accepted)
                 .await?;
             return Err(HotError::AlreadySent(txid));
         }
-        self.settle(&mut locked, &transaction, Settlement::Abandoned)
+        self.end_delivery(&mut locked, &transaction, Ending::Abandoned)
             .await
     }
 }

@@ -23,7 +23,7 @@ impl Deliveries<'_> {
         for row in hot.store.conflicted_payments().await? {
             let locked = hot.lock_about(&[row.txid]).await?;
             let Some(attempt) = hot.attempt(locked.wallet(), row.txid).await? else {
-                hot.store.mark_lost(row.txid).await?;
+                hot.store.mark_void(row.txid).await?;
                 continue;
             };
             drop(locked);
@@ -46,7 +46,7 @@ impl Deliveries<'_> {
             match facts.revival() {
                 Revival::Reinstate => hot.store.reinstate(row.id).await?,
                 Revival::End => {
-                    hot.store.mark_lost(row.txid).await?;
+                    hot.store.mark_void(row.txid).await?;
                 }
                 Revival::Wait => {}
                 Revival::Resend => self.requeue(&mut locked, &attempt.transaction).await?,

@@ -17,11 +17,11 @@ use super::{
 use crate::request::Request;
 
 const LATE: &str = "it reveals a secret, and its contract is empty or can be refunded by now; to claim anyway, spend the contract again";
-const LOST: &str = "one of its coins was spent by another transaction or no longer exists";
+const COIN_GONE: &str = "one of its coins was spent by another transaction or no longer exists";
 
 /// How the delivery of a transaction ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Settlement<'a> {
+pub(crate) enum Ending<'a> {
     Accepted,
     /// Its first submission was refused for this reason.
     Rejected(&'a str),
@@ -30,7 +30,7 @@ pub(crate) enum Settlement<'a> {
     /// A conflict or a stale block excludes it or an ancestor.
     Conflicted,
     /// An ancestor will not be sent, or its network no longer exists.
-    Lost,
+    Void,
     /// A snapshot revert has undone it.
     Undone,
     /// Sending it again would reveal a secret too late.
@@ -40,14 +40,14 @@ pub(crate) enum Settlement<'a> {
 
 impl Store {
     /// Ends deliveries, frees their coins and stores the wallet's changes. Returns the new revision.
-    pub(crate) async fn settle(
+    pub(crate) async fn end_delivery(
         &self,
-        settlements: &[(Txid, Settlement<'_>)],
+        endings: &[(Txid, Ending<'_>)],
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
             let mut batch = change_set::statements(changes, &[])?;
-            end_deliveries(connection, &mut batch, settlements).await?;
+            end_deliveries(connection, &mut batch, endings).await?;
             Ok(batch)
         })
         .await
@@ -133,7 +133,7 @@ impl Store {
     }
 
     /// Ends the wait of a conflicted payment; returns whether it was one.
-    pub(crate) async fn mark_lost(&self, txid: Txid) -> Result<bool, StoreError> {
+    pub(crate) async fn mark_void(&self, txid: Txid) -> Result<bool, StoreError> {
         let query = sqlx::query(
             "UPDATE payments SET end_reason = 'lost' WHERE txid = ? AND end_reason = 'conflicted'",
         );
@@ -157,19 +157,19 @@ impl Store {
 pub(super) async fn end_deliveries(
     connection: &mut SqliteConnection,
     batch: &mut Batch,
-    settlements: &[(Txid, Settlement<'_>)],
+    endings: &[(Txid, Ending<'_>)],
 ) -> Result<(), StoreError> {
-    for &(txid, settlement) in settlements {
+    for &(txid, ending) in endings {
         let failed = |reason, error| (PaymentState::Failed, Some(name(reason)), Some(error));
-        let (state, end_reason, error) = match settlement {
-            Settlement::Accepted => (PaymentState::Broadcast, None, None),
-            Settlement::Replaced => (PaymentState::Replaced, None, None),
-            Settlement::Abandoned => (PaymentState::Released, None, None),
-            Settlement::Rejected(reason) => failed(EndReason::Rejected, reason),
-            Settlement::Conflicted => failed(EndReason::Conflicted, LOST),
-            Settlement::Lost => failed(EndReason::Lost, LOST),
-            Settlement::Late => failed(EndReason::Lost, LATE),
-            Settlement::Undone => failed(EndReason::Undone, "undone by a snapshot revert"),
+        let (state, end_reason, error) = match ending {
+            Ending::Accepted => (PaymentState::Broadcast, None, None),
+            Ending::Replaced => (PaymentState::Replaced, None, None),
+            Ending::Abandoned => (PaymentState::Released, None, None),
+            Ending::Rejected(reason) => failed(EndReason::Rejected, reason),
+            Ending::Conflicted => failed(EndReason::Conflicted, COIN_GONE),
+            Ending::Void => failed(EndReason::Void, COIN_GONE),
+            Ending::Late => failed(EndReason::Void, LATE),
+            Ending::Undone => failed(EndReason::Undone, "undone by a snapshot revert"),
         };
         let key = txid.to_byte_array().to_vec();
         batch
@@ -185,9 +185,7 @@ pub(super) async fn end_deliveries(
             .push_bind(error)
             .push(" WHERE state IN ('signed', 'broadcast') AND txid = ")
             .push_bind(key);
-        if let (Settlement::Conflicted | Settlement::Lost | Settlement::Late, Some(error)) =
-            (settlement, error)
-        {
+        if let (Ending::Conflicted | Ending::Void | Ending::Late, Some(error)) = (ending, error) {
             batch.run(connection).await?;
             record_loss(connection, txid, error).await?;
         }

@@ -60,7 +60,8 @@ pub enum EndReason {
     /// It or an ancestor has a conflict. It is sent again if that vanishes.
     Conflicted,
     /// As `Conflicted`, but it is never sent again.
-    Lost,
+    #[serde(rename = "lost")]
+    Void,
 }
 
 /// A payment to be stored with the coins that it holds.

@@ -337,7 +337,7 @@ async fn the_status_reports_reservations_and_open_payments() {
         store.insert_payment(&signed, None).await.expect("stored");
         assert_eq!(flags().await, (true, true));
         store
-            .settle(&[(signed.txid, Settlement::Accepted)], None)
+            .end_delivery(&[(signed.txid, Ending::Accepted)], None)
             .await
             .expect("settled");
         assert_eq!(flags().await, (false, is_tracked));
