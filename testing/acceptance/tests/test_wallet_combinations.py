@@ -355,6 +355,39 @@ def test_a_standby_that_merges_two_batches_leaves_no_alert(shop, network, unknow
     assert shop.paid() == amounts_sat
 
 
+@pytest.mark.parametrize("routes", ["/payouts /payouts", "/payments /payouts", "/payments /payments"])
+def test_one_output_of_a_standby_pays_one_of_two_equal_orders(shop, network, routes):
+    def pay(key, **fields):
+        return shop.post(orders[key], key, **fields).get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
+
+    def states():
+        listed = {it["request_id"]: it["state"] for it in shop.wallet.payouts() + shop.wallet.withdrawals()}
+        return [listed[it] for it in orders]
+
+    orders = dict(zip(("first", "second"), routes.split(), strict=True))
+    shop.copy(shop.files, shop.folder / "standby")
+    for key in orders:
+        txid = pay(key)
+        network.drop(txid)
+        shop.wallet.call("DELETE", f"/payments/{txid}")
+    with shop.forgotten():
+        shop.copy(shop.folder / "standby", shop.files)
+        shop.wallet.call("PUT", "/payout-queue", {"fee_rate_sat_vb": 9})
+        paid = pay("first") if orders["first"] == "/payouts" else pay("first", fee_rate_sat_vb=9)
+    network.mine(6)
+    assert set(states()) <= {"failed", "suspended"}
+    assert refusal(dismiss, shop, paid) == "duplicate-spend"
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert shop.post(orders["first"].replace("/payments", "/payments?restored=true"), "first")["txid"] == paid
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    if orders["second"] == "/payouts":
+        shop.wallet.retry_payout(shop.post("/payouts", "second")["id"])
+        assert (states(), shop.paid()) == (["confirmed", "pending"], [50_000] * 2)
+    else:
+        assert refusal(shop.post, "/payments", "second") == "payment-failed"
+        assert (states(), shop.paid()) == (["confirmed", "cancelled"], [50_000])
+
+
 @pytest.mark.parametrize("by", ["service", "command"])
 def test_a_payment_that_is_abandoned_before_the_next_sync_is_not_sent_again(shop, network, by):
     first, _ = (shop.post("/payments", key)["txid"] for key in ("parent", "child"))

@@ -76,6 +76,12 @@ impl Attempt {
         }
     }
 
+    /// Returns whether it cannot confirm, or its request was cancelled.
+    pub(super) fn is_cancelled(&self) -> bool {
+        let instruction = self.row.as_ref().map(|row| row.request.instruction);
+        self.facts.state() == State::Cancelled || instruction == Some(Instruction::Cancel)
+    }
+
     /// Returns whether a node may have it and the chain admits it, so that a retry must conflict with it.
     pub(super) fn is_exposed(&self, wallet: &Wallet) -> bool {
         self.facts.state() != State::Cancelled
@@ -300,7 +306,7 @@ impl HotWallet {
                     }
                     None => {
                         wallet.pays_same(&attempts[next].transaction, txid)
-                            && self.may_continue(txid, &attempts[next]).await?
+                            && self.may_continue(wallet, txid, &attempts[next]).await?
                     }
                 };
                 if is_bump {
@@ -332,16 +338,16 @@ impl HotWallet {
     }
 
     /// Returns whether a transaction from elsewhere can be the fee bump of an attempt. After one that was rejected or cancelled,
-    /// it may as well be a new request, so it must be claimed.
+    /// it may as well be a new request, so it must be claimed. So must one that has too few outputs for the requests that it replaces.
     pub(super) async fn may_continue(
         &self,
+        wallet: &Wallet,
         txid: Txid,
         attempt: &Attempt,
     ) -> Result<bool, HotError> {
-        let instruction = attempt.row.as_ref().map(|row| row.request.instruction);
-        let has_ended =
-            attempt.facts.state() == State::Cancelled || instruction == Some(Instruction::Cancel);
-        Ok(!has_ended || !self.store.was_unexplained(txid).await?)
+        let needs_claim =
+            attempt.is_cancelled() || Box::pin(self.lacks_outputs(wallet, txid)).await?;
+        Ok(!needs_claim || !self.store.was_unexplained(txid).await?)
     }
 
     /// Returns the payment for which this wallet has built a transaction or its PSBT; `None` if it was built elsewhere.

@@ -121,7 +121,7 @@ impl HotWallet {
         let mut listed = Vec::new();
         for attempt in attempts.into_iter().chain([txid]) {
             if let Some(attempt) = self.attempt(wallet, attempt).await?
-                && self.may_continue(txid, &attempt).await?
+                && self.may_continue(wallet, txid, &attempt).await?
             {
                 listed.extend(self.store.find_listed(attempt.txid).await?);
             }

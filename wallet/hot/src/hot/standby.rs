@@ -231,6 +231,49 @@ impl HotWallet {
         Ok(found)
     }
 
+    /// Returns whether a transaction looks like the fee bump of several batches or keyed payments, but cannot have paid them all.
+    /// For example, two batches each owe an address 50,000 sat, and it has that output once.
+    pub(super) async fn lacks_outputs(
+        &self,
+        wallet: &Wallet,
+        txid: Txid,
+    ) -> Result<bool, HotError> {
+        let Some(spend) = wallet.transaction(txid) else {
+            return Ok(false);
+        };
+        let mut replaced = wallet.conflicts(&spend);
+        replaced.retain(|it| {
+            wallet
+                .transaction(*it)
+                .is_some_and(|it| wallet.pays_same(&it, txid))
+        });
+        if replaced.len() < 2 || !self.store.was_unexplained(txid).await? {
+            return Ok(false);
+        }
+        let (mut owed, mut requests) = (HashMap::<_, usize>::new(), HashSet::new());
+        for txid in replaced {
+            let attempt = self.attempt(wallet, txid).await?;
+            let Some(row) = attempt
+                .filter(|it| !it.is_cancelled())
+                .and_then(|it| it.row)
+            else {
+                continue;
+            };
+            let mut payees = self.store.open_payees(&row).await?;
+            if row.request.key.is_some() && requests.insert(row.request.number) {
+                payees.extend_from_slice(row.request.purpose.payees());
+            }
+            for output in wanted(&payees) {
+                *owed.entry(output).or_default() += 1;
+            }
+        }
+        let paid = outputs(wallet, &spend);
+        // A fee bump can reduce the amount of a single recipient.
+        Ok(owed.into_iter().any(|(output, count)| {
+            count > 1 && count > paid.iter().filter(|it| **it == output).count()
+        }))
+    }
+
     /// Returns whether each attempt of a payment was rejected, or excluded by a transaction of this wallet before a spend.
     ///
     /// Correctness: the application may then have paid with a new key. That request would be paid twice if the old one took its
