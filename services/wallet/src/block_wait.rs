@@ -52,7 +52,7 @@ impl<'a> BlockWait<'a> {
             tokio::select! {
                 biased;
                 () = wallet.closed().stopping() => return Err(WalletsError::NotFound(wallet.hot().name().to_owned())),
-                result = next_block(wallet, explorer, height) => result?,
+                result = next_block(wallet, explorer, height) => wallet.unless_closed(result)?,
                 () = sleep_until(self.until) => {}
                 () = self.state.shutdown.stopping() => return Err(error),
             }

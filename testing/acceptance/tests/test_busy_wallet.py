@@ -4,6 +4,8 @@ import json
 import os
 import re
 import subprocess
+import threading
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -12,7 +14,7 @@ from embit.networks import NETWORKS
 from synod_client import Network
 from synod_client.service import Service
 
-from network import SOMEBODY, bearer, post, program
+from network import PATIENCE_S, SOMEBODY, bearer, get, post, program
 
 MAX_CHAIN = 25
 BODY = {"recipients": [{"address": SOMEBODY, "amount_sat": 10_000}]}
@@ -253,3 +255,40 @@ def test_neither_a_payment_nor_an_address_lookup_reads_coins_or_history(network,
         assert "INTO checkpoint_coins" in log.read()
         assert shop.call("GET", f"/addresses/{address}")["used"]
         assert "FROM transactions" not in log.read()
+
+
+def test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_refusal(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1") as network, ThreadPoolExecutor(12) as pool:
+        shop = network.create_wallet("shop-0", 10_000_000)
+        fund(network, shop.new_address(), 100)
+        network.mine()
+        service, token = network.endpoints["wallet"]["url"], bearer(network.endpoints["wallet"]["token"])
+        routes = [("payments", BODY), ("addresses", {}), ("labels", None), ("payments", None), ("account-events", None), ("balance", None)] * 2
+        responses = []
+
+        def call_until_renamed(url, route, body, running):
+            for count in range(1000):
+                key = str(uuid.uuid4())
+                headers = token | {"Idempotency-Key": key}
+                response = get(f"{url}/{route}", headers=token) if body is None else post(f"{url}/{route}", body, headers=headers)
+                responses.append((key, body, response))
+                if count == 0:
+                    running.wait(PATIENCE_S)
+                if response.status >= 400:
+                    return
+
+        for number in range(8):
+            url, running = f"{service}/v1/wallets/shop-{number}", threading.Barrier(len(routes) + 1)
+            callers = [pool.submit(call_until_renamed, url, *it, running) for it in routes]
+            running.wait(PATIENCE_S)
+            assert get(f"{url}/balance", headers=token).status == 200
+            assert post(f"{url}/rename", {"name": f"shop-{number + 1}"}, headers=token).status == 200
+            for it in callers:
+                it.result()
+            network.mine()
+
+        assert {it.json["code"] for _, _, it in responses if it.status >= 400} <= {"wallet-not-found", "unavailable"}
+        shop = network.wallet("shop-8")
+        for key, body, response in responses:
+            if body is BODY and response.status != 503:
+                assert len(shop.payments(request_id=key)) == (response.status < 400), response.text

@@ -146,6 +146,7 @@ impl StoreError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
+            Self::Sql(sqlx::Error::PoolClosed) => "wallet-closed",
             Self::Sql(_) => "wallet-database",
             Self::Schema(_) => "wallet-database-schema",
             Self::Broken { .. } => "wallet-database-broken",

@@ -42,15 +42,22 @@ impl OpenWallet {
         &'a self,
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<(), WalletsError>> {
-        Box::pin(async move {
-            match self.catch_up(explorer).await {
-                // It was unloaded, renamed or deleted meanwhile, which closed its database.
-                Err(_) if self.closed.is_stopping() => {
-                    Err(WalletsError::NotFound(self.hot.name().to_owned()))
-                }
-                result => result,
+        Box::pin(async move { self.unless_closed(self.catch_up(explorer).await) })
+    }
+
+    /// Turns an error into "not found" if the wallet was unloaded, renamed or deleted meanwhile.
+    ///
+    /// Correctness: a 404 tells the client that nothing was paid, so this must not follow a step that stores a payment.
+    pub(crate) fn unless_closed<T>(
+        &self,
+        result: Result<T, WalletsError>,
+    ) -> Result<T, WalletsError> {
+        match result {
+            Err(_) if self.closed.is_stopping() => {
+                Err(WalletsError::NotFound(self.hot.name().to_owned()))
             }
-        })
+            result => result,
+        }
     }
 
     async fn catch_up(&self, explorer: &Explorer) -> Result<(), WalletsError> {

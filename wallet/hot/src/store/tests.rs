@@ -387,7 +387,7 @@ async fn closing_a_store_closes_its_clones() {
     store.clone().close().await;
     assert_eq!(
         store.revision().await.map_err(|e| e.code()),
-        Err("wallet-database")
+        Err("wallet-closed")
     );
 }
 
