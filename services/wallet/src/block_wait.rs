@@ -40,7 +40,7 @@ impl<'a> BlockWait<'a> {
         deadline: Instant,
     ) -> Result<Paid, WalletsError> {
         loop {
-            let height = wallet.hot().height().await?;
+            let height = wallet.unless_closed(wallet.hot().height().await.map_err(Into::into))?;
             order.can_wait = Instant::now() < self.until;
             let error = match wallet.pay(explorer, &order, sleep_until(deadline)).await {
                 Err(error @ WalletsError::Hot(HotError::ChainFull)) => error,

@@ -1,6 +1,6 @@
 //! Wallet errors as problem documents: one exhaustive match.
 
-use std::{io, time::Duration};
+use std::time::Duration;
 
 use axum::http::StatusCode;
 use synod_service::ApiError;
@@ -27,9 +27,6 @@ use crate::problems::{
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
 
 const RESTORED: &str = "If it has, repeat a payment with `?restored=true`, after DELETE .../psbts/{payment} if it is a draft; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
-
-const CLOSED: &str =
-    "The wallet was renamed, deleted or closed during the request, which may have taken effect.";
 
 const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one. The wallets of `synod wallet create` are in another directory, which `synod wallet serve --listen ADDRESS` serves.";
 
@@ -107,9 +104,6 @@ pub(crate) fn of_hot(error: HotError) -> ApiError {
             return crate::idempotency::key_taken();
         }
         _ if conflict => return ApiError::conflict(code, text),
-        HotError::Lock(error) if error.kind() == io::ErrorKind::NotFound => {
-            return ApiError::unavailable(CLOSED);
-        }
         HotError::MaybeStored(txid, _) => {
             return ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, code, text)
                 .with("txid", txid.to_string())
@@ -159,7 +153,9 @@ pub(crate) fn of_failure(failure: &Failure) -> ApiError {
     let error = match failure.exit() {
         // These say nothing about the payment's outcome, so the client must retry.
         _ if failure.code() == "wallet-busy" => ApiError::unavailable(detail),
-        _ if failure.code() == "wallet-closed" => ApiError::unavailable(CLOSED),
+        _ if failure.code() == "wallet-closed" => ApiError::unavailable(
+            "The wallet was renamed, deleted or closed during the request, which may have taken effect.",
+        ),
         _ if failure.code() == "payment-undecided" => {
             ApiError::new(StatusCode::SERVICE_UNAVAILABLE, failure.code(), detail)
                 .with_retry_after(Duration::from_secs(1))

@@ -46,7 +46,7 @@ use synod_wallet_offline::{
     exit::{Exit, Failure},
     home::{Home, WalletKind, WalletName},
 };
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::{Mutex, RwLock, Semaphore};
 use zeroize::Zeroizing;
 
 use self::{
@@ -80,6 +80,8 @@ pub struct Wallets {
     pub(crate) clock: Clock,
     /// See [`crate::Config::follows_network`].
     pub(crate) follows_network: bool,
+    /// Written during a rename or a deletion, which takes the wallet out of the registry. Locked before `name_locks`.
+    moves: RwLock<()>,
     /// Held while a wallet is opened, inspected, renamed or deleted. Locked before `loading` and `registry`.
     name_locks: NameLocks,
     loading: Semaphore,
@@ -105,6 +107,7 @@ impl Wallets {
             keep_open,
             clock,
             follows_network: false,
+            moves: RwLock::default(),
             name_locks: NameLocks::default(),
             loading: Semaphore::new(MAX_LOADING.into()),
             registry: Mutex::default(),

@@ -275,6 +275,7 @@ def test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_ref
                 if count == 0:
                     running.wait(PATIENCE_S)
                 if response.status >= 400:
+                    assert response.json["code"] in ("wallet-not-found", "unavailable"), route
                     return
 
         for number in range(8):
@@ -287,7 +288,6 @@ def test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_ref
                 it.result()
             network.mine()
 
-        assert {it.json["code"] for _, _, it in responses if it.status >= 400} <= {"wallet-not-found", "unavailable"}
         shop = network.wallet("shop-8")
         for key, body, response in responses:
             if body is BODY and response.status != 503:

@@ -7,6 +7,7 @@ import signal
 import sqlite3
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
@@ -386,6 +387,58 @@ def test_one_output_of_a_standby_pays_one_of_two_equal_orders(shop, network, rou
     else:
         assert refusal(shop.post, "/payments", "second") == "payment-failed"
         assert (states(), shop.paid()) == (["confirmed", "cancelled"], [50_000])
+
+
+@pytest.mark.parametrize(
+    ("routes", "other_key", "fields"),
+    [
+        ("/psbts /payments", "other", {}),
+        ("/payments /psbts", "other", {}),
+        ("/psbts /payouts", "other", {}),
+        ("/payments /payments", None, {}),
+        ("/payments /payments", "other", {"fee_from_amount": True, "amount_sat": 5_000_000}),
+    ],
+)
+def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(shop, network, routes, other_key, fields):
+    def confirmed():
+        orders = shop.wallet.payouts(state="confirmed") + shop.wallet.withdrawals(state="confirmed")
+        # An unclaimed spend is listed too, without a key.
+        return [it["request_id"] for it in orders if it["request_id"]]
+
+    shop.copy(shop.files, shop.folder / "standby")
+    for route, key, changes in zip(routes.split(), (other_key, "paid"), ({"amount_sat": 50_000}, {}), strict=True):
+        txid = shop.post(route, key, **fields | changes).get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
+        if route == "/psbts":
+            shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(txid)['payment']}")
+        else:
+            network.drop(txid)
+            shop.wallet.call("DELETE", f"/payments/{txid}")
+    with shop.forgotten():
+        shop.copy(shop.folder / "standby", shop.files)
+        paid = shop.post("/payments", "paid", fee_rate_sat_vb=9, **fields)["txid"]
+    network.mine(6)
+    assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
+    assert confirmed() == []
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert shop.post(route if route == "/payouts" else "/payments?restored=true", "paid", **fields)["txid"] == paid
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert confirmed() == ["paid"]
+
+
+def test_a_psbt_stays_held_while_its_wallet_is_renamed(shop, network):
+    def rename():
+        for old, new in [("shop", "till"), ("till", "shop")] * 5:
+            call("POST", f"/v1/wallets/{old}/rename", {"name": new})
+
+    call, (draft, _) = shop.service.call, pay_on_both_hosts(shop, network, "/psbts")
+    call("POST", "/v1/wallets", {"name": "signer", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "type": "wpkh"})
+    signed = call("POST", "/v1/wallets/signer/psbts/sign", {"psbt": shop.wallet.payment(draft)["psbt"]})["psbt"]
+    with ThreadPoolExecutor() as pool:
+        renames = pool.submit(rename)
+        while not renames.done():
+            assert refusal(call, "POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True}) == "payment-restored"
+    renames.result()
+    assert shop.paid() == [50_000]
 
 
 @pytest.mark.parametrize("by", ["service", "command"])

@@ -186,6 +186,7 @@ impl HotError {
             Self::Wallet(e) => e.code(),
             Self::Keystore(e) => e.code(),
             Self::Payout(e) => e.codes().1,
+            Self::Lock(e) if e.kind() == std::io::ErrorKind::NotFound => "wallet-closed",
             Self::Lock(_) => "wallet-lock",
             Self::RequestMismatch | Self::RequestInUse(_) => "request-id-taken",
             Self::MaybePaid(_) => "payment-restored",

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use synod_service::Shutdown;
 use synod_wallet_hot::store::Work;
+use tokio::sync::RwLockReadGuard;
 
 use super::{OpenWallet, Wallets, WalletsError, closed::Inspected, unlocked::current_keys};
 
@@ -15,6 +16,7 @@ pub(crate) struct Round<'a> {
     wallets: &'a Wallets,
     work: Work,
     names: std::vec::IntoIter<String>,
+    _moves: Option<RwLockReadGuard<'a, ()>>,
 }
 
 impl Round<'_> {
@@ -47,15 +49,21 @@ impl Wallets {
             wallets: self,
             work,
             names: names.into_iter(),
+            _moves: None,
         }
     }
 
-    /// As [`Self::round`], for a request that must not miss a wallet because the service has only just started.
+    /// As [`Self::round`], for a request that must not miss a wallet, even just after the start. Renames and deletions wait
+    /// until the round is dropped.
     pub(crate) async fn complete_round(&self, work: Work) -> Result<Round<'_>, WalletsError> {
+        let moves = self.moves.read().await;
         if !self.registry.lock().await.is_scanned {
             Box::pin(self.scan(&mut BTreeSet::new(), &Shutdown::new())).await?;
         }
-        Ok(self.round(work).await)
+        Ok(Round {
+            _moves: Some(moves),
+            ..self.round(work).await
+        })
     }
 
     /// Returns a wallet that is open or has this work, without counting that as a use.

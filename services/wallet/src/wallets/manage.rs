@@ -213,6 +213,7 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        let _moving = self.moves.write().await;
         let names = self.name_locks.lock_both(name, new).await;
         let (old, _) = self.require_files(name).await?;
         let mut registry = self.registry.lock().await;
@@ -244,6 +245,7 @@ impl Wallets {
                 return Err(WalletsError::Unconfirmed(lost));
             }
         }
+        let _moving = self.moves.write().await;
         let _name = self.name_locks.lock(name).await;
         let mut registry = self.registry.lock().await;
         let closed = self.take(&mut registry, name).await;

@@ -23,7 +23,7 @@ use crate::{
     explorer::Explorer,
     request::{
         Instruction, Purpose,
-        lost_spend::{LostSpend, match_payment, match_payout, wanted},
+        lost_spend::{LostSpend, is_contested, match_payment, match_payout, wanted},
         restore::find_payer,
         state::State,
     },
@@ -231,7 +231,7 @@ impl HotWallet {
         Ok(found)
     }
 
-    /// Returns whether a transaction looks like the fee bump of several batches or keyed payments, but cannot have paid them all.
+    /// Returns whether a transaction looks like the fee bump of several batches, payments or PSBTs, but cannot have paid them all.
     /// For example, two batches each owe an address 50,000 sat, and it has that output once.
     pub(super) async fn lacks_outputs(
         &self,
@@ -241,37 +241,45 @@ impl HotWallet {
         let Some(spend) = wallet.transaction(txid) else {
             return Ok(false);
         };
-        let mut replaced = wallet.conflicts(&spend);
-        replaced.retain(|it| {
-            wallet
-                .transaction(*it)
-                .is_some_and(|it| wallet.pays_same(&it, txid))
-        });
-        if replaced.len() < 2 || !self.store.was_unexplained(txid).await? {
+        if !self.store.is_unassigned(txid).await? {
             return Ok(false);
         }
-        let (mut owed, mut requests) = (HashMap::<_, usize>::new(), HashSet::new());
-        for txid in replaced {
-            let attempt = self.attempt(wallet, txid).await?;
+        let (mut claimable, mut others, mut requests) = (Vec::new(), Vec::new(), HashSet::new());
+        for replaced in self.replaced_by(wallet, &spend).await? {
+            let attempt = self.attempt(wallet, replaced).await?;
             let Some(row) = attempt
                 .filter(|it| !it.is_cancelled())
                 .and_then(|it| it.row)
             else {
                 continue;
             };
-            let mut payees = self.store.open_payees(&row).await?;
-            if row.request.key.is_some() && requests.insert(row.request.number) {
-                payees.extend_from_slice(row.request.purpose.payees());
-            }
-            for output in wanted(&payees) {
-                *owed.entry(output).or_default() += 1;
+            claimable.extend(wanted(&self.store.open_payees(&row).await?));
+            if requests.insert(row.request.number) {
+                let payees = wanted(row.request.purpose.payees());
+                match row.request.key {
+                    Some(_) => claimable.extend(payees),
+                    None => others.extend(payees),
+                }
             }
         }
-        let paid = outputs(wallet, &spend);
-        // A fee bump can reduce the amount of a single recipient.
-        Ok(owed.into_iter().any(|(output, count)| {
-            count > 1 && count > paid.iter().filter(|it| **it == output).count()
-        }))
+        Ok(requests.len() > 1 && is_contested(&outputs(wallet, &spend), &claimable, &others))
+    }
+
+    /// Returns the transactions and open PSBTs that share a coin with a spend, and whose recipients it pays.
+    async fn replaced_by(
+        &self,
+        wallet: &Wallet,
+        spend: &Transaction,
+    ) -> Result<HashSet<Txid>, HotError> {
+        let (txid, psbts) = (spend.compute_txid(), self.store.open_psbts().await?);
+        let drafts = psbts.into_iter().filter_map(|it| it.draft);
+        let conflicts = wallet.conflicts(spend).into_iter();
+        Ok(drafts
+            .filter(|it| wallet.conflicts(it).contains(&txid))
+            .chain(conflicts.filter_map(|it| wallet.transaction(it)))
+            .filter(|it| wallet.pays_same(it, txid))
+            .map(|it| it.compute_txid())
+            .collect())
     }
 
     /// Returns whether each attempt of a payment was rejected, or excluded by a transaction of this wallet before a spend.

@@ -142,6 +142,30 @@ pub(crate) fn match_payout<'s>(spends: &'s [LostSpend], wanted: &Wanted) -> Opti
     spends.iter().find(|it| it.count(wanted).is_some())
 }
 
+/// Returns whether a spend has too few outputs for a claimable request and the others that want the same.
+///
+/// A fee can reduce the amount, so outputs are also counted by address alone. For example, one output of 49,000 sat cannot
+/// have paid both 50,000 and 40,000 sat to its address.
+pub(crate) fn is_contested(paid: &[Wanted], claimable: &[Wanted], others: &[Wanted]) -> bool {
+    let (paid, others) = (count_outputs(paid), count_outputs(others));
+    count_outputs(claimable).iter().any(|(output, count)| {
+        let owed = count + others.get(output).unwrap_or(&0);
+        owed > 1 && Some(&owed) > paid.get(output)
+    })
+}
+
+/// Counts each output under its script and amount, and under its script alone.
+fn count_outputs(outputs: &[Wanted]) -> HashMap<(&ScriptBuf, Option<Amount>), usize> {
+    let mut counts = HashMap::new();
+    for (script, amount) in outputs {
+        *counts.entry((script, None)).or_default() += 1;
+        if amount.is_some() {
+            *counts.entry((script, *amount)).or_default() += 1;
+        }
+    }
+    counts
+}
+
 /// Returns the outputs that some payees want.
 pub(crate) fn wanted(payees: &[Payee]) -> Vec<Wanted> {
     Vec::from_iter(payees.iter().filter_map(|(address, sat)| {

@@ -84,7 +84,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::request::{BatchRequest, Payee, tests::txid};
+    use crate::request::{BatchRequest, Payee, lost_spend::is_contested, tests::txid};
 
     /// Reads recipients with their amounts, such as "a50 b60".
     fn payees(text: &str) -> Vec<Payee> {
@@ -157,6 +157,28 @@ mod tests {
             let outputs = wanted(&payees(recipients));
             let found = find_payer(&spends(lost), &purpose, &outputs, kind.ends_with("fee"));
             assert_eq!(found, expected.map(txid), "{case:?}");
+        }
+    }
+
+    #[test]
+    fn an_output_is_contested_if_two_requests_need_it() {
+        for case @ (paid, claimable, others, expected) in [
+            ("a50", "a50 a50", "", true),
+            ("a50 a60", "a50 a50", "", true),
+            ("a49", "a50 a40", "", true),
+            ("a49", "a50 a", "", true),
+            ("a50", "a50", "a50", true),
+            ("a50 b60", "b60", "a50 a50", false),
+            ("a50 a50", "a50 a50", "", false),
+            ("a50 a40", "a50", "a40", false),
+            ("a49", "a50", "", false),
+        ] {
+            let [paid, claimable, others] = [paid, claimable, others].map(|it| wanted(&payees(it)));
+            assert_eq!(
+                is_contested(&paid, &claimable, &others),
+                expected,
+                "{case:?}"
+            );
         }
     }
 

@@ -66,6 +66,16 @@ impl Store {
         rows.iter().map(read).collect()
     }
 
+    /// Returns the entries of the PSBTs whose requests can still be paid.
+    pub(crate) async fn open_psbts(&self) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list WHERE draft IS NOT NULL AND txid IN \
+             (SELECT txid FROM payments WHERE state = 'draft' UNION ALL SELECT txid FROM payments WHERE id IN ended_attempts)";
+        let rows = sqlx::query(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
+        rows.iter().map(read).collect()
+    }
+
     pub(crate) async fn find_listed(&self, txid: Txid) -> Result<Option<Listed>, StoreError> {
         let query = "SELECT position, txid, draft FROM payment_list WHERE txid = ?";
         let row = sqlx::query(query).bind(txid.to_byte_array().to_vec());

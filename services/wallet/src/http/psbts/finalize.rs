@@ -94,6 +94,7 @@ async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), Ap
             return Err(of_hot(error));
         }
     }
+    drop(round);
     let sent = explorer.deliver(transaction, std::future::pending()).await;
     sent.map_err(|error| of_hot(error.into()))?;
     if let Some(input) = transaction.input.first() {
