@@ -1,6 +1,7 @@
 //! The explorer service: an index that follows a node, the Esplora API and pages.
 //!
-//! [`run`] follows one node over REST alone, keeps an index of its chain in `explorer.sqlite` in
+//! [`run`] follows one of its nodes over REST, and changes to another if that one fails. It
+//! keeps an index of its chain in `explorer.sqlite` in
 //! the data directory and its mempool in memory, and serves both on two listeners: everything on
 //! the first, the Esplora API at the bare root on the second. An optional third one serves the
 //! Electrum protocol. Every response comes from one snapshot of index and mempool. At shutdown it

@@ -42,7 +42,7 @@
 //! | undelivered | the wallet keeps sending it, and the network lacks it |
 //! | obstructed | a conflict, a stale coinbase or a missing ancestor prevents its submission |
 //! | ended | the wallet no longer sends it; an `Ending` says how a delivery has ended |
-//! | void | it has ended without its owner, and is never sent again. The database calls that `lost` |
+//! | void | it is never sent again although nobody abandoned it, for example because its parent was replaced. The database and released messages call that `lost` |
 //! | exposed | a node may have it and it can confirm, so a retry must conflict with it |
 //! | displaced | it has a conflict in the mempool or in a block |
 //! | excluded | it has a conflict that is final or deep, so it cannot confirm |

@@ -23,7 +23,7 @@ pub struct JailRule {
 /// The settings of one chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Settings {
-    /// The chain that seals are of.
+    /// Seals sign this id, which makes them invalid on other networks.
     pub chain_id: [u8; 32],
     /// The block at height 0.
     pub genesis: BlockHash,

@@ -40,8 +40,8 @@ pub struct NewKeys {
 }
 
 impl NewKeys {
-    /// Settles what is open: the account that was found, else the usual one; new words where none are known.
-    fn settle(self, found: Option<&FoundAccount>) -> Result<NewKeystore, WalletsError> {
+    /// Fills in what the request left out: the account that was found or else the default one, and new seed words.
+    fn with_defaults(self, found: Option<&FoundAccount>) -> Result<NewKeystore, WalletsError> {
         let usual = (self.kind.unwrap_or_default(), self.account.unwrap_or(0));
         let (kind, account) = found.map_or(usual, |found| (found.kind, found.account));
         Ok(NewKeystore {
@@ -89,7 +89,7 @@ impl Wallets {
         };
         let first = found.as_ref().and_then(|search| search.found.first());
         let is_new = new.words.is_none();
-        let new = new.settle(first)?;
+        let new = new.with_defaults(first)?;
         let new_words = is_new.then(|| Zeroizing::new(new.words.as_str().to_owned()));
         let path = self.home.keystore(&name);
         let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;

@@ -376,7 +376,7 @@ impl Deliveries<'_> {
         ))
     }
 
-    /// Stores the end of a delivery. Unless the transaction was accepted, its descendants are lost.
+    /// Stores the end of a delivery. Unless the transaction was accepted, its descendants are void.
     async fn end_delivery(
         self,
         locked: &mut LockedWallet<'_>,
@@ -460,7 +460,7 @@ impl Deliveries<'_> {
     }
 
     /// Fails the payments whose coins a recreated network does not have.
-    pub(super) async fn fail_stranded(self) -> Result<(), HotError> {
+    pub(super) async fn fail_without_coins(self) -> Result<(), HotError> {
         let _turn = self.hot.turn().await?;
         self.hot.store.forget_chain().await?;
         let mut locked = self.hot.lock().await?;

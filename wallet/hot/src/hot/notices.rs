@@ -16,7 +16,7 @@ impl HotWallet {
     /// Takes what the last syncs found that the owner must know, as sentences.
     pub async fn take_notices(&self) -> Vec<String> {
         let mut notices = std::mem::take(&mut *self.notices.lock().await);
-        notices.extend(self.take_lost().await);
+        notices.extend(self.take_void().await);
         notices
     }
 }

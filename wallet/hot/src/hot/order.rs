@@ -228,7 +228,7 @@ impl HotWallet {
     /// Builds and reviews an order to be signed, unless it was paid before.
     ///
     /// # Errors
-    /// When it cannot be built, or its request id belongs to another payment or to one that is lost.
+    /// When it cannot be built, or its request id belongs to another payment or to one that is void.
     pub fn prepare<'w>(
         &'w self,
         explorer: Option<&'w Explorer>,

@@ -95,20 +95,20 @@ impl HotWallet {
         }))
     }
 
-    /// Takes the warnings about lost payments, whichever process found them. After an error they stay for the next call.
-    pub(super) async fn take_lost(&self) -> Vec<String> {
-        let lost = self.store.take_lost().await.unwrap_or_default();
-        if lost.is_empty() {
+    /// Takes the warnings about void payments, whichever process found them. After an error they stay for the next call.
+    pub(super) async fn take_void(&self) -> Vec<String> {
+        let void = self.store.take_void().await.unwrap_or_default();
+        if void.is_empty() {
             return Vec::new();
         }
-        let txids = Vec::from_iter(lost.iter().map(|(txid, _)| *txid));
+        let txids = Vec::from_iter(void.iter().map(|(txid, _)| *txid));
         let locked = self.lock_about(&txids).await;
-        let lost = lost.into_iter().filter(|(txid, _)| {
+        let void = void.into_iter().filter(|(txid, _)| {
             !locked
                 .as_ref()
                 .is_ok_and(|it| it.wallet().is_canonical(*txid))
         });
-        lost.map(|(txid, reason)| {
+        void.map(|(txid, reason)| {
             format!("payment {txid} is lost and its recipients were not paid: {reason}; it can still confirm until a conflict is final or has 6 confirmations; `synod-wallet tx list` shows all payments")
         })
         .collect()

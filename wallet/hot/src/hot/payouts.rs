@@ -95,7 +95,7 @@ pub enum PayoutError {
          `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
     )]
     Restored,
-    /// A payment was repeated as lost, although the wallet is not being reconciled.
+    /// A payment was repeated with `restored=true`, although the wallet is not being reconciled.
     #[error(
         "the wallet is not being reconciled; begin with PUT /v1/wallets/{{name}}/payout-queue?restored=true"
     )]

@@ -62,7 +62,7 @@ impl HotWallet {
             self.syncer().date_arrivals(explorer, &start).await?;
             if matches!(scope, SyncScope::NewNetwork(_)) {
                 self.deliveries().check_tracked(explorer).await?;
-                self.deliveries().fail_stranded().await?;
+                self.deliveries().fail_without_coins().await?;
             }
             let is_done = self.syncer().finish(explorer).await?;
             Ok(shown.filter(|_| is_done))

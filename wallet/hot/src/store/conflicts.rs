@@ -11,11 +11,11 @@ use super::{
     row::{hash, txid_list},
 };
 
-/// Why a payment is lost together with another transaction.
+/// Why a payment is void together with another transaction.
 const ORPHANED: &str = "a transaction that it depends on was replaced";
 
 impl Store {
-    /// Records which payments were replaced, lost or reinstated. Returns the new revision.
+    /// Records which payments were replaced, made void or reinstated. Returns the new revision.
     ///
     /// # Errors
     /// When SQLite fails; nothing is changed then.
@@ -57,11 +57,11 @@ impl Store {
             .collect()
     }
 
-    /// Takes the lost payments that have not been reported yet, with the reasons.
+    /// Takes the void payments that have not been reported yet, with the reasons.
     ///
     /// # Errors
     /// When a row is broken or SQLite fails; they stay unreported then.
-    pub async fn take_lost(&self) -> Result<Vec<(Txid, String)>, StoreError> {
+    pub async fn take_void(&self) -> Result<Vec<(Txid, String)>, StoreError> {
         let any = sqlx::query("SELECT 1 FROM lost_payments LIMIT 1");
         if any
             .fetch_optional(&mut *self.connection().await?)
@@ -72,12 +72,12 @@ impl Store {
         }
         self.write_unversioned(async |connection| {
             let taken = sqlx::query("DELETE FROM lost_payments RETURNING txid, reason");
-            let mut lost = Vec::new();
+            let mut void = Vec::new();
             for row in taken.fetch_all(connection).await? {
                 let txid = hash("lost_payments", "txid", row.try_get("txid")?)?;
-                lost.push((txid, row.try_get("reason")?));
+                void.push((txid, row.try_get("reason")?));
             }
-            Ok(lost)
+            Ok(void)
         })
         .await
     }

@@ -29,8 +29,7 @@ impl ActiveChain {
         (chain.tip == *block).then_some(chain)
     }
 
-    /// Returns whether two chains have come to the same at the same tip, as far back as both still count
-    /// votes.
+    /// Returns whether two chains have the same tip and state. Only the votes that both still keep are compared.
     pub(crate) fn agrees_with(&self, other: &Self) -> bool {
         let base = self.votes.base().max(other.votes.base());
         let encoded = |chain: &Self| {

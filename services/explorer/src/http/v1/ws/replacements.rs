@@ -10,11 +10,11 @@ use crate::http::v1::rbf;
 /// Replacements in a summary.
 const SUMMARY: usize = 6;
 
-/// Which replacements a client hears of.
+/// Which replacements a client has subscribed to.
 pub(super) struct RbfTopic {
-    /// Only of those that had not allowed it.
+    /// Whether to report only full-RBF replacements, whose original did not signal BIP125.
     is_full: bool,
-    /// The whole story of each, or a line.
+    /// Whether to send a summary of each instead of its history.
     is_short: bool,
     /// The last state that it was sent.
     last_sent: Option<Value>,
