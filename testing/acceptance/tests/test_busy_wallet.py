@@ -263,7 +263,7 @@ def test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_ref
         fund(network, shop.new_address(), 100)
         network.mine()
         service, token = network.endpoints["wallet"]["url"], bearer(network.endpoints["wallet"]["token"])
-        routes = [("payments", BODY), ("addresses", {}), ("labels", None), ("payments", None), ("account-events", None), ("balance", None)] * 2
+        routes = [("payments", BODY), ("addresses", {}), *((it, None) for it in ("labels", "payments", "account-events", "balance"))] * 2
         responses = []
 
         def call_until_renamed(url, route, body, running):

@@ -417,12 +417,20 @@ def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(sho
         shop.copy(shop.folder / "standby", shop.files)
         paid = shop.post("/payments", "paid", fee_rate_sat_vb=9, **fields)["txid"]
     network.mine(6)
-    assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
     assert confirmed() == []
+    assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
+    # Earlier versions stored such a spend as explained and the unpaid order as confirmed, which the upgrade must correct.
+    shop.program.kill()
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
+        database.execute("UPDATE account_entries SET state = 'confirmed', is_open = 0, txid = ? WHERE reference = 'other'", [paid])
+        database.executescript("UPDATE unexplained_spends SET status = 'explained'; DELETE FROM _sqlx_migrations WHERE version > 29")
+    shop.copy(shop.files, shop.folder / "copy")
+    assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
     shop.wallet.call("PUT", "/payout-queue?restored=true")
     assert shop.post(route if route == "/payouts" else "/payments?restored=true", "paid", **fields)["txid"] == paid
     assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
     assert confirmed() == ["paid"]
+    assert [it["request_id"] for it in shop.wallet.withdrawals(state="cancelled")] == [other_key]
 
 
 def test_a_psbt_stays_held_while_its_wallet_is_renamed(shop, network):

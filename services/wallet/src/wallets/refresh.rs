@@ -47,7 +47,7 @@ impl OpenWallet {
 
     /// Turns an error into "not found" if the wallet was unloaded, renamed or deleted meanwhile.
     ///
-    /// Correctness: a 404 tells the client that nothing was paid, so this must not follow a step that stores a payment.
+    /// Correctness: a 404 tells the client that this call paid nothing, so this must not follow a step that stores a payment.
     pub(crate) fn unless_closed<T>(
         &self,
         result: Result<T, WalletsError>,

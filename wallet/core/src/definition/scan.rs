@@ -43,7 +43,7 @@ const ONE_KEY: [(&str, &str, ScriptKind); 4] = [
 ];
 /// A fault in one of these refuses the whole file; other scripts are skipped where it has an account of one key.
 const PLAIN_MULTISIG: [&str; 2] = ["wsh(sortedmulti(", "wsh(multi("];
-/// The fewest characters after a prefix such as `tpub` that count as a key. Anything shorter is ordinary text.
+/// A word that begins like a key, such as with `tpub`, is ordinary text if it is shorter than this.
 const LEAST_KEY_CHARS: usize = 20;
 
 /// Reads the descriptors of a text, or the keys where there are none; lines that begin with # are comments.

@@ -241,7 +241,7 @@ impl HotWallet {
         let Some(spend) = wallet.transaction(txid) else {
             return Ok(false);
         };
-        if !self.store.is_unassigned(txid).await? {
+        if !self.store.was_unexplained(txid).await? {
             return Ok(false);
         }
         let (mut claimable, mut others, mut requests) = (Vec::new(), Vec::new(), HashSet::new());

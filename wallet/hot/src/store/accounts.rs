@@ -343,14 +343,16 @@ async fn revise(
 }
 
 /// Ends the events of a withdrawal that was found to be a batch or the retry of another, and lets them expire.
+///
+/// Correctness: an entry with a key is another order, which the transaction only seemed to pay. It must still report its end.
 pub(super) async fn close_withdrawal(
     connection: &mut SqliteConnection,
     txid: Txid,
     now: i64,
 ) -> Result<(), StoreError> {
     let statements = "UPDATE account_events SET superseded_at = ? WHERE superseded_at IS NULL \
-         AND entry IN (SELECT position FROM account_entries WHERE kind = 'withdrawal' AND txid = ?); \
-         UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE kind = 'withdrawal' AND txid = ?";
+         AND entry IN (SELECT position FROM account_entries WHERE kind = 'withdrawal' AND txid = ? AND +reference IS NULL); \
+         UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE kind = 'withdrawal' AND txid = ? AND +reference IS NULL";
     sqlx::query(statements)
         .bind(now)
         .bind(txid.to_string())

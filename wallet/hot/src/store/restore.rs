@@ -118,14 +118,6 @@ impl Store {
         Ok(row.is_some())
     }
 
-    /// Returns whether a spend had no attempt when a sync found it, and was not assigned to one since.
-    pub(crate) async fn is_unassigned(&self, txid: Txid) -> Result<bool, StoreError> {
-        let query = "SELECT 1 FROM unexplained_spends WHERE txid = ? AND status != 'explained'";
-        let query = sqlx::query(query).bind(&txid[..]);
-        let row = query.fetch_optional(&mut *self.connection().await?).await?;
-        Ok(row.is_some())
-    }
-
     pub(crate) async fn mark_explained(&self, txids: &[Txid]) -> Result<(), StoreError> {
         let query = sqlx::query(
             "UPDATE unexplained_spends SET status = 'explained' WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(?))",

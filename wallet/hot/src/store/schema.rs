@@ -150,5 +150,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "suspected payers",
             include_str!("../../../../migrations/wallet/0029_suspected_payers.sql"),
         ),
+        (
+            30,
+            "contested spends",
+            include_str!("../../../../migrations/wallet/0030_contested_spends.sql"),
+        ),
     ],
 );

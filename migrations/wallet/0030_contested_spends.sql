@@ -1,0 +1,10 @@
+-- Earlier versions let one output explain two requests. The next review explains each spend again, unless it needs a claim.
+UPDATE unexplained_spends SET status = 'open' WHERE status = 'explained';
+
+-- The orders that such a spend has confirmed get an event if their state changes. Entries have the txid in reversed byte order.
+WITH RECURSIVE reversed (rest, displayed) AS (
+    SELECT lower(hex(txid)), '' FROM unexplained_spends
+    UNION ALL
+    SELECT substr(rest, 3), substr(rest, 1, 2) || displayed FROM reversed WHERE rest != ''
+)
+UPDATE account_entries SET is_open = 1 WHERE kind != 'deposit' AND txid IN (SELECT displayed FROM reversed WHERE rest = '');
