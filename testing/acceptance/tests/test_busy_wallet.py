@@ -17,6 +17,8 @@ from synod_client.service import Service
 from network import PATIENCE_S, SOMEBODY, bearer, get, post, program
 
 MAX_CHAIN = 25
+# Making a wallet busy starts background work, which can outlast several steps.
+BUSY_SAMPLES = 16
 BODY = {"recipients": [{"address": SOMEBODY, "amount_sat": 10_000}]}
 WAIT = {"Prefer": "handling=strict, wait=40"}
 
@@ -36,10 +38,10 @@ def shop(network):
 def work(tmp_path):
     """Returns the statements of a step plus the rows that they return. Background tasks add some at times, so the least counts."""
 
-    def count(step):
+    def count(step, samples=4):
         counts = []
         with open(tmp_path / "up.log") as log:
-            for _ in range(4):
+            for _ in range(samples):
                 log.read()
                 step()
                 counts.append(sum(1 + int(it) for it in re.findall(r"rows_returned=(\d+)", log.read())))
@@ -144,7 +146,7 @@ def test_refused_payments_add_no_work_to_later_requests(network, shop, work):
     for _ in range(30):
         refuse()
     for name, step in steps.items():
-        assert work(step) < 1.5 * quiet[name], name
+        assert work(step, BUSY_SAMPLES) < 1.5 * quiet[name], name
 
 
 def test_payments_wait_for_a_block_unsigned_and_hold_up_no_other_request(network, shop):
@@ -220,7 +222,7 @@ def test_pending_withdrawals_add_no_work_to_a_deposit(network, shop, work):
     address = shop.new_address()
     quiet = work(lambda: deposit(network, shop, address))
     fill_chain(network)
-    assert work(lambda: deposit(network, shop, address)) < 1.5 * quiet
+    assert work(lambda: deposit(network, shop, address), BUSY_SAMPLES) < 1.5 * quiet
 
 
 def test_a_batch_reads_its_payouts_once(shop, tmp_path):
@@ -236,7 +238,7 @@ def test_a_page_of_coins_reads_no_other_coins(network, shop, work):
     address, txids = shop.new_address(), [shop.coins()[0]["outpoint"][:64]]
     quiet = work(lambda: shop.call("GET", "/coins?limit=1"))
     txids += [network.faucet(address, 5000) for _ in range(20)]
-    assert work(lambda: shop.call("GET", "/coins?limit=1")) < 1.5 * quiet
+    assert work(lambda: shop.call("GET", "/coins?limit=1"), BUSY_SAMPLES) < 1.5 * quiet
     assert [it["outpoint"][:64] for it in shop.items("/coins?limit=8")] == txids
 
 
@@ -246,7 +248,7 @@ def test_neither_a_payment_nor_an_address_lookup_reads_coins_or_history(network,
     for _ in range(2):
         fund(network, address, 250)
     network.mine()
-    assert work(lambda: shop.pay(SOMEBODY, 10_000)) < 1.5 * quiet
+    assert work(lambda: shop.pay(SOMEBODY, 10_000), BUSY_SAMPLES) < 1.5 * quiet
     # A wallet makes a checkpoint once 500 inputs have settled.
     shop.pay(SOMEBODY, shop.balance()["total_sat"] - 50_000, fee_rate=1)
     network.mine(6)
