@@ -153,8 +153,10 @@ def test_only_unsigned_transactions_are_funded_below_the_minimum_rate(node):
 
 def test_a_payment_pays_for_a_cheaper_parent(node):
     wallet = funded(node, 1)
-    fees = [wallet.gettransaction(wallet.sendtoaddress(SOMEBODY, 0.1, fee_rate=rate))["fee"] for rate in (2, 10, 5)]
-    assert [-sat(fee) for fee in fees] == [141 * 2, 141 * 18, 141 * 5]
+    txids = [wallet.sendtoaddress(SOMEBODY, 0.1, fee_rate=rate) for rate in (2, 10, 5)]
+    # A payment counts with its estimated size, and its parent with the signed size. A short signature makes that 140 vB.
+    shortfall = node.getmempoolentry(txids[0])["vsize"] * 10 - 141 * 2
+    assert [-sat(wallet.gettransaction(txid)["fee"]) for txid in txids] == [141 * 2, 141 * 10 + shortfall, 141 * 5]
 
 
 def test_one_transaction_spends_all_address_types(node):
