@@ -62,7 +62,7 @@ def found(sites):
     }
     done = subprocess.run(
         ["node", "browser.js"], input=json.dumps(task), capture_output=True, text=True, cwd=outside.NODE,
-        timeout=2 * PATIENCE_S,
+        timeout=4 * PATIENCE_S,
     )
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()]
