@@ -86,6 +86,16 @@ def restore_backup(shop, backup=None):
     shop.wallet.call("POST", "/restore", {"backup": backup, "passphrase": WALLET_PASSPHRASE})
 
 
+def upgrade_with_spend(shop, txid, status):
+    """Starts the service on a database as earlier versions left it: a spend holds nothing, and has confirmed the order "other"."""
+    shop.program.kill()
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
+        database.execute("UPDATE account_entries SET state = 'confirmed', is_open = 0, txid = ? WHERE reference = 'other'", [txid])
+        database.execute("UPDATE unexplained_spends SET status = ?", [status])
+        database.executescript("ALTER TABLE restore DROP COLUMN needs_review; DELETE FROM _sqlx_migrations WHERE version > 29")
+    shop.copy(shop.files, shop.folder / "copy")
+
+
 def pay_on_both_hosts(shop, network, route, unshared_sat=None, is_bumped=False, key="order"):
     """Returns the draft or evicted transaction of the host, which runs again, and the confirmed one of its standby."""
 
@@ -150,6 +160,7 @@ def test_a_returning_host_neither_signs_nor_sends_a_draft_that_its_standby_has_p
     (shop.folder / "draft.psbt").write_text(draft["psbt"])
     (shop.folder / "signed.psbt").write_text(signed)
     assert [run("psbt", "sign", "draft.psbt", "-w", "shop"), run("tx", "broadcast", "signed.psbt")] == [(5, True)] * 2
+    assert run("tx", "broadcast", "signed.psbt", "-w", "signer") == (5, True)
     assert refusal(dismiss, shop, second) == "duplicate-spend"
     shop.wallet.call("DELETE", f"/psbts/{draft['payment']}")
     assert_held()
@@ -419,18 +430,25 @@ def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(sho
     network.mine(6)
     assert confirmed() == []
     assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
-    # Earlier versions stored such a spend as explained and the unpaid order as confirmed, which the upgrade must correct.
-    shop.program.kill()
-    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
-        database.execute("UPDATE account_entries SET state = 'confirmed', is_open = 0, txid = ? WHERE reference = 'other'", [paid])
-        database.executescript("UPDATE unexplained_spends SET status = 'explained'; DELETE FROM _sqlx_migrations WHERE version > 29")
-    shop.copy(shop.files, shop.folder / "copy")
-    assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
+    for status in "explained", "reconciled":
+        upgrade_with_spend(shop, paid, status)
+        assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
     shop.wallet.call("PUT", "/payout-queue?restored=true")
     assert shop.post(route if route == "/payouts" else "/payments?restored=true", "paid", **fields)["txid"] == paid
     assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
     assert confirmed() == ["paid"]
     assert [it["request_id"] for it in shop.wallet.withdrawals(state="cancelled")] == [other_key]
+
+
+def test_an_upgrade_does_not_renew_a_hold_that_a_reconciliation_has_ended(shop, network):
+    backup = back_up(shop)
+    txid = shop.post("/payments", "lost")["txid"]
+    network.mine(6)
+    restore_backup(shop, backup)
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    upgrade_with_spend(shop, txid, "reconciled")
+    shop.post("/payments", "new")
+    assert shop.paid() == [50_000] * 2
 
 
 def test_a_psbt_stays_held_while_its_wallet_is_renamed(shop, network):
@@ -592,7 +610,7 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
             "DROP TRIGGER charge_added; DROP TRIGGER charge_changing; DROP TRIGGER charge_changed;"
             "DROP TABLE token_usage; DROP VIEW token_charges; DROP INDEX held_payouts;"
             "DROP INDEX revivable_withdrawals; ALTER TABLE account_entries DROP COLUMN is_refused;"
-            "DELETE FROM _sqlx_migrations WHERE version >= 24"
+            "ALTER TABLE restore DROP COLUMN needs_review; DELETE FROM _sqlx_migrations WHERE version >= 24"
         )
     shop.program.start()
     await_gauges(shop, payouts_failed=1)

@@ -48,6 +48,7 @@ mod standby;
 mod statement;
 mod sync;
 mod tracking;
+mod upgrade;
 
 use std::{
     path::{Path, PathBuf},
@@ -246,7 +247,7 @@ impl HotWallet {
         let wallet = load(&store, descriptors, Extent::Recent).await?;
         let revision = store.revision().await?;
         let state = Mutex::new(State::new(wallet, revision));
-        Ok(Self {
+        let hot = Self {
             name: name.to_owned(),
             descriptors: descriptors.clone(),
             store,
@@ -257,7 +258,9 @@ impl HotWallet {
             turn: Mutex::default(),
             payouts: payouts::Shared::default(),
             confirmed_at: Mutex::default(),
-        })
+        };
+        hot.review_reconciled_spends().await?;
+        Ok(hot)
     }
 
     /// Returns the time of its clock, in Unix seconds.

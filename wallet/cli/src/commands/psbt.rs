@@ -110,19 +110,19 @@ async fn open(hot: &HotSession, name: &str) -> Option<HotWallet> {
     named.wallet().await.ok()
 }
 
-/// As [`check_unpaid`], in the wallets that have created the PSBTs of some transactions. Without `-w`, that can be any wallet.
+/// As [`check_unpaid`], in the wallets that have created the PSBTs of some transactions. `-w` may name another wallet, such as a signer.
 pub(super) async fn check_sendable(
     hot: &HotSession,
     transactions: &[Transaction],
 ) -> Result<(), Failure> {
-    let (home, selected) = (&hot.session.home, hot.session.wallet.as_deref());
+    let home = &hot.session.home;
     let work = Vec::from_iter(
         transactions
             .iter()
             .map(|it| Work::Psbt(unsigned_txid(it.clone()))),
     );
     for (name, kind) in home.wallets().unwrap_or_default() {
-        if kind == WalletKind::WatchOnly || selected.is_some_and(|it| it != name.as_str()) {
+        if kind == WalletKind::WatchOnly {
             continue;
         }
         let path = Store::last_path(home.dir(), name.as_str(), &hot.explorer).await;

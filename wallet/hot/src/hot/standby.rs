@@ -266,7 +266,7 @@ impl HotWallet {
     }
 
     /// Returns the transactions and open PSBTs that share a coin with a spend, and whose recipients it pays.
-    async fn replaced_by(
+    pub(super) async fn replaced_by(
         &self,
         wallet: &Wallet,
         spend: &Transaction,

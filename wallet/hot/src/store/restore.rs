@@ -129,6 +129,26 @@ impl Store {
         Ok(())
     }
 
+    /// Returns the spends that an earlier version has reconciled, until [`Self::finish_review`].
+    pub(crate) async fn unreviewed_spends(&self) -> Result<Vec<Txid>, StoreError> {
+        let query = sqlx::query_scalar(
+            "SELECT txid FROM restore CROSS JOIN unexplained_spends WHERE needs_review AND status = 'reconciled'",
+        );
+        let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter()
+            .map(|txid| hash("unexplained_spends", "txid", txid))
+            .collect()
+    }
+
+    /// Makes some of [`Self::unreviewed_spends`] unexplained again. The others stay reconciled.
+    pub(crate) async fn finish_review(&self, reopened: &[Txid]) -> Result<(), StoreError> {
+        let update = "UPDATE unexplained_spends SET status = 'open' WHERE txid IN (SELECT unhex(value) FROM json_each(?)); \
+             UPDATE restore SET needs_review = 0";
+        let query = sqlx::query(update).bind(txid_list(reopened));
+        query.execute(&mut *self.connection().await?).await?;
+        Ok(())
+    }
+
     /// Returns the unexplained spends, and `since_backup` the suspected payers and all transactions after the backup, oldest first.
     /// With a script, only those that contain its bytes. Without one, a presumed sweep is left out unless a queued payout has its address.
     pub(crate) async fn find_candidates(

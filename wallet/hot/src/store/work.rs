@@ -54,11 +54,16 @@ const QUERIES: &[(Work, &str)] = &[
     (Work::Payouts, "SELECT 1 FROM surplus_sweep"),
     (Work::Payouts, "SELECT 1 FROM restore WHERE is_reconciling"),
     (Work::Payouts, "SELECT 1 FROM ended_attempts LIMIT 1"),
-    // An older schema lacks that view until the wallet is opened.
+    // An older schema lacks that view until the wallet is opened. Opening it can also make a spend unexplained again.
     (
         Work::Payouts,
         "SELECT 1 FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'ended_attempts')) \
          CROSS JOIN payments WHERE state IN ('failed', 'released', 'replaced') LIMIT 1",
+    ),
+    (
+        Work::Payouts,
+        "SELECT 1 FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'ended_attempts')) \
+         CROSS JOIN unexplained_spends LIMIT 1",
     ),
     (Work::Sync, "SELECT 1 FROM expected_deposits"),
     (
