@@ -38,6 +38,7 @@ EXTRAS = {
     "failback": {"fail_back": 0.7},
     "signer": {"replace_draft": 1},
     "gaps": {"abandon_chain": 0.5},
+    "renames": {"rename": 1},
 }
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}
@@ -83,6 +84,7 @@ ROUTES = {
     "redelegate": ["POST ~/stake/redelegate"],
     "revoke": ["POST ~/tokens", "DELETE ~/tokens/{token_id}"],
     "deposit": ["POST ~/addresses"],
+    "rename": ["POST ~/rename"],
     "back_up": ["POST ~/backup"],
     "restore_backup": ["POST ~/restore", "POST ~/unlock"],
     "restore_seed_words": ["POST /v1/wallets"],
@@ -105,7 +107,7 @@ OMITTED_ROUTES = {
     "moves no money": [
         "POST /v1/contracts", "POST /v1/contracts/status", "POST /v1/messages/verify", "POST /v1/psbts/codes", "POST /v1/psbts/scan",
         "POST /v1/reserves/private/verify", "POST /v1/reserves/verify", "POST /v1/stamps/verify", "DELETE ~", "POST ~/coins/freeze",
-        "POST ~/coins/unfreeze", "POST ~/contracts/keys", "POST ~/labels", "PUT ~/labels", "POST ~/messages", "POST ~/rename",
+        "POST ~/coins/unfreeze", "POST ~/contracts/keys", "POST ~/labels", "PUT ~/labels", "POST ~/messages",
         "POST ~/rescan", "POST ~/reserves", "POST ~/reserves/private", "POST ~/signers/{fingerprint}/address", "POST ~/webhooks",
         "DELETE ~/webhooks/{id}", "POST ~/webhooks/{id}/deliveries/{sequence}/resend", "POST ~/webhooks/{id}/deliveries/{sequence}/skip",
     ],

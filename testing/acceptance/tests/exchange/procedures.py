@@ -139,6 +139,12 @@ class Operator:
         if payout := self.application.pick(self.held()):
             return self.application.end_payout(payout, "/reject", "POST")
 
+    def rename(self):
+        """The wallet gets another name and then its own again, while its background work goes on."""
+        self.call("rename", {"name": "renamed"})
+        self.deployment.call("wallets/renamed/rename", {"name": "hot"})
+        return self.call("unlock", self.passphrase)
+
     def crash(self):
         self.deployment.wallet.kill()
         return True

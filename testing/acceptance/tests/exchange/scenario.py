@@ -90,7 +90,7 @@ class Scenario:
             result = getattr(actor, action)()
         except (RequestFailed, ControlError) as error:
             # Every step of a procedure must succeed.
-            if action in (*self.plan.recoveries, "return_old_host", "back_up", "fail_back", "restore_hastily"):
+            if action in (*self.plan.recoveries, "return_old_host", "back_up", "fail_back", "restore_hastily", "rename"):
                 raise
             self.journal.count("outcomes", f"{action} refused", str(error))
             if str(error).startswith("500"):
