@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
-from network import PATIENCE_S, get, program, wait_for
+from network import PATIENCE_S, SOMEBODY, get, program, wait_for
 from test_requests import Shop, limited, refusal
 
 HOUR = 3600
@@ -91,7 +91,7 @@ def upgrade_with_spend(shop, txid, status):
     shop.program.kill()
     with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite")) as database:
         database.execute("UPDATE account_entries SET state = 'confirmed', is_open = 0, txid = ? WHERE reference = 'other'", [txid])
-        database.execute("UPDATE unexplained_spends SET status = ?", [status])
+        database.execute("UPDATE unexplained_spends SET status = ? WHERE status != 'dismissed'", [status])
         database.executescript("ALTER TABLE restore DROP COLUMN needs_review; DELETE FROM _sqlx_migrations WHERE version > 29")
     shop.copy(shop.files, shop.folder / "copy")
 
@@ -430,7 +430,7 @@ def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(sho
     network.mine(6)
     assert confirmed() == []
     assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
-    for status in "explained", "reconciled":
+    for status in "explained", "reconciled", "dismissed":
         upgrade_with_spend(shop, paid, status)
         assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
     shop.wallet.call("PUT", "/payout-queue?restored=true")
@@ -438,6 +438,80 @@ def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(sho
     assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
     assert confirmed() == ["paid"]
     assert [it["request_id"] for it in shop.wallet.withdrawals(state="cancelled")] == [other_key]
+
+
+@pytest.mark.parametrize(("route", "status"), [("/payouts", "reconciled"), ("/payments", "dismissed")])
+def test_after_an_upgrade_two_equal_orders_claim_both_spends_of_a_standby(shop, network, route, status):
+    keys = ("first", "other")
+    # Neither this older spend nor the later one of 33,000 sat can have paid an order.
+    with shop.forgotten():
+        older = shop.post("/payments", None)["txid"]
+    shop.wallet.balance()
+    dismiss(shop, older)
+    shop.copy(shop.files, shop.folder / "standby")
+    for key in keys:
+        txid = shop.post(route, key).get("txid") or shop.wallet.flush_payouts()["payment"]["txid"]
+        network.drop(txid)
+        shop.wallet.call("DELETE", f"/payments/{txid}")
+    with shop.forgotten():
+        shop.copy(shop.folder / "standby", shop.files)
+        paid = [shop.post("/payments", key, fee_rate_sat_vb=9)["txid"] for key in keys]
+        shop.post("/payments", None, 33_000)
+    network.mine(6)
+    shop.wallet.balance()
+    upgrade_with_spend(shop, paid[0], status)
+    assert set(shop.wallet.call("PUT", "/payout-queue?restored=true")["unexplained_spends"]) == set(paid)
+    assert {shop.post(route if route == "/payouts" else "/payments?restored=true", key)["txid"] for key in keys} == set(paid)
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert sorted(shop.paid()) == [33_000] + [50_000] * 3
+
+
+def abandon_batch(shop, network):
+    txid = shop.wallet.flush_payouts()["payment"]["txid"]
+    network.drop(txid)
+    shop.wallet.call("DELETE", f"/payments/{txid}")
+
+
+def test_a_payout_that_claims_another_spend_leaves_a_shared_replacement_to_its_equal(shop, network):
+    keys, [coin] = ("first", "second"), shop.wallet.coins()
+    shop.copy(shop.files, shop.folder / "standby")
+    for key in keys:
+        shop.post("/payouts", key)
+        abandon_batch(shop, network)
+    network.faucet(shop.wallet.new_address(), 1_000_000)
+    network.mine()
+    paid = []
+    # Only the standby's second payment has the coin of the two batches.
+    for key in keys:
+        with shop.forgotten():
+            shop.copy(shop.folder / "standby", shop.files)
+            frozen = [it["outpoint"] for it in shop.wallet.coins() if (it["outpoint"] == coin["outpoint"]) == (key == "first")]
+            shop.wallet.call("POST", "/coins/freeze", {"coins": frozen})
+            paid.append(shop.post("/payments?restored=false", key, fee_rate_sat_vb=9)["txid"])
+        shop.wallet.balance()
+    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    assert [shop.post("/payouts", key)["txid"] for key in keys] == paid
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+
+
+def test_a_batch_is_retried_after_a_standby_has_paid_another_batch_to_the_same_addresses(shop, network):
+    def queue(amount_sat):
+        shop.wallet.call("POST", "/payouts", {"address": SOMEBODY, "amount_sat": 50_000}, f"equal-{amount_sat}")
+        return shop.post("/payouts", f"order-{amount_sat}", amount_sat)["id"]
+
+    shop.copy(shop.files, shop.folder / "standby")
+    for amount_sat in 20_000, 30_000:
+        unpaid = queue(amount_sat)
+        abandon_batch(shop, network)
+    with shop.forgotten():
+        shop.copy(shop.folder / "standby", shop.files)
+        shop.wallet.call("PUT", "/payout-queue", {"fee_rate_sat_vb": 9})
+        queue(20_000)
+        shop.wallet.flush_payouts()
+    network.mine(6)
+    shop.wallet.retry_payout(unpaid)
+    network.mine()
+    assert ([it["state"] for it in shop.wallet.payouts()], shop.paid()) == (["confirmed"] * 4, [20_000, 30_000])
 
 
 def test_an_upgrade_does_not_renew_a_hold_that_a_reconciliation_has_ended(shop, network):

@@ -259,7 +259,7 @@ impl HotWallet {
             payouts: payouts::Shared::default(),
             confirmed_at: Mutex::default(),
         };
-        hot.review_reconciled_spends().await?;
+        hot.review_earlier_spends().await?;
         Ok(hot)
     }
 

@@ -7,7 +7,11 @@ use synod_wallet_core::{
     wallet::{Obstacle, Wallet},
 };
 
-use super::{HotError, HotWallet, attempts::Attempt, restored::outputs};
+use super::{
+    HotError, HotWallet,
+    attempts::Attempt,
+    restored::{describe, outputs},
+};
 use crate::{
     explorer::Explorer,
     request::{Instruction, Purpose, Request, lost_spend::wanted, state::State},
@@ -61,7 +65,8 @@ impl HotWallet {
         Ok(None)
     }
 
-    /// Finds a transaction from another program that has replaced an attempt, and pays one of some scripts.
+    /// Finds a transaction from another program that has replaced an attempt, and pays one of some scripts. If it is the fee
+    /// bump of another batch, the outputs of that batch do not count.
     pub(super) async fn find_partial_payment(
         &self,
         scripts: &HashSet<ScriptBuf>,
@@ -75,19 +80,24 @@ impl HotWallet {
             .filter(|it| it.facts.was_accepted || !it.facts.is_rejected)
         {
             for txid in wallet.conflicts(&attempt.transaction) {
-                let pays_recipient = wallet.transaction(txid).is_some_and(|conflict| {
-                    conflict
-                        .output
+                let Some(conflict) = wallet.transaction(txid).filter(|it| {
+                    it.output
                         .iter()
-                        .any(|output| scripts.contains(&output.script_pubkey))
-                });
-                if pays_recipient
-                    && wallet.is_canonical(txid)
-                    && self
-                        .requested_row(wallet, txid)
-                        .await?
-                        .is_none_or(|row| matches!(row.request.purpose, Purpose::Raw(_)))
-                {
+                        .any(|it| scripts.contains(&it.script_pubkey))
+                        && wallet.is_canonical(txid)
+                }) else {
+                    continue;
+                };
+                let row = self.requested_row(wallet, txid).await?;
+                if row.is_some_and(|it| !matches!(it.request.purpose, Purpose::Raw(_))) {
+                    continue;
+                }
+                let mut spend = describe(wallet, txid, conflict);
+                if !txids.contains(&txid) {
+                    Box::pin(self.remove_merged_batches(wallet, &mut spend)).await?;
+                }
+                let mut paid = spend.outputs.iter();
+                if paid.any(|(script, amounts)| scripts.contains(script) && !amounts.is_empty()) {
                     return Ok(Some(txid));
                 }
             }

@@ -332,7 +332,7 @@ impl HotWallet {
 
     /// Removes from a spend the payouts of the further batches whose fee bump it is. For example, this copy has signed two
     /// batches, and its standby has paid both in one transaction with the same coins.
-    async fn remove_merged_batches(
+    pub(super) async fn remove_merged_batches(
         &self,
         wallet: &Wallet,
         spend: &mut LostSpend,
@@ -391,7 +391,7 @@ fn common_script(wanted: &[Wanted], as_whole: bool) -> Option<&Script> {
     first.map(|it| it.0.as_script())
 }
 
-fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend {
+pub(super) fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend {
     let fee = Amount::from_sat(wallet.progress(txid, &transaction).fee_sat.unwrap_or(0));
     let is_displaced = wallet.is_displaced(&transaction);
     let (mut outputs, mut incidental) = (HashMap::<_, Vec<_>>::new(), Vec::new());

@@ -196,15 +196,7 @@ impl HotWallet {
             };
             let id = self.payment_id(wallet, txid).await?;
             let purpose = self.request_of(id).await?.purpose;
-            let (paid, is_reduced) = (
-                outputs(wallet, &transaction),
-                is_reduced(&purpose, &transaction),
-            );
-            Ok(Vec::from_iter(spends.iter().filter_map(|spend| {
-                let find =
-                    |fee_from_amount| find_payer(from_ref(spend), &purpose, &paid, fee_from_amount);
-                find(false).or_else(|| find(is_reduced))
-            })))
+            Ok(may_have_paid(wallet, &spends, &purpose, &transaction))
         })
     }
 
@@ -245,6 +237,7 @@ impl HotWallet {
             return Ok(false);
         }
         let (mut claimable, mut others, mut requests) = (Vec::new(), Vec::new(), HashSet::new());
+        let mut batches = HashSet::new();
         for replaced in self.replaced_by(wallet, &spend).await? {
             let attempt = self.attempt(wallet, replaced).await?;
             let Some(row) = attempt
@@ -253,7 +246,12 @@ impl HotWallet {
             else {
                 continue;
             };
-            claimable.extend(wanted(&self.store.open_payees(&row).await?));
+            // Correctness: a payout that has claimed another spend still counts. Otherwise this one would confirm it as well.
+            if let Some(batch) = row.request.purpose.batch()
+                && batches.insert(row.lineage()[0].0)
+            {
+                claimable.extend(wanted(&self.store.claims(row.id, batch).await?));
+            }
             if requests.insert(row.request.number) {
                 let payees = wanted(row.request.purpose.payees());
                 match row.request.key {
@@ -307,6 +305,23 @@ impl HotWallet {
         }
         Ok(true)
     }
+}
+
+/// Returns those of some spends that may have paid the request for which this wallet has built a transaction.
+pub(super) fn may_have_paid(
+    wallet: &Wallet,
+    spends: &[LostSpend],
+    purpose: &Purpose,
+    transaction: &Transaction,
+) -> Vec<Txid> {
+    let (paid, is_reduced) = (
+        outputs(wallet, transaction),
+        is_reduced(purpose, transaction),
+    );
+    Vec::from_iter(spends.iter().filter_map(|spend| {
+        let find = |fee_from_amount| find_payer(from_ref(spend), purpose, &paid, fee_from_amount);
+        find(false).or_else(|| find(is_reduced))
+    }))
 }
 
 /// Returns the addresses that some spends pay.

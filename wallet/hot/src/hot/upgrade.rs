@@ -5,47 +5,66 @@ use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
 
 use super::{
     HotError, HotWallet,
+    attempts::Attempt,
     loading::{Extent, load},
+    restored::describe,
+    standby::may_have_paid,
 };
+use crate::request::{Purpose, state::State};
 
 impl HotWallet {
-    /// Makes the spends unexplained again that an earlier version has wrongly reconciled as fee bumps. The caller has locked
-    /// the wallet's file.
+    /// Finds the requests that an earlier version has wrongly counted as paid by a fee bump. The later spends that match them
+    /// become unexplained again. The caller has locked the wallet's file.
     ///
-    /// Correctness: such a spend no longer confirms a request, although it may have paid it. Without a hold, repeating the
-    /// request would pay it twice.
-    pub(super) fn review_reconciled_spends(&self) -> BoxFuture<'_, Result<(), HotError>> {
+    /// Correctness: any of those spends may have paid such a request. For example, a standby has paid two equal orders with A
+    /// and B. Version 0.6.0 confirmed both by A, so the operator dismissed B. Without B, the second order would be paid again.
+    pub(super) fn review_earlier_spends(&self) -> BoxFuture<'_, Result<(), HotError>> {
         Box::pin(async move {
-            let spends = self.store.unreviewed_spends().await?;
-            if spends.is_empty() {
+            let txids = self.store.unreviewed_spends().await?;
+            if txids.is_empty() {
                 return Ok(());
             }
-            let wallet = load(&self.store, &self.descriptors, Extent::Complete).await?;
-            let mut reopened = Vec::new();
-            for txid in spends {
-                if self.lacks_claim(&wallet, txid).await? {
-                    reopened.push(txid);
+            let wallet = &load(&self.store, &self.descriptors, Extent::Complete).await?;
+            let (mut spends, mut doubtful, mut reopened) = (Vec::new(), Vec::new(), Vec::new());
+            for txid in txids {
+                spends.extend(
+                    wallet
+                        .transaction(txid)
+                        .map(|it| describe(wallet, txid, it)),
+                );
+                doubtful.extend(self.no_longer_bumped(wallet, txid).await?);
+            }
+            for (purpose, attempt) in doubtful {
+                for spend in may_have_paid(wallet, &spends, &purpose, &attempt.transaction) {
+                    if self.store.is_listed_before(attempt.txid, spend).await? {
+                        reopened.push(spend);
+                    }
                 }
             }
             Ok(self.store.finish_review(&reopened).await?)
         })
     }
 
-    /// Returns whether an unclaimed spend looks like the fee bump of a batch or keyed request, but does not count as one.
-    async fn lacks_claim(&self, wallet: &Wallet, txid: Txid) -> Result<bool, HotError> {
-        let row = self.requested_row(wallet, txid).await?;
-        let Some(spend) = wallet.transaction(txid).filter(|_| row.is_none()) else {
-            return Ok(false);
+    /// Returns the attempts of batches and keyed requests for which an unclaimed spend no longer counts as a fee bump.
+    async fn no_longer_bumped(
+        &self,
+        wallet: &Wallet,
+        txid: Txid,
+    ) -> Result<Vec<(Purpose, Attempt)>, HotError> {
+        let (claim, mut found) = (self.requested_row(wallet, txid).await?, Vec::new());
+        let Some(spend) = wallet.transaction(txid).filter(|_| claim.is_none()) else {
+            return Ok(found);
         };
         for replaced in self.replaced_by(wallet, &spend).await? {
             if let Some(attempt) = self.attempt(wallet, replaced).await?
+                && attempt.facts.state() != State::Cancelled
                 && let Some(row) = &attempt.row
                 && (row.request.key.is_some() || row.request.purpose.batch().is_some())
                 && !self.may_continue(wallet, txid, &attempt).await?
             {
-                return Ok(true);
+                found.push((row.request.purpose.clone(), attempt));
             }
         }
-        Ok(false)
+        Ok(found)
     }
 }

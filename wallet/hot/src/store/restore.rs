@@ -129,10 +129,10 @@ impl Store {
         Ok(())
     }
 
-    /// Returns the spends that an earlier version has reconciled, until [`Self::finish_review`].
+    /// Returns the spends that an earlier version has recorded, until [`Self::finish_review`].
     pub(crate) async fn unreviewed_spends(&self) -> Result<Vec<Txid>, StoreError> {
         let query = sqlx::query_scalar(
-            "SELECT txid FROM restore CROSS JOIN unexplained_spends WHERE needs_review AND status = 'reconciled'",
+            "SELECT txid FROM restore CROSS JOIN unexplained_spends WHERE needs_review",
         );
         let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
         rows.iter()
@@ -140,7 +140,7 @@ impl Store {
             .collect()
     }
 
-    /// Makes some of [`Self::unreviewed_spends`] unexplained again. The others stay reconciled.
+    /// Makes some of [`Self::unreviewed_spends`] unexplained again. The others keep their status.
     pub(crate) async fn finish_review(&self, reopened: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'open' WHERE txid IN (SELECT unhex(value) FROM json_each(?)); \
              UPDATE restore SET needs_review = 0";

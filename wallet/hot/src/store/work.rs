@@ -54,12 +54,13 @@ const QUERIES: &[(Work, &str)] = &[
     (Work::Payouts, "SELECT 1 FROM surplus_sweep"),
     (Work::Payouts, "SELECT 1 FROM restore WHERE is_reconciling"),
     (Work::Payouts, "SELECT 1 FROM ended_attempts LIMIT 1"),
-    // An older schema lacks that view until the wallet is opened. Opening it can also make a spend unexplained again.
+    // An older schema lacks that view until the wallet is opened.
     (
         Work::Payouts,
         "SELECT 1 FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'ended_attempts')) \
          CROSS JOIN payments WHERE state IN ('failed', 'released', 'replaced') LIMIT 1",
     ),
+    // The migration of such a schema can make a spend unexplained again.
     (
         Work::Payouts,
         "SELECT 1 FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'ended_attempts')) \
