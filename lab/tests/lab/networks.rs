@@ -62,9 +62,10 @@ mod random_faults {
     use synod_lab::{Case, search};
 
     fn check(network: &str) {
-        let runs = std::env::var("SYNOD_SEARCH_RUNS").map_or(Ok(100), |it| it.parse());
-        let start: Case = format!("{network} profile=wan").parse().expect("a run");
-        if let Some(found) = search(&start, None, runs.expect("a number"), drop) {
+        let runs = synod_harness::sweep_size("SYNOD_SEARCH_RUNS", 100);
+        let mut start: Case = format!("{network} profile=wan").parse().expect("a run");
+        start.seed = synod_harness::sweep_seed(start.seed);
+        if let Some(found) = search(&start, None, runs, drop) {
             panic!("{}: synod sim replay '{}'", found.violation, found.case);
         }
     }

@@ -107,8 +107,7 @@ fn jailed(network: &Network) -> Vec<u8> {
 
 #[test]
 fn random_slow_periods_jail_only_absent_delegates() {
-    let runs = std::env::var("SYNOD_SLOW_RUNS").map_or(3, |runs| runs.parse().expect("a number"));
-    for seed in 1..=runs {
+    for seed in synod_harness::sweep_seeds("SYNOD_SLOW_RUNS", 1..4) {
         for engine in ["dpos", "pos"] {
             let plan = SlowPlan::draw(engine, seed);
             let mut network = plan.run(&["recommended"]);

@@ -208,12 +208,12 @@ fn random_faults_around_an_amendment_violate_no_invariant() {
 }
 
 fn search_both_engines(options: &str) {
-    let runs =
-        std::env::var("SYNOD_SEARCH_RUNS").map_or(10, |runs| runs.parse().expect("a number"));
+    let runs = synod_harness::sweep_size("SYNOD_SEARCH_RUNS", 10);
     let found = ["pos", "dpos"].map(|engine| {
-        let first = format!("{engine} rules=3 {options} profile=wan")
+        let mut first: Case = format!("{engine} rules=3 {options} profile=wan")
             .parse()
             .expect("a run");
+        first.seed = synod_harness::sweep_seed(first.seed);
         search(&first, None, runs, drop).map(|found| format!("{}: {}", found.violation, found.case))
     });
     assert_eq!(found, [None, None]);

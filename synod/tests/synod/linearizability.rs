@@ -11,7 +11,7 @@ use std::path::Path;
 use futures_util::future::join_all;
 use synod_api::control::{FaucetPayment, NodeState, Partition, SetNodeState};
 use synod_api::records::{Consistency, CreateStore, RecordState};
-use synod_harness::{Random, sweep_size, until, until_some};
+use synod_harness::{Random, sweep_seeds, until, until_some};
 use synod_node::NodeConfig;
 use synod_node::tools::check_record;
 
@@ -248,7 +248,7 @@ async fn run_under(engine: &str, members: &str) {
     consortium
         .the_explorers_proof_is_verified_offline(folder.path())
         .await;
-    for round in 0..sweep_size("SYNOD_HISTORIES", 1) {
+    for round in sweep_seeds("SYNOD_HISTORIES", 0..1) {
         consortium
             .histories_under_faults_are_linearizable(engine, round)
             .await;

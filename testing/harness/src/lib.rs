@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 pub use process::Process;
 pub use rustix::process::Signal;
-pub use sweep::{Random, child_test, sweep_size, was_killed};
+pub use sweep::{Random, child_test, sweep_seed, sweep_seeds, sweep_size, was_killed};
 
 /// How long any wait may take. It is generous, because tests share their machine.
 pub const TIMEOUT: Duration = Duration::from_secs(300);

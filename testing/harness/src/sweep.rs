@@ -1,5 +1,6 @@
 //! Support for sweeps: tests that try many cases, seeds or crash points.
 
+use std::ops::Range;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, Stdio};
 use std::str::FromStr;
@@ -16,6 +17,17 @@ pub fn sweep_size<T: FromStr>(variable: &str, default: T) -> T {
     };
     text.parse()
         .unwrap_or_else(|_| panic!("{variable} must be a number, not {text:?}"))
+}
+
+/// Returns the seed that `./test.sh --sweep NAME --seed N` has chosen, or the default.
+pub fn sweep_seed(default: u64) -> u64 {
+    sweep_size("SYNOD_SWEEP_SEED", default)
+}
+
+/// Returns the seeds to try. They start at [`sweep_seed`], and an environment variable sets their number.
+pub fn sweep_seeds(variable: &str, default: Range<u64>) -> Range<u64> {
+    let first = sweep_seed(default.start);
+    first..first + sweep_size(variable, default.end - default.start)
 }
 
 /// A linear congruential generator. It is seeded, so that a failure can be reproduced.

@@ -231,11 +231,10 @@ async fn transact(test: &TestWallet, id: &str, [kind, size]: [u8; 2]) {
 
 #[tokio::test]
 async fn random_histories_and_reorganizations_give_the_results_of_a_complete_wallet() {
-    let seeds = std::env::var("SYNOD_CHECKPOINT_SEEDS").map_or(1, |it| it.parse().unwrap());
-    for seed in 0..seeds {
+    for seed in synod_harness::sweep_seeds("SYNOD_CHECKPOINT_SEEDS", 0..1) {
         let test = TestWallet::new(&[900_000, 50_000]).await;
         test.mock.chain().coinbase_maturity = Some(9);
-        test.mock.chain().page = seed % 3;
+        test.mock.chain().page = (seed % 3) as usize;
         let mut heights = BTreeSet::new();
         for step in 0..15 {
             let case = format!("seed {seed}, step {step}");

@@ -15,7 +15,7 @@ use std::time::Duration;
 use crate::chain::{blocks, connect, identity};
 use bytes::Bytes;
 use synod_faults::{FaultyDisk, PowerCut};
-use synod_harness::{Random, Signal, child_test, sweep_size, was_killed};
+use synod_harness::{Random, Signal, child_test, sweep_seed, sweep_size, was_killed};
 use synod_primitives::{Block, Height};
 use synod_sqlite::{Options, Store};
 use synod_storage::{BlockStatus, Durability};
@@ -156,7 +156,7 @@ async fn check_open(store: &mut Store, acked: Option<u32>) -> Result<u32, String
 async fn nothing_acknowledged_is_lost_when_the_process_is_killed() {
     let wanted = sweep_size("SYNOD_KILLS", 100);
     let shim = FaultyDisk::build();
-    let mut random = Random::new(7);
+    let mut random = Random::new(sweep_seed(7));
     let mut folder = tempfile::tempdir().expect("a directory");
     let (mut killed, mut tried) = (0, 0);
     while killed < wanted {

@@ -7,7 +7,7 @@ use crate::chain::{
     blocks, coins, connect, encoded_coins, identity, locations, open, proven_header, record, undo,
 };
 use bytes::Bytes;
-use synod_harness::{Random, sweep_size};
+use synod_harness::{Random, sweep_seed, sweep_size};
 use synod_primitives::{Block, Height, OutPoint, Txid};
 use synod_sqlite::{DATABASE_FILE, Options, Reader, Store, StoreError};
 use synod_storage::BlockStatus;
@@ -162,7 +162,7 @@ async fn no_flipped_bit_of_the_database_is_ever_served() {
     let path = dir.path().join(DATABASE_FILE);
     let sound = std::fs::read(&path).expect("a file");
     let mark = std::fs::read(dir.path().join("tip.mark")).expect("a mark");
-    let mut random = Random::new(1);
+    let mut random = Random::new(sweep_seed(1));
     let mut outcome = Outcome::default();
     let mut noticed = 0;
     for flip in 0..flips() {

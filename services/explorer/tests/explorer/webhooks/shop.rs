@@ -319,9 +319,8 @@ async fn block(node: &RealNode, hash: &str) -> Block {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_books_that_a_shop_keeps_from_events_equal_the_chain() {
-    let seeds = std::env::var("SYNOD_SHOP_SEEDS").map_or(2, |it| it.parse().expect("a number"));
     let mut kinds = BTreeSet::new();
-    for seed in 1..=seeds {
+    for seed in synod_harness::sweep_seeds("SYNOD_SHOP_SEEDS", 1..3) {
         println!("seed {seed}");
         let mut model = Model::new(seed).await;
         model.start_explorer().await;

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use synod_gossip::wire::write_header;
-use synod_harness::{Random, sweep_size};
+use synod_harness::{Random, sweep_seed, sweep_size};
 
 use crate::process::support::{Data, PAYOUT, Process, program_on, run};
 
@@ -282,7 +282,8 @@ async fn no_flipped_bit_is_served_over_rest() {
     let sound = std::fs::read(&database).expect("a database");
     let mark = std::fs::read(data.path().join("tip.mark")).expect("a mark");
     let flips = sweep_size("SYNOD_REST_FLIPS", 25);
-    let (mut random, mut refused) = (Random::new(11), 0);
+    let mut random = Random::new(sweep_seed(11));
+    let mut refused = 0;
     for flip in 0..flips {
         let copy = Data::new();
         std::fs::create_dir_all(copy.path()).expect("a directory");

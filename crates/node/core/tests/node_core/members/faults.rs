@@ -109,10 +109,8 @@ fn a_partitioned_minority_decides_nothing_and_catches_up_after_healing() {
 /// Kills and starts members again at any moment, on bad links.
 #[test]
 fn repeated_member_crashes_never_cause_conflicting_decisions() {
-    let rounds = std::env::var("SYNOD_MEMBER_KILLS").map_or(Ok(2), |it| it.parse());
-    let rounds: u64 = rounds.expect("a number");
     for (engine, members) in ENGINES {
-        for seed in 1..=rounds {
+        for seed in synod_harness::sweep_seeds("SYNOD_MEMBER_KILLS", 1..3) {
             let mut world = world(engine, members, seed);
             world.set_links(Links::BAD);
             for round in 0..30_u64 {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use synod_api::node::SubmitStatus;
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_faults::FaultyDisk;
-use synod_harness::{Random, sweep_size};
+use synod_harness::{Random, sweep_seed, sweep_size};
 use synod_primitives::Block;
 use tokio::time::{Instant, sleep};
 
@@ -134,7 +134,7 @@ async fn nothing_acknowledged_over_rest_is_lost_however_often_the_node_is_killed
     let folder = tempfile::tempdir().expect("a directory");
     let data = folder.path().join("data");
     let shim = FaultyDisk::build();
-    let mut random = Random::new(11);
+    let mut random = Random::new(sweep_seed(11));
     let mut script = Script::new();
     let mut posted = 0;
     let kills = sweep_size("SYNOD_REST_KILLS", 8);
