@@ -150,7 +150,10 @@ pub(crate) fn given_fee_rate(given: Option<f64>) -> Result<Option<FeeRate>, ApiE
 }
 
 /// Reads a rate in sat/vB; it is rounded to three decimals, then up to the wallet's unit.
-pub(crate) fn fee_rate(rate: f64) -> Result<FeeRate, ApiError> {
+///
+/// # Errors
+/// The rate is not between 0.001 and 100,000,000.
+pub fn fee_rate(rate: f64) -> Result<FeeRate, ApiError> {
     let refused = || {
         PaymentProblem::BadFeeRate
             .error("The fee rate must be 0.001 to 100000000 sat/vB.")
@@ -187,20 +190,3 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
 
 /// The entries of a page, unless the request has a `limit`.
 pub(crate) const PAGE: usize = 100;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_positive_numbers_are_fee_rates() {
-        assert_eq!(fee_rate(1.0).map(FeeRate::to_sat_per_kwu).ok(), Some(250));
-        for bad in [0.0, -1.0, f64::NAN, f64::INFINITY, 1e300, 0.0001] {
-            assert_eq!(
-                fee_rate(bad).map_err(|e| e.status().as_u16()),
-                Err(422),
-                "{bad}"
-            );
-        }
-    }
-}

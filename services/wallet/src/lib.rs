@@ -45,10 +45,12 @@ use synod_wallet_hot::{
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
 
+pub use self::auth::scopes::SCOPED_ROUTES;
+pub use self::bodies::fee_rate;
 pub use self::settings::Settings;
 pub use self::wallets::{
     CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
-    restart::SuspendedWallets,
+    attempts::PASSPHRASE_ATTEMPTS, restart::SuspendedWallets,
 };
 
 /// Name of the token's file in the data directory.

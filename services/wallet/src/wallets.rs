@@ -1,7 +1,7 @@
 //! The wallets that a service has open, with their keys where they are unlocked.
 
 mod accounts;
-mod attempts;
+pub(crate) mod attempts;
 mod background;
 mod backup;
 mod closed;

@@ -50,7 +50,7 @@ def test_every_link_leads_somewhere():
         headings = re.findall(r"^#+ (.*)", file.read_text(), re.M)
         return {re.sub(r"[^\w -]", "", it.lower()).replace(" ", "-") for it in headings}
 
-    for page in [*ROOT.glob("*.md"), *DOCS.rglob("*.md")]:
+    for page in [*ROOT.glob("*.md"), *ROOT.glob("contributing/*.md"), *DOCS.rglob("*.md")]:
         for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", page.read_text()):
             target = page.parent / path if path else page
             assert target.exists() and (not anchor or anchor in anchors(target)), f"{page.name}: {path}#{anchor}"
@@ -75,7 +75,7 @@ def test_every_route_that_the_manual_names_exists():
 
 
 def test_every_guarantee_names_tests_that_exist():
-    folders = ["crates", "lab", "services/explorer", "services/node", "services/validator", "synod", "testing/differential", "wallet"]
+    folders = ["crates", "lab", "services/explorer", "services/node", "services/validator", "synod", "testing/differential", "testing/service", "wallet"]
     sources = [file for folder in folders for file in (ROOT / folder).rglob("*.rs")]
     sources += (ROOT / "testing/acceptance/tests").glob("test_*.py")
     defined = {name for file in sources for name in re.findall(r"(?:fn|def) (\w+)\(", file.read_text())}

@@ -10,10 +10,10 @@ use crate::{problems::ScopeProblem, wallets::tokens::Grant};
 
 const WALLET: &str = "/v1/wallets/{name}";
 
-/// The lowest scope for each method and path below [`WALLET`].
+/// The lowest scope for each method and path below `/v1/wallets/{name}`.
 ///
 /// Security: `psbts/sign` is left out on purpose, because it also signs for multisig wallets that share this wallet's keys.
-const ROUTES: &[(TokenScope, &str, &str)] = &[
+pub const SCOPED_ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", ""),
     (Read, "GET", "/account-events"),
     (Read, "GET", "/addresses"),
@@ -77,7 +77,7 @@ fn excludes_limited(method: &str, route: &str) -> bool {
 fn required(method: &str, route: &str) -> Option<TokenScope> {
     let method = if method == "HEAD" { "GET" } else { method };
     let wanted = (method, route.strip_prefix(WALLET)?);
-    ROUTES
+    SCOPED_ROUTES
         .iter()
         .find_map(|&(scope, method, path)| ((method, path) == wanted).then_some(scope))
 }
@@ -134,18 +134,4 @@ pub(crate) fn document<S: Clone + Send + Sync + 'static>(
         }
     }
     routes
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_listed_route_exists() {
-        let document = serde_json::json!(crate::openapi());
-        for (_, method, path) in ROUTES {
-            let operation = &document["paths"][format!("{WALLET}{path}")][method.to_lowercase()];
-            assert!(operation.is_object(), "{method} {path}");
-        }
-    }
 }

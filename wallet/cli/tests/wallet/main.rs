@@ -51,6 +51,7 @@ mod service_inputs;
 mod service_payments;
 mod service_psbts;
 mod service_records;
+mod service_rules;
 mod service_stake;
 mod settled_history;
 mod shared_wallet;
