@@ -17,17 +17,19 @@ import pytest
 from network import PATIENCE_S, ROOT
 
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
-FOLDERS = {"82bae49": VECTORS / "released" / "82bae49"}
-FOLDERS |= {release: VECTORS / f"released-{release}" for release in ("7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3")}
 COMMITTED = ROOT / "testing" / "released"
-FOLDERS |= {path.name: path for path in sorted(COMMITTED.glob("*.*.*"), key=lambda path: list(map(int, path.name.split("."))))}
+# The oldest first. From 0.6.0 on, a release has two sets: one by its commit, and one by its version.
+SETS = ["82bae49", "7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3", "0.6.0", "9829c410", "0.7.0"]
+FOLDERS = {name: COMMITTED / name if "." in name else VECTORS / f"released-{name}" for name in SETS}
+FOLDERS["82bae49"] = VECTORS / "released" / "82bae49"
+# The oldest release and the two newest. The sweep `released-data` opens every set.
+OPENED = SETS if os.environ.get("SYNOD_ALL_RELEASES") else [SETS[0], *SETS[-3:]]
 PASSWORD = "fixture passphrase"
 
 
 def releases(since="82bae49"):
-    """The names of a release and of all later ones, for `parametrize`."""
-    names = list(FOLDERS)
-    return names[names.index(since) :]
+    """The names of a release and of all later ones that this run opens, for `parametrize`."""
+    return [name for name in SETS[SETS.index(since) :] if name in OPENED]
 
 
 def file(release, name):

@@ -1,5 +1,6 @@
 """What users of an earlier release have stored opens whole with the programs of today."""
 
+import contextlib
 import json
 
 import pytest
@@ -11,7 +12,8 @@ from network import SOMEBODY, Network, Person, bearer, get, post, wait_for
 GROWING = ("height", "synced_at", "confirmations")
 KINDS = ("wpkh", "tr", "sh-wpkh", "pkh")
 MEMBER_ENGINES = ("bft", "raft", "paxos")
-ENGINES = {"82bae49": ("pow", "pos", "dpos")} | dict.fromkeys(released.releases("7ddf885"), ("pow", "pos", "dpos", *MEMBER_ENGINES))
+STAKED_ENGINES = ("dpos", "pos")
+ENGINES = {"82bae49": ("pow", *STAKED_ENGINES)} | dict.fromkeys(released.releases("7ddf885"), ("pow", *MEMBER_ENGINES, *STAKED_ENGINES))
 # Every incoming payment came from the faucet: one P2WPKH input and two outputs at 1 sat/vB, as 82bae49 recorded.
 FAUCET_FEE_SAT = 141
 
@@ -32,6 +34,7 @@ class Stored:
         with released.without_old_peers(folder / "data"):
             self.network = Network(folder)
         self.person = Person(folder, self.network, released.PASSWORD)
+        self.chain_at_start = get(f"{self.network.node()}/v1/chain").json
         if engine == "pow":
             self.rest()
 
@@ -60,10 +63,24 @@ class Stored:
             self.network.wait_confirmed(txid)
 
 
+@pytest.fixture(scope="module")
+def started():
+    """The networks that have been started, by release and engine."""
+    networks = {}
+    yield networks
+    with contextlib.ExitStack() as stack:
+        for stored in networks.values():
+            stack.callback(stored.network.stop)
+
+
 @pytest.fixture(scope="module", params=[(release, it) for release in released.releases() for it in ENGINES[release]], ids="-".join)
-def stored(request, tmp_path_factory):
+def stored(request, started, tmp_path_factory):
     release, engine = request.param
-    stored = Stored(release, engine, tmp_path_factory.mktemp(engine))
+    # Staked networks start first and are tested last, so that they reach finality during the other tests.
+    for it in (*STAKED_ENGINES, engine):
+        if (release, it) not in started:
+            started[release, it] = Stored(release, it, tmp_path_factory.mktemp(it))
+    stored = started[release, engine]
     yield stored
     assert stored.network.stop() == 0
 
@@ -85,7 +102,7 @@ def test_the_chain_goes_on_above_all_that_it_had(stored):
     network, facts = stored.network, stored.facts
     assert network.endpoints["engine"] == stored.engine
     assert len(network.endpoints["nodes"]) == (4 if stored.engine == "bft" else 3)
-    chain = get(f"{network.node()}/v1/chain").json
+    chain = stored.chain_at_start
     assert chain["height"] >= facts["tap"]["height"]
     if stored.engine == "pow":
         return

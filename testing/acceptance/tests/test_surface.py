@@ -94,7 +94,7 @@ def is_offered(line):
     return is_offered_by_command(kind, words)
 
 
-@pytest.mark.parametrize("release", released.releases())
+@pytest.mark.parametrize("release", released.SETS)
 def test_everything_that_a_release_offered_is_still_offered(release):
     lines = released.surface(release)
     commands = [line.partition(" ")[2] for line in lines if line.startswith("command ")]
