@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Reads changed paths, one per line, and prints the tests to run as lines of "crate NAME" and "acceptance FILE".
+# Reads changed paths, one per line, and prints the tests to run as lines of "crate NAME", "acceptance FILE" and "sweep NAME".
 #
 # A crate's sources select it and its dependents. Nearly all of them also reach the acceptance tests, which are left to
 # the full run; those are selected by their own files, the clients and the documentation.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source testing/sweep-runner.sh
 
 tree() { cargo tree --locked --workspace --prefix none "$@" | awk 'NF { print "crate " $1 }'; }
 
@@ -50,7 +51,7 @@ select_acceptance() {
     testing/released/*) names=('test_release*' test_surface) ;;
     packaging/*) names=('test_machines*') ;;
     Dockerfile | .dockerignore | docker*) names=('test_container*') ;;
-    test.sh | testing/*.sh) names=(test_steps) ;;
+    test.sh | testing/*.sh) names=(test_steps test_sweeps) ;;
     esac
     [[ ! $1 =~ \.(py|[cm]?js)$ ]] || names+=(test_lint)
     for name in "${names[@]}"; do
@@ -64,6 +65,7 @@ while read -r path; do
     echo "crate xtask"
     select_crates "$path"
     select_acceptance "$path"
+    sweeps_guarding "$path" | sed 's/^/sweep /'
 done | sort -u | while read -r kind name; do
     case $kind in
     workspace) tree --depth 0 ;;

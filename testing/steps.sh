@@ -6,25 +6,41 @@ results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 background=
 reports=${CARGO_TARGET_DIR:-$PWD/target}/reports
+# Lines of "SECONDS NAME". .ci/run names one file for all its calls; a run within a test must not write to it.
+cpu_times=${SYNOD_CPU_TIMES:-$results/cpu-times}
+unset SYNOD_CPU_TIMES
 
 heading() { printf '\n=== %s (minute %d) ===\n' "$1" $((SECONDS / 60)); }
 failed() { echo "FAILED: $1" | tee -a "$results/failed-steps"; }
 
-# timed NAME COMMAND...: runs a step under a timeout, and records its duration for `summary`.
+# timed NAME COMMAND...: runs a step under a timeout, and records its duration and CPU time for `summary`.
 timed() {
     heading "$1"
     [ -z "${is_background:-}" ] || heading "$1: started in the background" >&8
-    local start=$SECONDS status step
+    local start=$SECONDS status step TIMEFORMAT='%U %S'
     step=$(mktemp -d "$results/step.XXXXXX")
-    { SYNOD_STEP=$step "${@:2}" 8>&- 9>&-; } 9> >(watchdog "$1" "$step" "${log:-/dev/null}")
+    { time SYNOD_STEP=$step "${@:2}" 2>&7 7>&- 8>&- 9>&-; } 9> >(watchdog "$1" "$step" "${log:-/dev/null}") 7>&2 2>"$step/cpu"
     status=$?
     if [ -e "$step/timeout" ]; then
         tee -a "$results/timeouts" <"$step/timeout"
         status=124
     fi
     printf '%4d:%02d  %s\n' $(((SECONDS - start) / 60)) $(((SECONDS - start) % 60)) "$1" >>"$results/times"
+    cpu_time_of "$1" "$step" >>"$cpu_times"
     return $status
 }
+
+# cpu_time_of NAME STEP: prints the CPU seconds of a step, and of each acceptance file in it (see acceptance/tests/cpu_time.py).
+cpu_time_of() {
+    touch "$2/cpu-of-tests"
+    LC_ALL=C awk -v name="$1" '
+        FILENAME ~ /cpu$/ { step = $1 + $2; next }
+        { files[$3] += $1; step += $2 }
+        END { printf "%.0f %s\n", step, name; for (file in files) printf "%.0f %s: %s\n", files[file], name, file }' "$2/cpu" "$2/cpu-of-tests"
+}
+
+# most_expensive: prints the ten largest of the lines of $cpu_times on its input.
+most_expensive() { sort -rn | awk 'NR <= 10 { seconds = $1; $1 = ""; printf "%4d:%02d %s\n", seconds / 60, seconds % 60, $0 }'; }
 
 # slowest LOG: the slowest tests that nextest or pytest report. `cargo test` reports no times.
 slowest() {
@@ -93,6 +109,11 @@ summary() {
     if [ -n "$background" ]; then
         wait "$background" || check "$background_name" false
         cat "$results/background"
+    fi
+    if [ -s "$cpu_times" ]; then
+        heading "CPU time (minutes:seconds) of the ten most expensive steps, and of acceptance files"
+        grep -v '\.py$' "$cpu_times" | most_expensive
+        grep '\.py$' "$cpu_times" | most_expensive
     fi
     heading "time of each step (minutes:seconds), and its slowest tests"
     [ ! -s "$results/times" ] || cat "$results/times"

@@ -1,8 +1,9 @@
 // Opens pages in headless Chromium, wide and narrow, in each theme, and says what is wrong with them.
 //
-// Reads { chromium, pictures, sites: [{ name, url, pages: [{ path, status, wait, fill, press, point, early }] }], tabs: { url, count } } from standard input:
+// Reads { chromium, pictures, allThemes, sites: [{ name, url, pages: [{ path, status, wait, fill, press, point, early }] }], tabs: { url, count } } from standard input:
 // `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
 // `pictures` each page is drawn there. `point` selects a chart to hover over, and `early` what a phone must show without scrolling.
+// Without `allThemes`, only the first page of each site is checked in every theme, and the others wide in the light one and narrow in the dark one.
 // Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
 import axe from 'axe-core/axe.min.js';
@@ -27,6 +28,7 @@ const LOOKS = [
   { width: 320, colorScheme: 'dark', contrast: 'no-preference', rules: [...COLOURS, ...PLACES] },
   { width: 320, colorScheme: 'light', contrast: 'no-preference', rules: [] },
 ];
+const BASIC_LOOKS = [LOOKS[0], LOOKS[4]];
 
 /** Names the elements that make the page wider than its window. */
 const findOverflow = () => {
@@ -88,7 +90,7 @@ const findWrappedMenu = () => {
   return rows.size > 1 ? [`the navigation takes ${rows.size} rows`] : [];
 };
 
-async function visit(page, site, wanted, pictures) {
+async function visit(page, site, wanted, { pictures, allThemes }) {
   const faults = [];
   await reset(page);
   listen(page, site.url, wanted.status, faults);
@@ -107,7 +109,7 @@ async function visit(page, site, wanted, pictures) {
     await page.evaluate(() => document.querySelectorAll('details.fold').forEach(it => { it.open = true; }));
     await page.evaluate(axe.source);
     const hasThemes = await page.evaluate(() => 'theme' in document.documentElement.dataset);
-    for (const { width, rules, ...media } of LOOKS) {
+    for (const { width, rules, ...media } of allThemes || wanted === site.pages[0] ? LOOKS : BASIC_LOOKS) {
       if (media.contrast === 'more' && !hasThemes) continue;
       await page.setViewportSize({ width, height: HEIGHT });
       await page.emulateMedia(media);
@@ -164,7 +166,7 @@ const waiting = task.sites.flatMap(site => site.pages.map(page => [site, page]))
 const work = async () => {
   // The tab is reused, since each new one starts a process.
   const page = await browser.newPage({ reducedMotion: 'reduce' });
-  for (let next; (next = waiting.shift());) await visit(page, ...next, task.pictures);
+  for (let next; (next = waiting.shift());) await visit(page, ...next, task);
 };
 await Promise.all(Array.from({ length: AT_ONCE }, work));
 await checkTabs(browser, task.tabs);

@@ -3,6 +3,7 @@ import pathlib
 
 import pytest
 
+from cpu_time import CpuTime
 from network import Network, program
 
 # Where the Python client finds the programs.
@@ -15,6 +16,11 @@ def devnet(tmp_path_factory):
     network = Network(tmp_path_factory.mktemp("devnet"))
     yield network
     assert network.stop() == 0
+
+
+def pytest_collection(session):
+    if step := os.environ.get("SYNOD_STEP"):
+        session.config.pluginmanager.register(CpuTime(pathlib.Path(step, "cpu-of-tests")))
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,5 +1,6 @@
 """Every page of the explorer in headless Chromium: wide and narrow, light, dark and with high contrast.
 
+Most pages are checked in two of these combinations, and with SYNOD_ALL_THEMES=1 in all.
 With SYNOD_PICTURES=FOLDER the pages are drawn there, to be looked at.
 """
 
@@ -56,6 +57,7 @@ def found(sites):
     task = {
         "chromium": find_chromium(),
         "pictures": os.environ.get("SYNOD_PICTURES"),
+        "allThemes": bool(os.environ.get("SYNOD_ALL_THEMES") or os.environ.get("SYNOD_PICTURES")),
         "sites": [{"name": site.name, "url": site.url, "pages": site.pages} for site in sites],
         # A block comes every second there.
         "tabs": {"url": f"{sites[SITES.index(browsed.Sealed)].url}/finality", "count": 20},

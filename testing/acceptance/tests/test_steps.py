@@ -84,6 +84,19 @@ def test_the_summary_has_the_time_of_each_step_and_its_slowest_tests(tmp_path):
     assert len(tests) == 10
 
 
+def test_cpu_time_includes_children_and_detached_processes(tmp_path):
+    (tmp_path / "busy.py").write_text("import sys, time\nwhile time.process_time() < 2: pass\ntime.sleep(int(sys.argv[1]))\n")
+    busy = f"{sys.executable} {tmp_path}/busy.py"
+    for name, command in {"child": f"{busy} 0", "detached": f"setsid -f {busy} 4 | cat", "idle": "sleep 2"}.items():
+        (tmp_path / f"test_{name}.py").write_text(f"import os\ndef test_it(): os.system('{command}')\n")
+    script = f"source testing/steps.sh; check inner {sys.executable} -m pytest -q -p conftest -p no:cacheprovider {tmp_path}; summary"
+    variables = os.environ | {"PYTHONPATH": os.path.dirname(__file__), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    done = subprocess.run(["bash", "-c", script], cwd=ROOT, env=variables, capture_output=True, text=True, check=True)
+    seconds = {name: int(it) for it, name in re.findall(r"0:(\d\d)  (?:inner: )?(.*)", done.stdout.split("===")[-5])}
+    assert seconds["test_idle.py"] < 2 <= min(seconds["test_child.py"], seconds["test_detached.py"])
+    assert seconds["inner"] >= 4
+
+
 @pytest.mark.parametrize(
     "path,selected,spared",
     [

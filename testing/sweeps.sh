@@ -1,0 +1,176 @@
+# The list of sweeps: tests that take too long for CI. testing/sweep-runner.sh reads it, and defines the words of the commands.
+#
+#   sweep NAME DESCRIPTION PATHS COMMAND
+#
+# PATHS are the files that the sweep guards, as prefixes in which * matches any text. The acceptance files that COMMAND names count too.
+# In COMMAND, `$(scaled N)` is N times --scale, and `$seed` is --seed, or 1.
+
+# The oldest first.
+releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9 4a06b028 d3c0c8a3 9829c410)
+# A short, seeded run shows that every target builds and starts; it needs no optimization.
+fuzzer=(env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false testing/fuzz/run.sh)
+
+consensus='crates/consensus/ crates/node/core/ crates/chain/seal/ crates/chain/ledger/src/stake'
+database='crates/node/sqlite/ crates/node/storage/ migrations/node/'
+operations='services/validator/src/ services/node/src/tools services/node/src/stake services/node/src/amendments'
+wallet='wallet/hot/ services/wallet/ migrations/wallet/'
+exchange="$wallet testing/acceptance/tests/exchange/"
+
+# Sweeps with a build of their own.
+sweep lightning 'a channel, the generated client and the page of the Lightning service' \
+    'services/lightning/ synod/src/up/lightning openapi/lightning.json' \
+    'services/lightning/test.sh -k "both_sides_close_a_channel and pow or generated_client or test_page"'
+sweep regtest-suites 'third-party test suites against the drop-in bitcoind and electrs' \
+    'testing/compat/ services/rpc/ synod/src/compat services/explorer/src/electrum' \
+    'testing/compat/run.sh'
+sweep fuzzer 'every fuzz target under libFuzzer' \
+    'testing/fuzz crates/bitcoin/ crates/chain/seal/ crates/chain/chainspec/ crates/records/ wallet/core/' \
+    'FUZZ_OPTIONS="-seed=$seed -runs=$(scaled 200)" as_one_test "${fuzzer[@]}" $(scaled 10)'
+sweep api-documentation 'cargo doc, without warnings' \
+    'crates/api/ crates/testkit/ clients/rust/ */lib.rs' \
+    'RUSTDOCFLAGS="-D warnings" as_one_test cargo doc --workspace --locked --no-deps --keep-going'
+sweep install 'each documented installation from source; an optimized build for most' \
+    'Cargo.toml docs/install.md' \
+    'needs_name; SYNOD_INSTALL=1 acceptance test_install.py'
+sweep low-work-headers 'ten million low-work headers; an optimized build' \
+    'crates/node/core/src/*header' \
+    'needs_name; crate synod-node-core --release --test node_core -- --ignored p01_ten_million'
+sweep lightning-kills 'Lightning nodes killed during payments' \
+    'services/lightning/' \
+    'needs_name; SYNOD_CHANNEL_KILLS=$(scaled 120) services/lightning/test.sh -s -k test_kills'
+
+# Earlier releases.
+sweep released-data 'the stored data of every release' \
+    'migrations/ testing/released/ crates/support/schema/ crates/support/keyfile/ crates/chain/chainspec/ wallet/core/src/keystore wallet/hot/src/store wallet/*/upgrade synod/src/up/file' \
+    'SYNOD_ALL_RELEASES=1 acceptance test_releases.py test_released_accounts.py test_released_features.py test_released_proofs.py test_released_service.py test_released_terms.py -n 2'
+sweep released-crates 'the public Rust crates against every release' \
+    'crates/api/ crates/testkit/ clients/rust/' \
+    'needs_commit ${releases[0]}; as_one_test testing/releases.sh crates "${releases[@]}"'
+sweep released-tests "the previous release's acceptance tests and clients against these programs" \
+    'openapi/ docs/reference/ testing/corrected-tests.txt' \
+    'needs_commit ${releases[-1]}; testing/releases.sh acceptance ${releases[-1]}'
+sweep released-client "the previous release's Rust client against these programs" \
+    'openapi/' \
+    'needs_commit ${releases[-1]}; testing/releases.sh client ${releases[-1]}'
+sweep rolling-upgrade 'an upgrade, one machine at a time, from the programs in $SYNOD_EARLIER_BIN' \
+    'crates/node/gossip/ crates/consensus/members/ crates/chain/seal/' \
+    'acceptance test_rolling_upgrade.py'
+sweep previous-wallet "the wallet's responses against those of the programs in \$SYNOD_EARLIER_BIN" \
+    'wallet/hot/src/history wallet/hot/src/responses' \
+    'SYNOD_PREVIOUS_BIN=${SYNOD_PREVIOUS_BIN:-${SYNOD_EARLIER_BIN:-}} SYNOD_HISTORIES=$(scaled 20) acceptance test_previous_wallet.py'
+
+# Ledger and storage.
+sweep differential "more cases against Bitcoin Core's script code and rust-bitcoin" \
+    'crates/bitcoin/ crates/chain/ledger/ testing/differential/' \
+    'SYNOD_DIFFERENTIAL_ROUNDS=$(scaled 5) crate synod-differential --features bitcoin-core'
+sweep properties 'the basic tests, with other cases in the property tests' \
+    'crates/bitcoin/ crates/chain/ wallet/core/' \
+    'PROPTEST_RNG_SEED=$((seed + 1)) "${rust_tests[@]}" $(basic_targets)'
+sweep database-crashes 'kills and power cuts at any write or sync, also while the database is created' \
+    "$database testing/faults/" \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_KILLS=$(scaled 1000) SYNOD_CUTS=$(scaled 300) SYNOD_CREATION_ROUNDS=$(scaled 10) crate synod-sqlite --test sqlite -- crash:: creation::'
+sweep database-damage 'bits flipped in the database' \
+    "$database" \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_FLIPS=$(scaled 10000) crate synod-sqlite --test sqlite damage::'
+sweep node-kills 'a node killed under posted blocks and transactions' \
+    "$database services/node/src/chain services/node/src/mempool_store" \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_REST_KILLS=$(scaled 200) crate synod-node --test node kills_over_rest'
+sweep node-damage 'flipped bits, read over REST' \
+    "$database services/node/src/damage" \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_REST_FLIPS=$(scaled 1000) crate synod-node --test node no_flipped_bit'
+sweep long-sync 'disk space, bytes written and CPU time of a sync; needs a scale of 1 or more' \
+    "$database crates/node/gossip/ services/node/src/tasks" \
+    'SYNOD_SYNC_BLOCKS=$(scaled 20000) acceptance test_standalone_nodes.py -k in_proportion'
+
+# Consensus and its operation.
+sweep simulated-faults 'random faults and slow periods in simulated networks of each engine' \
+    "$consensus lab/" \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_SEARCH_RUNS=$(scaled 300) SYNOD_SLOW_RUNS=$(scaled 10) crate synod-lab --test lab -- random_faults random_slow_periods'
+sweep member-kills 'members killed on bad links' \
+    'crates/consensus/members/ crates/consensus/bft/ crates/consensus/raft/ crates/consensus/paxos/ crates/node/core/' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_MEMBER_KILLS=$(scaled 100) crate synod-node-core --test node_core repeated_member_crashes'
+sweep linearizability 'histories of records under partitions and kills' \
+    'crates/records/ crates/consensus/members/ services/node/src/read_barrier services/*/records wallet/hot/*/records' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_HISTORIES=$(scaled 5) crate synod --test synod linearizability'
+sweep restarts 'real services of each engine stopped, killed and started in random orders' \
+    "$consensus crates/node/sync/ services/validator/src/ services/node/src/app services/node/src/stake" \
+    'SYNOD_RESTART_FIRST_SEED=$seed SYNOD_RESTART_SEEDS=$(scaled 5) acceptance test_restarts.py -k random'
+sweep operator-mistakes 'operators who amend late, forget member lists, restore keys and follow the printed advice' \
+    "$operations synod/src/doctor" \
+    'SYNOD_OPERATOR_FIRST_SEED=$seed SYNOD_OPERATOR_SEEDS=$(scaled 2) acceptance test_operator_mistakes.py -k random -n 2 --dist load'
+sweep leaked-key "the procedure after a validator's key has leaked" \
+    "$operations" \
+    'SYNOD_OPERATOR_SEEDS=1 acceptance test_leaked_key.py'
+sweep reindex 'reindexes of long and pruned chains, and beside rival ones' \
+    'services/node/src/tools/reindex services/node/src/amendments' \
+    'SYNOD_OPERATOR_SEEDS=1 acceptance test_reindex_guard.py -k "pruned or rival"'
+sweep recoveries "the manual's procedures for lost machines and keys" \
+    "$operations docs/replace-machine.md" \
+    'SYNOD_RECOVERIES=1 acceptance test_replace_machine.py test_recovery_procedures.py -n 2'
+sweep outages 'each machine of a deployment killed, unplugged and left behind; needs root' \
+    'packaging/ testing/acceptance/machines/ crates/support/service/src/upstreams docs/deployment.md' \
+    'SYNOD_OUTAGE_SECONDS=$(scaled 20) acceptance test_machines.py'
+sweep dead-peers 'a dead peer whose connection stays open' \
+    'crates/node/gossip/ services/node/src/peers' \
+    'SYNOD_DEAD_PEERS=1 acceptance test_peer_discovery.py -k dead'
+sweep containers 'the container profiles of the other engines' \
+    'Dockerfile docker' \
+    'SYNOD_PROFILES="dpos bft raft paxos members.yml" acceptance test_containers.py -k "profile_of_an_engine or members_run_alone"'
+
+# Explorer and JSON-RPC.
+sweep themes 'every page of the explorer in every theme' \
+    'services/explorer/assets/ services/explorer/templates/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
+    'SYNOD_ALL_THEMES=1 acceptance test_browser.py -k theme'
+sweep open-pages 'a payment while many explorer pages are open' \
+    'crates/support/service/src/' \
+    'needs_open_files $(($(scaled 16000) + 500)); SYNOD_OPEN_PAGES=$(scaled 2000) acceptance test_http_settings.py -k open_pages'
+sweep idle-explorer 'an explorer on PostgreSQL that stays idle' \
+    'services/explorer/src/shared_database services/explorer/index/' \
+    'SYNOD_OPERATOR_SEEDS=1 testing/acceptance/postgres.sh testing/acceptance/run.sh tests/test_frozen_explorer.py -k idle'
+sweep webhook-shop 'a shop that keeps its books from webhook events' \
+    'crates/support/webhooks/ services/explorer/*/webhooks' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_SHOP_SEEDS=$(scaled 50) crate synod-explorer --test explorer webhooks::shop'
+sweep own-writes 'rounds of pay, look, mine, look, without any wait' \
+    'synod/src/rest services/explorer/index/ wallet/hot/src/hot/sync' \
+    'SYNOD_ROUNDS=$(scaled 50) acceptance test_own_writes.py'
+sweep changed-proofs 'random changes to proofs of payments' \
+    'services/node/src/tools/check_payment services/node/src/tools/inclusion' \
+    'SYNOD_PROOF_SEED=$seed SYNOD_PROOF_MUTATIONS=$(scaled 2000) acceptance test_payment_proofs.py -k changed'
+sweep rpc-parameters 'mutated parameters for every JSON-RPC method' \
+    'services/rpc/' \
+    'SYNOD_RPC_SEED=$seed SYNOD_RPC_CALLS=$(scaled 300) acceptance test_bitcoind_parameters.py'
+sweep specter 'Specter against the drop-in bitcoind; $SYNOD_SPECTER is a Python that has it installed' \
+    'services/rpc/src/wallet' \
+    'acceptance test_bitcoind_frameworks.py -k specter'
+
+# Wallets. SYNOD_EXCHANGE_ENGINE chooses another engine than pow for the first three.
+sweep exchange 'an exchange with concurrent clients, payouts, webhooks, reorganizations and crashes' \
+    "$exchange" \
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120) acceptance test_exchange.py'
+sweep exchange-accounts 'the accounts of examples/exchange under restores of backups and fee spikes' \
+    "$exchange examples/exchange/" \
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) acceptance test_exchange_accounts.py'
+sweep wallet-restores "restores of a wallet's copied files, beside a second application" \
+    "$exchange examples/exchange/" \
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) SYNOD_EXCHANGE_VOLUMES=1 acceptance test_exchange_accounts.py'
+sweep wallet-features 'combinations of limits, sweeps, PSBTs, stake, restores and faults; its default seed is random' \
+    "$exchange" \
+    'SYNOD_EXCHANGE_SEED=${given_seed:-$RANDOM} SYNOD_FEATURE_MINUTES=$(scaled 15) acceptance test_exchange_features.py -k search'
+sweep wallet-checkpoints 'a wallet opened from its checkpoint, against one with its whole history' \
+    'wallet/core/src/wallet wallet/hot/src/store wallet/hot/src/hot/loading wallet/hot/src/hot/recall wallet/hot/src/hot/sync' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_CHECKPOINT_SEEDS=$(scaled 50) crate synod-wallet --test wallet random_histories'
+sweep payment-loop 'payments with curl that wait for the blocks of the default network' \
+    'services/wallet/src/block_wait services/wallet/src/spend' \
+    'SYNOD_LOOP_PAYMENTS=$(scaled 200) acceptance test_busy_wallet.py -k curl'
+sweep large-surplus 'a surplus in many small coins, moved to a cold wallet' \
+    'wallet/hot/*sweep wallet/hot/src/hot/payouts services/wallet/src/sweep' \
+    'SYNOD_SWEEP_COINS=$(scaled 12000) acceptance test_treasury.py -k sweep'
+sweep large-backup 'the backup of a wallet with many customers, restored over REST and by the CLI' \
+    'wallet/*backup services/wallet/*backup' \
+    'SYNOD_BACKUP_CUSTOMERS=$(scaled 100000) acceptance test_large_backup.py'
+sweep stake-operations 'every stake operation by CLI, curl and cold key' \
+    'wallet/*stak services/wallet/*stake' \
+    'SYNOD_STAKE_ALL_WAYS=1 acceptance test_stake_lifecycle.py -k "not one_review"'
+sweep stake-rewards "a month of a cold delegator's rewards" \
+    'wallet/*stak' \
+    'needs_name; SYNOD_REWARD_BLOCKS=$(scaled 65000) acceptance test_stake_lifecycle.py -k one_review'
