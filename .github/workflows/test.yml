@@ -13,20 +13,17 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: rustup toolchain install
-      - uses: Swatinem/rust-cache@v2
-      - uses: taiki-e/install-action@v2
-        with:
-          tool: cargo-nextest
-      - run: ./test.sh
+      - uses: ./.github/actions/rust
+      - name: Formatting and Clippy
+        run: ./test.sh --lint
+      - name: All Rust tests, with the layer check and the wallet's integration tests
+        run: ./test.sh --quick
       - name: Open the data of earlier releases
-        run: |
-          cargo build --locked
-          SYNOD_JUNIT=$PWD/target/reports/releases.xml testing/acceptance/run.sh tests -n 2 -k "test_release or test_surface"
-      - uses: actions/upload-artifact@v4
+        run: SYNOD_JUNIT=$PWD/target/reports/releases.xml testing/acceptance/run.sh tests -n 2 -k "test_release or test_surface"
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: junit
