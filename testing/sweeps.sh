@@ -25,7 +25,7 @@ sweep regtest-suites 'third-party test suites against the drop-in bitcoind and e
     'testing/compat/ services/rpc/ synod/src/compat services/explorer/src/electrum' \
     'testing/compat/run.sh'
 sweep fuzzer 'every fuzz target under libFuzzer' \
-    'testing/fuzz crates/bitcoin/ crates/chain/seal/ crates/chain/chainspec/ crates/records/ wallet/core/' \
+    'testing/fuzz crates/bitcoin/ crates/chain/seal/ crates/chain/chainspec/ crates/records/ crates/references/ wallet/core/' \
     'FUZZ_OPTIONS="-seed=$seed -runs=$(scaled 200)" as_one_test "${fuzzer[@]}" $(scaled 10)'
 sweep api-documentation 'cargo doc, without warnings' \
     'crates/api/ crates/testkit/ clients/rust/ */lib.rs' \
@@ -68,7 +68,7 @@ sweep signatures 'more signatures against the reference verifier' \
     'crates/bitcoin/sigcheck/' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_ROUNDS=$(scaled 5000) crate synod-sigcheck --test sigcheck differential::'
 sweep properties 'other cases in the property tests' \
-    'crates/bitcoin/ crates/chain/ crates/records/ crates/consensus/pos/ crates/node/core/ wallet/core/ testing/fuzz-targets/' \
+    'crates/bitcoin/ crates/chain/ crates/records/ crates/references/ crates/consensus/pos/ crates/node/core/ wallet/core/ testing/fuzz-targets/' \
     'export PROPTEST_RNG_SEED=$((seed + 1)); "${rust_tests[@]}" $(basic_targets) --test={encoding,script,seal} && crate synod-records && crate synod-fuzz-targets --test replay'
 sweep database-crashes 'kills and power cuts at any write or sync, also while the database is created' \
     "$database testing/faults/" \

@@ -14,6 +14,7 @@ mod preview;
 mod psbts;
 pub mod raw;
 mod records;
+mod references;
 mod requests;
 mod reserves;
 mod signers;
@@ -64,6 +65,7 @@ pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,
     WalletEvent, WalletEventKind,
 };
+pub use self::references::{FullHistoryEntry, FullHistoryPage, OutputReference};
 pub use self::requests::{AddressRequest, PaymentRequest, RescanWallet};
 pub use self::reserves::{
     PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport, PrivateReservesStatus,

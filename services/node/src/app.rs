@@ -100,8 +100,13 @@ async fn share_state(
     if let Some(warning) = payout_warning {
         tracing::warn!("{warning}");
     }
+    let max_data_bytes = match &config.policy {
+        Some(policy) => policy.max_data_carrier_bytes.unwrap_or(0),
+        None => opened.spec.max_data_bytes as usize,
+    };
     let state = AppState::new(Parts {
         payout_warning,
+        max_data_bytes: u32::try_from(max_data_bytes).unwrap_or(u32::MAX),
         member_history: Default::default(),
         monitor: Monitor::new(&opened.spec, certificates, had_peer),
         coin_stats: CoinStatsIndex::new(opened.reader.clone(), &config.data),

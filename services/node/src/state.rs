@@ -59,6 +59,8 @@ pub struct Parts {
     pub(crate) monitor: Monitor,
     /// The warning of a member without a payout address.
     pub(crate) payout_warning: Option<&'static str>,
+    /// The longest `OP_RETURN` script that the mempool accepts.
+    pub(crate) max_data_bytes: u32,
     /// The rounds behind `/v1/chain/committed`.
     pub(crate) read_barrier: ReadBarrier,
     /// Ends long polls and streams.

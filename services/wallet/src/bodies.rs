@@ -9,6 +9,7 @@ use synod_wallet_core::{
     bitcoin::{Amount, FeeRate},
     descriptors::Descriptors,
     psbt::{Review, encode_base64},
+    references::Reference,
     text::displayable,
     wallet::{Funding, Recipient},
 };
@@ -20,7 +21,7 @@ use synod_wallet_hot::{
 use synod_wallet_offline::commands::address::parse_address;
 
 use super::{AppState, OpenWallet, WalletsError};
-use crate::problems::{LabelProblem, PaymentProblem};
+use crate::problems::{LabelProblem, PaymentProblem, ReferenceProblem};
 
 pub(crate) async fn wallet_body(wallet: &OpenWallet) -> Result<WalletBody, ApiError> {
     let hot = wallet.hot();
@@ -113,21 +114,32 @@ pub(crate) async fn pay_request(
     })
 }
 
-pub(crate) fn recipients(recipients: &[wire::Recipient]) -> Result<Vec<Recipient>, ApiError> {
+pub(crate) fn recipients(body: &wire::PaymentRequest) -> Result<Vec<Recipient>, ApiError> {
+    let recipients = &body.recipients;
     if recipients.is_empty() || recipients.len() > MAX_RECIPIENTS {
         let detail = format!("A payment has 1 to {MAX_RECIPIENTS} recipients.");
         return Err(PaymentProblem::BadRecipients.error(detail));
     }
-    recipients.iter().map(recipient).collect()
+    recipients
+        .iter()
+        .map(|it| recipient(it, body.references.get(&it.address)))
+        .collect()
 }
 
-fn recipient(recipient: &wire::Recipient) -> Result<Recipient, ApiError> {
+fn recipient(recipient: &wire::Recipient, text: Option<&String>) -> Result<Recipient, ApiError> {
     let address = parse_address(&recipient.address)
         .map_err(|e| ApiError::unprocessable(e.code(), e.message()))?;
     Ok(Recipient {
         address,
         amount: Some(Amount::from_sat(recipient.amount_sat.to_sat())),
+        reference: text.map(|it| reference(it)).transpose()?,
     })
+}
+
+/// Reads the reference of a recipient or payout. Unlike a label it is never cleaned, because the payee compares it.
+pub(crate) fn reference(text: &str) -> Result<Reference, ApiError> {
+    text.parse()
+        .map_err(|error| ReferenceProblem::Invalid.error(format!("Invalid reference: {error}.")))
 }
 
 /// Reads a rate in sat/vB, or fetches an estimate from the explorer.

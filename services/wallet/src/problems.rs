@@ -109,6 +109,12 @@ synod_service::problems! {
         MalformedCoin = 422 => "coin-malformed",
     }
 
+    /// Why a reference is refused.
+    ReferenceProblem {
+        /// A reference is empty or too long, has a control or invisible character, or begins or ends with a space
+        Invalid = 422 => "reference-invalid",
+    }
+
     /// Why a restored wallet does not pay.
     RestoredPaymentProblem {
         /// A spend that no stored request explains has the same recipients

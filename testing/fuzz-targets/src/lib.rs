@@ -15,6 +15,7 @@ mod node_files;
 mod numbers;
 mod payment_proof;
 mod peers;
+mod references;
 mod scripts;
 mod seals;
 mod text;
@@ -54,6 +55,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("peer_url", text::peer_url),
     ("proof_in_text", payment_proof::find),
     ("psbt", wallets::psbt),
+    ("references", references::check),
     ("registration", seals::registration),
     ("rpc_descriptor", synod_rpc::fuzz::descriptor),
     ("rpc_journal", synod_rpc::fuzz::journal),

@@ -75,6 +75,7 @@ fn payout_exit(error: &PayoutError) -> Exit {
         | E::ChainFull
         | E::TooLarge(_)
         | E::Batched(_)
+        | E::Reference(_)
         | E::NotFailed(_)
         | E::PartlyPaid(_)
         | E::NotHeld(_)

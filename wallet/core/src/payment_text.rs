@@ -6,6 +6,7 @@ use synod_payment_text::{Payment, PaymentError};
 use crate::{
     NETWORK,
     amount::AmountError,
+    references::Reference,
     text::{compact, displayable},
     typing_error,
 };
@@ -85,6 +86,8 @@ pub struct PaymentText {
     pub amount: Option<Amount>,
     /// What the recipient calls the address or the payment, safe to show.
     pub label: Option<String>,
+    /// The reference to publish. Only the user sets it, never a link.
+    pub reference: Option<Reference>,
 }
 
 impl PaymentText {
@@ -106,6 +109,7 @@ impl PaymentText {
                 .as_deref()
                 .map(displayable)
                 .filter(|label| !label.is_empty()),
+            reference: None,
         })
     }
 }

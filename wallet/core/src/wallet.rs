@@ -38,6 +38,7 @@ mod raw;
 mod raw_listings;
 mod records;
 mod recovery;
+mod references;
 mod restore;
 mod selection;
 mod siblings;
@@ -82,6 +83,7 @@ pub use self::{
     preconditions::Preconditions,
     raw::{Funded, RawFunding},
     raw_listings::{RawCoin, RawTransaction},
+    references::check_data_size,
     siblings::Sibling,
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},

@@ -43,6 +43,7 @@ pub use self::{
     listing::{
         pages::{ListPage, PageRange},
         payment_filter::PaymentFilter,
+        references::HistoryReferences,
     },
     operations::{
         consolidation::ConsolidationRun,

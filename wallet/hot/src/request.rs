@@ -17,6 +17,7 @@ use serde_json::json;
 use synod_api::wallet::{TokenLimits, TokenName};
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Txid},
+    references::References,
     wallet::{Funding, Recipient},
 };
 
@@ -143,6 +144,8 @@ pub struct Request {
     pub key: Option<String>,
     /// What is paid to whom.
     pub purpose: Purpose,
+    /// The references of its payees. Unlike an option, they cannot change with a retry.
+    pub references: References,
     /// The options that a repetition must have; `None` if they are unknown, so that any match. A retry may change them.
     pub fingerprint: Option<String>,
     /// The fee rate that the caller has given. An estimate is not compared, because it changes between repetitions.
@@ -189,6 +192,10 @@ impl Request {
             .iter()
             .map(|to| (to.address.to_string(), to.amount.map(Amount::to_sat)));
         let purpose = Purpose::Payment(payees.collect());
+        let references = recipients
+            .iter()
+            .filter_map(|to| Some((to.reference.clone()?, &to.address)))
+            .map(|(reference, address)| (address.to_string(), reference));
         let mut from = funding.from.clone();
         from.sort_unstable();
         // `--max --max-inputs` names other coins each time that it runs.
@@ -205,6 +212,7 @@ impl Request {
         Self {
             fingerprint: Some(options.to_string()),
             label: label.map(str::to_owned),
+            references: references.collect(),
             ..Self::new(key, purpose)
         }
     }
@@ -230,7 +238,7 @@ impl Request {
     pub(crate) fn find_among(&self, stored: Vec<Self>) -> Result<Option<Self>, KeyTaken> {
         let (mut same, others): (Vec<_>, Vec<_>) = stored
             .into_iter()
-            .partition(|it| it.purpose == self.purpose);
+            .partition(|it| it.purpose == self.purpose && it.references == self.references);
         same.sort_by_key(|it| it.is_psbt == self.is_psbt);
         let is_repeated = same.last().is_some_and(|it| it.is_psbt == self.is_psbt);
         let collides = |other: &Self| {

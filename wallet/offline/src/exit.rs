@@ -254,7 +254,9 @@ impl From<BuildError> for Failure {
             BuildError::UnknownTransaction(_)
             | BuildError::Replaced(..)
             | BuildError::UnknownCoin(_) => Exit::NotFound,
-            BuildError::Recipients | BuildError::NamedCoins => Exit::Usage,
+            BuildError::Recipients | BuildError::NamedCoins | BuildError::AmbiguousReference(_) => {
+                Exit::Usage
+            }
             BuildError::Other(_) => Exit::InvalidData,
             _ => Exit::Refused,
         };

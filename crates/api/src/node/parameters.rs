@@ -36,6 +36,9 @@ pub struct ChainParameters {
     /// The first balances, allocation and emission; absent from nodes up to 0.6.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuance: Option<super::Issuance>,
+    /// The longest `OP_RETURN` script that this node relays, in bytes; absent from nodes up to 0.7.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_data_bytes: Option<u32>,
 }
 
 /// A difficulty adjustment schedule.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{PaymentRecipient, Payout, TokenName, WalletPayment};
+use super::{OutputReference, PaymentRecipient, Payout, TokenName, WalletPayment};
 use crate::{AmountSat, HashHex};
 
 /// An output that pays one of the wallet's receiving addresses, also from the wallet itself, or a payment that is returned to a change address.
@@ -26,6 +26,9 @@ pub struct Deposit {
     pub address: String,
     /// The label of that address.
     pub label: Option<String>,
+    /// The reference that the payer has attached, which is untrusted text; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
     /// The amount.
     pub amount_sat: AmountSat,
     /// Its confirmations; 0 unless it is in a block.
@@ -73,6 +76,9 @@ pub struct Withdrawal {
     pub amount_sat: AmountSat,
     /// The outputs of the current attempt, or else of the last, without change.
     pub recipients: Vec<PaymentRecipient>,
+    /// The references of those outputs; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub references: Vec<OutputReference>,
     /// The current attempt; null if it is `suspended` or `cancelled`.
     pub txid: Option<HashHex>,
     /// Its confirmations; 0 unless it is `confirmed`.

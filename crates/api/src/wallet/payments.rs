@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{PaymentBody, WalletEvent};
+use super::{OutputReference, PaymentBody, WalletEvent};
 use crate::{AmountSat, HashHex};
 
 /// A payment to or from a wallet: `GET /v1/wallets/{name}/payments/{txid}`.
@@ -60,6 +60,9 @@ pub struct FullWalletPayment {
     /// The PSBT of a `draft` in Base64; only in `GET /v1/wallets/{name}/payments/{txid}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub psbt: Option<String>,
+    /// The references of its `recipients`; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub references: Vec<OutputReference>,
 }
 
 impl FullWalletPayment {
@@ -70,7 +73,15 @@ impl FullWalletPayment {
             payment_id,
             payment,
             psbt: None,
+            references: Vec::new(),
         }
+    }
+
+    /// Returns the reference of one of its recipients.
+    #[must_use]
+    pub fn reference(&self, vout: u32) -> Option<&str> {
+        let found = self.references.iter().find(|it| it.vout == vout)?;
+        Some(&found.reference)
     }
 }
 

@@ -21,6 +21,10 @@ pub struct CreatePayout {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 255)]
     pub label: Option<String>,
+    /// A public text of up to 35 bytes that the payee sees, such as an invoice number. Its batch pays the address only once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 35)]
+    pub reference: Option<String>,
     /// Texts of your own that the payout and its events carry, up to 4096 bytes of JSON.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
@@ -34,6 +38,7 @@ impl CreatePayout {
             address,
             amount_sat,
             label: None,
+            reference: None,
             metadata: BTreeMap::new(),
         }
     }
@@ -53,6 +58,9 @@ pub struct Payout {
     pub amount_sat: AmountSat,
     /// Its label.
     pub label: Option<String>,
+    /// Its public reference; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
     /// The metadata that it was created with; absent if there is none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
@@ -281,6 +289,9 @@ pub struct UnclaimedOutput {
     pub address: Option<String>,
     /// What the recipient got.
     pub amount_sat: AmountSat,
+    /// Its reference, which a request must have to claim it; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
 }
 
 impl UnclaimedOutput {
@@ -290,6 +301,7 @@ impl UnclaimedOutput {
             txid,
             address,
             amount_sat,
+            reference: None,
         }
     }
 }

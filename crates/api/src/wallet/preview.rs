@@ -27,6 +27,9 @@ pub struct PreviewOutput {
     pub address: Option<String>,
     /// Its amount.
     pub amount_sat: u64,
+    /// Its public reference; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
 }
 
 impl PreviewOutput {
@@ -36,6 +39,7 @@ impl PreviewOutput {
         Self {
             address,
             amount_sat,
+            reference: None,
         }
     }
 }

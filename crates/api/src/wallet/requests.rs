@@ -1,21 +1,28 @@
 //! Requests for payments, addresses and rescans.
 
+mod body;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use self::body::{PaymentBody, RecipientBody};
 use super::Recipient;
 
 /// Pays: `POST /v1/wallets/{name}/payments`; with the header `Idempotency-Key` at most once.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+// `body` converts it to and from JSON. The `serde` attributes of the fields only shape the schema.
+#[derive(Debug, Clone, Default, PartialEq, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, from = "PaymentBody")]
 #[schema(as = CreatePayment)]
 #[non_exhaustive]
 pub struct PaymentRequest {
     /// The recipients, at most 250.
-    #[schema(max_items = 250)]
+    #[schema(max_items = 250, value_type = Vec<RecipientBody>)]
     pub recipients: Vec<Recipient>,
+    /// Public texts of up to 35 bytes that the payees see, by the address of a recipient, which must appear only once.
+    #[serde(skip)]
+    pub references: BTreeMap<String, String>,
     /// The fee rate in sat/vB; the network's estimate, when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee_rate_sat_vb: Option<f64>,

@@ -22,6 +22,8 @@ pub(super) struct Columns {
     address: usize,
     pub(super) amount: usize,
     label: Option<usize>,
+    /// The column that the caller has asked for by its title.
+    named: Option<usize>,
     /// The unit that the header names.
     unit: Option<Unit>,
     /// A column with the unit of each row.
@@ -67,6 +69,7 @@ impl Columns {
             address: only(header.columns(is_address_title), "address")?,
             amount,
             label: header.named(&LABEL_TITLES),
+            named: None,
             unit: words(header.cell(amount))
                 .iter()
                 .find_map(|word| Unit::parse(word)),
@@ -93,6 +96,7 @@ impl Columns {
             address,
             amount,
             label: (0..).find(|at| *at != address && *at != amount && Some(*at) != currency),
+            named: None,
             unit: None,
             currency,
             asset: None,
@@ -102,6 +106,21 @@ impl Columns {
             possible_units: Vec::new(),
             doubtful_word: None,
         }
+    }
+
+    /// Selects the further column that has a title.
+    pub(super) fn name(&mut self, title: &str) -> Result<(), String> {
+        let (wanted, titles) = (title.to_lowercase(), self.titles.iter().flatten());
+        let mut found = titles
+            .enumerate()
+            .filter(|(_, it)| it.to_lowercase() == wanted);
+        let (Some((column, _)), None) = (found.next(), found.next()) else {
+            return Err(format!(
+                "the header row must have exactly one column '{title}'"
+            ));
+        };
+        self.named = Some(column);
+        Ok(())
     }
 
     /// Looks for a unit in the titles and comments, and in the other columns.
@@ -205,6 +224,7 @@ impl Columns {
             amount_sat: sat,
             has_unit,
             label: self.label.map_or("", |at| row.cell(at)).to_owned(),
+            named_cell: self.named.map_or("", |at| row.cell(at)).to_owned(),
         })
     }
 

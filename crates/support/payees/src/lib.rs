@@ -48,6 +48,8 @@ pub struct Payee<A> {
     pub has_unit: bool,
     /// Untrusted text; may be empty.
     pub label: String,
+    /// The cell in the column that the caller has named; empty without one.
+    pub named_cell: String,
 }
 
 /// A row that is not empty.
@@ -69,6 +71,19 @@ pub fn parse<A>(
     content: Content,
     parse_address: ParseAddress<A>,
 ) -> Result<(Vec<Payee<A>>, Option<String>), LineError> {
+    parse_with_column(bytes, content, parse_address, None)
+}
+
+/// As [`parse`], and also reads the column with a title, in any letter case.
+///
+/// # Errors
+/// Also if no column has that title, or several.
+pub fn parse_with_column<A>(
+    bytes: &[u8],
+    content: Content,
+    parse_address: ParseAddress<A>,
+    title: Option<&str>,
+) -> Result<(Vec<Payee<A>>, Option<String>), LineError> {
     let (text, encoding) = Encoding::decode(bytes);
     // The delimiter is the first under which most rows have an address in a cell of its own.
     let tables = DELIMITERS
@@ -86,7 +101,10 @@ pub fn parse<A>(
     });
     let (delimiter, rows) = best.unwrap_or_default();
     let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
-    let (columns, data) = table(&rows, &comments, encoding, content)?;
+    let (mut columns, data) = table(&rows, &comments, encoding, content)?;
+    if let Some(title) = title {
+        columns.name(title).map_err(|reason| (1, reason))?;
+    }
     if data.is_empty() {
         return Err((
             rows.last().map_or(1, |row| row.line),

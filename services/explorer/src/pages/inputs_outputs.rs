@@ -1,10 +1,13 @@
 //! Inputs and outputs of a transaction as its page shows them.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use synod_explorer_index::explore::{Outspend, TxStatus, TxView};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Script, Transaction, TxIn, TxOut, Txid, hex};
+use synod_references::Reference;
 use synod_script::{Asm, esplora_type};
 use synod_seal::{StakeKind, StakeProgram};
 
@@ -159,6 +162,8 @@ pub(crate) struct OutputItem {
     pub(crate) state: Html,
     /// Data that the output carries, when it is text.
     pub(crate) note: Option<String>,
+    /// What its payer has attached.
+    pub(crate) reference: Option<Reference>,
     pub(crate) facts: Vec<Fact>,
 }
 
@@ -171,6 +176,7 @@ impl OutputItem {
         explorer: &Explorer,
         t: &Texts,
     ) -> Vec<Self> {
+        let mut references = references(&view.transaction);
         let outputs = view.transaction.outputs().iter().zip(spends).enumerate();
         outputs
             .skip(first)
@@ -191,11 +197,18 @@ impl OutputItem {
                     value: html::amount(output.value.sat()),
                     state: output_state(script, spend.as_ref(), t),
                     note,
+                    reference: references.remove(&index),
                     facts,
                 }
             })
             .collect()
     }
+}
+
+/// Returns the references of a transaction by output index.
+pub(super) fn references(transaction: &Transaction) -> BTreeMap<usize, Reference> {
+    let outputs = transaction.outputs().iter();
+    synod_references::read(outputs.map(|it| it.script_pubkey.as_bytes()))
 }
 
 /// Names the stake that an output holds, or else its address.

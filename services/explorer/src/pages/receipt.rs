@@ -4,10 +4,11 @@ use askama::Template;
 use synod_explorer_index::explore::{
     OutputSettlement, Settlement, SettlementStatus, TxStatus, TxView,
 };
+use synod_references::Reference;
 
 use super::counterparties::change_and_paid;
 use super::html::{self, Html};
-use super::inputs_outputs::holder;
+use super::inputs_outputs::{holder, references};
 use super::records::describe_write;
 use super::summary;
 use super::texts::Texts;
@@ -18,6 +19,7 @@ const MAX_LINES: usize = 5;
 
 struct Line {
     who: Html,
+    reference: Option<Reference>,
     amount: Html,
     is_change: bool,
     /// Whether the payee does not get the amount.
@@ -76,10 +78,12 @@ pub(super) fn draw(
             fate.is_double_spend() && !is_short(vout),
         )
     });
+    let references = references(&view.transaction);
     let line = |&(is_change, vout): &(bool, usize)| {
         let output = &view.transaction.outputs()[vout];
         Line {
             who: holder(output, Some(is_coinbase), explorer, t),
+            reference: references.get(&vout).cloned(),
             amount: html::amount(output.value.sat()),
             is_change,
             is_short: !is_change && is_short(vout),

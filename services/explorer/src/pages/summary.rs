@@ -144,8 +144,10 @@ impl<'v> Effects<'v> {
         if let Some(reward) = view.reward() {
             return Some(describe_coinbase(&reward, names, t));
         }
-        let mut outputs = view.transaction.outputs().iter();
-        let has_data = outputs.any(|it| synod_script::is_unspendable(it.script_pubkey.as_bytes()));
+        let outputs = view.transaction.outputs().iter();
+        let mut scripts = outputs.map(|it| it.script_pubkey.as_bytes());
+        let has_data = scripts
+            .any(|it| synod_script::is_unspendable(it) && !synod_references::is_data_script(it));
         Some(match (&*self.change, &*self.paid) {
             // The other outputs of a write are usually the writer's change, and must not be summarized as a payment.
             _ if self.is_write => return None,

@@ -36,6 +36,9 @@ pub struct Options {
     /// unit is in satoshis.
     #[arg(long, value_name = "ADDRESS=AMOUNT")]
     expect: Vec<String>,
+    /// Fail unless the output of the one --expect has exactly this reference, such as an invoice number.
+    #[arg(long, value_name = "TEXT", requires = "expect")]
+    expect_reference: Option<String>,
     /// A node that you trust, to look up the block; needed under pow, pos and dpos. The URL may have a login, as
     /// https://USER:PASSWORD@HOST:PORT; the variable hides it from other users of this machine.
     #[arg(
@@ -99,7 +102,8 @@ async fn check(
         .and_then(|config| Ok((config.spec()?, named_members(&config)?)))
         .map_err(Failure::of("invalid-option"))?;
     let expected = Ticker::with(spec.ticker, || {
-        Expectations::parse(&options.expect, &mut outcome.warnings)
+        Expectations::parse(&options.expect, &mut outcome.warnings)?
+            .with_reference(options.expect_reference.as_deref())
     })
     .map_err(Failure::of("invalid-option"))?;
     let file = || options.file.display().to_string();
@@ -129,6 +133,9 @@ async fn check(
         expected
             .check(&payment.transaction)
             .map_err(Failure::of("amount-mismatch"))?;
+        expected
+            .check_reference(&payment.transaction)
+            .map_err(Failure::of("reference-mismatch"))?;
         report.write_to(outcome);
         report.require(options.require_confirmations, options.require_final)
     })

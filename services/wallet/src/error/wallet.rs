@@ -162,6 +162,7 @@ fn payout_class(error: &PayoutError) -> Class {
         | E::QueueFull
         | E::ChainFull
         | E::TooLarge(_)
+        | E::Reference(_)
         | E::Foreign(_)
         | E::DuplicateSpend(..)
         | E::AddressesRestored
@@ -200,6 +201,8 @@ fn build_class(error: &BuildError) -> Class {
         | E::PsbtTooLarge { .. }
         | E::Dust(_)
         | E::Recipients
+        | E::AmbiguousReference(_)
+        | E::ReferencesTooLarge { .. }
         | E::Confirmed(_)
         | E::NotReplaceable(_)
         | E::FeeTooLow(_)

@@ -82,6 +82,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     let recipient = Recipient {
         address: contract.address(),
         amount: Some(hot.amount(&args.amount).await?),
+        reference: None,
     };
     let wallet = hot.fresh_wallet().await?;
     let request = PayRequest {

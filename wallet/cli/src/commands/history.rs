@@ -12,7 +12,7 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
-use synod_api::wallet::FullWalletPayment;
+use synod_api::wallet::{FullHistoryEntry, FullWalletPayment};
 use synod_wallet_core::{
     amount::format_btc,
     bitcoin::Txid,
@@ -22,7 +22,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     history::{Order, Selection, csv, parse_date},
-    hot::{HotError, HotWallet, Labels, RecentWallet},
+    hot::{HistoryReferences, HotError, HotWallet, Labels, RecentWallet},
     responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{
@@ -60,12 +60,31 @@ pub(crate) struct HistoryArgs {
     /// One row per change of the balance or the stake, with its kind, and the totals before and after
     #[arg(long, conflicts_with_all = ["by_recipient", "limit"])]
     statement: bool,
+    /// Add the references of the outputs, in CSV as a last column [default on a terminal, except with --csv]
+    #[arg(long)]
+    references: bool,
     /// Write the CSV to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE", requires = "csv")]
     output: Option<PathBuf>,
     /// Overwrite the file if it exists
     #[arg(long, requires = "output")]
     force: bool,
+}
+
+impl HistoryArgs {
+    /// Returns whether a person reads the output. Scripts get the released lines and columns unless they ask for others.
+    fn is_interactive(&self) -> bool {
+        !self.csv && std::io::stdout().is_terminal()
+    }
+
+    fn shows_references(&self) -> bool {
+        self.references || self.is_interactive()
+    }
+}
+
+/// Marks a reference, so that the text of a stranger does not pass for one of the user's labels.
+pub(crate) fn shown_reference(text: &str) -> String {
+    format!("reference \"{text}\"")
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, Failure> {
@@ -93,9 +112,9 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         .await
         .map_err(failure)?;
     let final_height = wallet.final_height(explorer).await.map_err(failure)?;
-    let by_recipient = args.by_recipient || (!args.csv && std::io::stdout().is_terminal());
+    let by_recipient = args.by_recipient || args.is_interactive();
     let mut payments = HashMap::new();
-    if by_recipient || hot.as_json {
+    if by_recipient || args.references || hot.as_json {
         let txids = Vec::from_iter(entries.iter().map(|entry| entry.txid));
         let described = wallet
             .describe_with_recipients(&txids, None)
@@ -108,6 +127,7 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         payments,
         labels,
         final_height,
+        with_references: args.shows_references(),
     };
     let text = if by_recipient {
         wallet
@@ -137,6 +157,7 @@ struct Listing<'a> {
     payments: HashMap<Txid, FullWalletPayment>,
     labels: Labels,
     final_height: Option<u32>,
+    with_references: bool,
 }
 
 impl Listing<'_> {
@@ -146,19 +167,28 @@ impl Listing<'_> {
         });
         let rows = Vec::from_iter(rows.flatten());
         if as_csv {
-            return csv::by_recipient(&rows, &self.labels);
+            return csv::by_recipient(&rows, &self.labels, self.with_references);
         }
-        table::text(&rows, &self.labels, self.final_height)
+        table::text(&rows, &self.labels, self.final_height, self.with_references)
     }
 
     fn by_transaction(&self, as_csv: bool) -> String {
+        let payments = self.payments.iter().filter(|_| self.with_references);
+        let references =
+            HistoryReferences::from_iter(payments.map(|(txid, it)| (*txid, it.references.clone())));
         if as_csv {
-            return csv::text(self.entries, &self.labels);
+            return csv::text(
+                self.entries,
+                &self.labels,
+                self.with_references.then_some(&references),
+            );
         }
-        let lines = self
-            .entries
-            .iter()
-            .map(|entry| line(entry, &self.labels, entry.height <= self.final_height));
+        let lines = self.entries.iter().map(|entry| {
+            let mut fields = vec![line(entry, &self.labels, entry.height <= self.final_height)];
+            let own = references.get(&entry.txid).into_iter().flatten();
+            fields.extend(own.map(|it| shown_reference(&it.reference)));
+            fields.join("  ")
+        });
         Vec::from_iter(lines).join("\n")
     }
 
@@ -170,8 +200,10 @@ impl Listing<'_> {
                 "direction": payment.map(|it| it.direction),
                 "recipients": payment.map(|it| &it.recipients),
             });
+            let entry = history_entry(entry, &self.labels, self.final_height).map_err(failure)?;
+            let references = payment.map(|it| it.references.clone()).unwrap_or_default();
             Ok(with_fields(
-                history_entry(entry, &self.labels, self.final_height).map_err(failure)?,
+                FullHistoryEntry::new(entry, references),
                 fields,
             ))
         });

@@ -7,6 +7,7 @@ use synod_payees::{Content, LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
     bitcoin::Amount,
     payment_text::{PaymentText, parse_address},
+    references::Reference,
     text::displayable,
     wallet::MAX_RECIPIENTS,
 };
@@ -17,17 +18,21 @@ use synod_wallet_offline::{
 
 use crate::resolve::is_name;
 
-/// Reads the payees of a file, or of standard input for `-`.
-pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
+/// Reads the payees of a file, or of standard input for `-`. Only the column that the user names is published as references.
+pub(crate) fn read(
+    file: &str,
+    reference_column: Option<&str>,
+) -> Result<Vec<PaymentText>, Failure> {
     let bytes = read_input(file, MAX_FILE_BYTES)?;
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    let (payees, doubtful_word) = parse_file(&bytes).map_err(|(line, reason)| {
-        let message = format!("{file}, line {line}: {reason}");
-        Failure::new(Exit::InvalidData, "payees-invalid", message)
-    })?;
+    let (payees, doubtful_word) =
+        parse_file(&bytes, reference_column).map_err(|(line, reason)| {
+            let message = format!("{file}, line {line}: {reason}");
+            Failure::new(Exit::InvalidData, "payees-invalid", message)
+        })?;
     if let Some(word) = doubtful_word {
         eprintln!(
             "warning: {file}: the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
@@ -38,26 +43,40 @@ pub(crate) fn read(file: &str) -> Result<Vec<PaymentText>, Failure> {
 }
 
 /// Returns the payees, and a word that might have been meant as their unit.
-fn parse_file(bytes: &[u8]) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
-    let (payees, doubtful_word) =
-        synod_payees::parse(bytes, Content::Payments, |text| {
+fn parse_file(
+    bytes: &[u8],
+    reference_column: Option<&str>,
+) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
+    let (payees, doubtful_word) = synod_payees::parse_with_column(
+        bytes,
+        Content::Payments,
+        |text| {
             let address = parse_address(text).map_err(|error| match is_name(text) {
  true => format!("{error}; if it is a wallet, `synod-wallet address -w {text}` prints its address"),
  false => error.to_string(),
 })?;
             let dust = address.script_pubkey().minimal_non_dust();
             Ok((address, dust.to_sat()))
-        })?;
+        },
+        reference_column,
+    )?;
     if let Some(payee) = payees.get(MAX_RECIPIENTS) {
         let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
         return Err((payee.line, reason));
     }
-    let payments = payees.into_iter().map(|payee| PaymentText {
-        address: payee.address,
-        amount: Some(Amount::from_sat(payee.amount_sat)),
-        label: Some(displayable(&payee.label)).filter(|label| !label.is_empty()),
+    let payments = payees.into_iter().map(|payee| {
+        let reference =
+            (!payee.named_cell.is_empty()).then(|| payee.named_cell.parse::<Reference>());
+        Ok(PaymentText {
+            reference: reference
+                .transpose()
+                .map_err(|error| (payee.line, error.to_string()))?,
+            address: payee.address,
+            amount: Some(Amount::from_sat(payee.amount_sat)),
+            label: Some(displayable(&payee.label)).filter(|label| !label.is_empty()),
+        })
     });
-    Ok((payments.collect(), doubtful_word))
+    Ok((payments.collect::<Result<_, LineError>>()?, doubtful_word))
 }
 
 #[cfg(test)]
@@ -67,7 +86,7 @@ mod tests {
     const A: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
     pub(super) fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
-        parse_file(bytes).map(|(payees, _)| payees)
+        parse_file(bytes, None).map(|(payees, _)| payees)
     }
 
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
@@ -267,9 +286,35 @@ mod tests {
             ("Payroll in Berlin\n@,4500", Some("Berlin")),
             ("@,4500sat,Rent", None),
         ] {
-            let (_, found) = parse_file(text.replace('@', A).as_bytes()).expect(text);
+            let (_, found) = parse_file(text.replace('@', A).as_bytes(), None).expect(text);
             assert_eq!(found.as_deref(), word, "{text}");
         }
+    }
+
+    #[test]
+    fn only_the_named_column_gives_references() {
+        let references = |rows: &str, column| {
+            let text = format!("address,amount_sat,Invoice,reference,memo,memo\n{rows}");
+            let (payees, _) =
+                parse_file(text.replace('@', A).as_bytes(), column).map_err(|it| it.0)?;
+            Ok::<_, u64>(Vec::from_iter(
+                payees
+                    .into_iter()
+                    .map(|it| it.reference.map(|it| it.to_string())),
+            ))
+        };
+        let rows = "@,5000,1002,private,a,b\n@,6000,,private,a,b";
+        assert_eq!(references(rows, None), Ok(vec![None, None]));
+        assert_eq!(
+            references(rows, Some("invoice")),
+            Ok(vec![Some("1002".to_owned()), None])
+        );
+        assert_eq!(references(rows, Some("order")), Err(1));
+        assert_eq!(references(rows, Some("memo")), Err(1));
+        assert_eq!(
+            references("@,5000,A\n@,6000,a\u{202e}b", Some("Invoice")),
+            Err(3)
+        );
     }
 
     #[test]

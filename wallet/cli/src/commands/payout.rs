@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState, TokenName};
-use synod_wallet_core::{dates::utc, labels::clean, text::displayable};
+use synod_wallet_core::{dates::utc, labels::clean, references::Reference, text::displayable};
 use synod_wallet_hot::{
     hot::{Batch, BatchOptions, HotWallet},
     request::Caller,
@@ -18,6 +18,7 @@ use synod_wallet_offline::{
 
 use super::{
     HotSession,
+    history::shown_reference,
     submit::{Submission, SubmitArgs},
     tx::parse_state,
 };
@@ -62,6 +63,9 @@ pub(crate) struct AddArgs {
     /// Label of the payout [default: that of the payment URI]
     #[arg(long, value_name = "TEXT")]
     label: Option<String>,
+    /// Public text of up to 35 bytes that the payee sees, such as an invoice number
+    #[arg(long, value_name = "TEXT")]
+    reference: Option<Reference>,
     /// Text of your own that the payout and its events carry; can be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_metadata)]
     metadata: Vec<(String, String)>,
@@ -199,6 +203,7 @@ async fn add(hot: &HotSession, wallet: &HotWallet, args: AddArgs) -> Result<Outp
         address: payee.address,
         amount,
         label: (!label.is_empty()).then_some(label),
+        reference: args.reference,
         metadata: args.metadata.into_iter().collect(),
     };
     let payout = wallet
@@ -372,6 +377,7 @@ pub(super) fn format_payout(payout: &Payout) -> String {
             .map(|(txid, vout)| format!("{txid}:{vout}")),
     );
     fields.extend(payout.label.clone());
+    fields.extend(payout.reference.as_deref().map(shown_reference));
     fields.extend(
         payout
             .metadata

@@ -80,6 +80,7 @@ pub(super) async fn parse(hot: &HotSession, text: &str) -> Result<PaymentText, F
         address,
         amount: amount.map(with_unit).transpose()?,
         label: Some(format!("wallet {name}")),
+        reference: None,
     })
 }
 

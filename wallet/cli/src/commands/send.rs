@@ -9,6 +9,8 @@ use synod_wallet_core::{
     labels::clean,
     payment_text::PaymentText,
     psbt::Finding,
+    references::Reference,
+    text::counted,
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
@@ -36,6 +38,12 @@ pub(crate) struct PaymentArgs {
     /// Recipients from a CSV file with the columns address, amount and optionally label; - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "max")]
     payees: Option<String>,
+    /// Public text of up to 35 bytes that the payee sees, such as an invoice number; with several --to, one for each, in order
+    #[arg(long, value_name = "TEXT")]
+    reference: Vec<Reference>,
+    /// Publish this column of the payee file as the recipients' references
+    #[arg(long, value_name = "TITLE", requires = "payees")]
+    reference_column: Option<String>,
     /// Label of the transaction [default: the labels of the recipients]
     #[arg(long, value_name = "TEXT", value_parser = parse_label)]
     label: Option<String>,
@@ -106,8 +114,9 @@ impl PaymentArgs {
         wallet: &HotWallet,
     ) -> Result<Order, Failure> {
         let mut payees = self.recipients.read(hot).await?;
+        add_references(&mut payees, &self.reference)?;
         if let Some(file) = &self.payees {
-            payees.extend(payees::read(file)?);
+            payees.extend(payees::read(file, self.reference_column.as_deref())?);
         }
         let recipients = payees.iter().map(|payee| recipient(payee, self.max));
         let recipients = recipients.collect::<Result<_, _>>()?;
@@ -153,6 +162,7 @@ impl PaymentArgs {
         let mut order = request.order().with_request(stored);
         order.request.label = given_label.or_else(|| label(&payees));
         order.payees = payees;
+        order.fetch_data_limit(hot.network()).await;
         Ok(order)
     }
 
@@ -170,6 +180,24 @@ impl PaymentArgs {
             .map_err(failure)?;
         Ok(earlier.map(Finding::SamePaymentSigned))
     }
+}
+
+/// Gives each recipient of the command line its reference, if there are any.
+fn add_references(payees: &mut [PaymentText], references: &[Reference]) -> Result<(), Failure> {
+    if !references.is_empty() && references.len() != payees.len() {
+        let message = format!(
+            "the command line has {} and {}",
+            counted(payees.len(), "recipient"),
+            counted(references.len(), "reference")
+        );
+        return Err(Failure::new(Exit::Usage, "reference-count", message).hint(
+            "give one --reference for each recipient; a payee file takes --reference-column",
+        ));
+    }
+    for (payee, reference) in payees.iter_mut().zip(references) {
+        payee.reference = Some(reference.clone());
+    }
+    Ok(())
 }
 
 /// Returns the largest spendable coins, confirmed ones first, so that a repeated merge takes new coins each time.
@@ -194,6 +222,7 @@ fn recipient(payment: &PaymentText, everything: bool) -> Result<Recipient, Failu
         (amount, _) => Ok(Recipient {
             address: payment.address.clone(),
             amount,
+            reference: payment.reference.clone(),
         }),
     }
 }
@@ -233,6 +262,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
                 address,
                 amount: Some(amount),
                 label,
+                ..
             },
         ] if !args.payment.funding.fee_from_amount => {
             let payee = label.clone().unwrap_or_else(|| address.to_string());

@@ -21,6 +21,7 @@ fn request(amounts: &[Option<u64>], funding: Funding) -> PayRequest {
     let recipients = (9..).zip(amounts).map(|(n, sat)| Recipient {
         address: foreign(n),
         amount: sat.map(Amount::from_sat),
+        reference: None,
     });
     PayRequest {
         recipients: recipients.collect(),

@@ -176,6 +176,7 @@ fn payout_errors_keep_their_codes() {
             (E::QueueFull.into(), "payout-queue-full", 5, 429),
             (E::ChainFull.into(), "payout-chain-full", 5, 422),
             (E::TooLarge(1).into(), "tx-too-large", 5, 422),
+            (E::Reference(1).into(), "references-too-large", 5, 422),
             (E::Undecided.into(), "payout-undecided", 11, 503),
             (E::NotFound(1).into(), "payout-not-found", 3, 404),
             (E::Batched(1).into(), "payout-batched", 5, 409),

@@ -24,6 +24,7 @@ pub(crate) fn request(sat: u64, id: Option<&str>) -> PayRequest {
         recipients: vec![Recipient {
             address: foreign(9),
             amount: Some(Amount::from_sat(sat)),
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(2),
         funding: Funding::default(),

@@ -21,6 +21,7 @@ pub(crate) fn request(address: Address, sat: Option<u64>) -> PayRequest {
         recipients: vec![Recipient {
             address,
             amount: sat.map(Amount::from_sat),
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(2),
         funding: Funding::default(),

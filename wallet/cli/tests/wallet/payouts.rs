@@ -38,6 +38,7 @@ fn new_payout(request_id: u32) -> NewPayout {
         address: address(ELSEWHERE),
         amount: Amount::from_sat(10_000),
         label: None,
+        reference: None,
         metadata: Default::default(),
     }
 }

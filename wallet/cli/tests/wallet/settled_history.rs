@@ -43,6 +43,7 @@ pub(crate) fn request(id: &str, sat: Option<u64>) -> PayRequest {
         recipients: vec![Recipient {
             address: foreign(2),
             amount: sat.map(Amount::from_sat),
+            reference: None,
         }],
         fee_rate: FeeRate::BROADCAST_MIN,
         funding: Funding {
@@ -156,7 +157,7 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         "payments": payments,
         "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
         "order": (oldest, total, confirmed),
-        "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels")),
+        "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels"), None),
         "deposits": deposits,
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })

@@ -156,6 +156,7 @@ pub(crate) fn write_payment(program: &ColdProgram, name: &str, (sat, rate): (u64
         recipients: vec![Recipient {
             address: to,
             amount: Some(Amount::from_sat(sat)),
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(rate),
         reserved: Vec::new(),

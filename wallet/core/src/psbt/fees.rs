@@ -35,7 +35,7 @@ impl OutputSums {
         let mut sums = Self::default();
         for output in outputs {
             let sum = match output.role {
-                Role::Payment | Role::Registration => &mut sums.sent,
+                Role::Payment | Role::Registration | Role::References => &mut sums.sent,
                 Role::Stake => &mut sums.locked,
                 Role::Change { .. } | Role::Own { .. } => &mut sums.returned,
             };

@@ -232,6 +232,7 @@ pub(super) fn output_views(
             stake: stake.map(|(_, view)| view),
             payee: None,
             label: None,
+            reference: None,
         });
     }
     views

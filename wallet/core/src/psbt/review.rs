@@ -187,6 +187,7 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
         stakes,
         own_contracts: contracts,
     };
+    review.show_references();
     review.check_history(context.signed);
     review.set_chain_state(ChainState::default());
     review
@@ -329,7 +330,7 @@ impl Review {
                 Role::Own { index } => {
                     revealed.external = revealed.external.max(index.saturating_add(1));
                 }
-                Role::Payment | Role::Stake | Role::Registration => {}
+                Role::Payment | Role::Stake | Role::Registration | Role::References => {}
             }
         }
         revealed

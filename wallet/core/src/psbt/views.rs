@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::Review;
 use crate::{
     payment_text::PaymentText,
+    references,
     stake::{Delegate, StakeKind, StakeTag},
 };
 
@@ -29,6 +30,8 @@ pub enum Role {
     Stake,
     /// The key registration of a bond in this transaction; it carries no coins.
     Registration,
+    /// The references of the other outputs and nothing else; it carries no coins.
+    References,
 }
 
 /// One input.
@@ -77,9 +80,30 @@ pub struct OutputView {
     /// The label of its payee.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
+    /// The public reference that its payee sees.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
 }
 
 impl Review {
+    /// Adds the references to their outputs.
+    ///
+    /// Security: data with anything beyond those references keeps its role, so that the signer sees its whole script.
+    pub(super) fn show_references(&mut self) {
+        let unsigned = &self.psbt.unsigned_tx;
+        let Some(data) = references::data_output(&references::by_script(unsigned)) else {
+            return;
+        };
+        for (vout, reference) in references::by_output(unsigned) {
+            self.outputs[vout].reference = Some(reference.to_string());
+        }
+        if let Some(vout) = unsigned.output.iter().position(|it| *it == data) {
+            self.outputs[vout].role = Role::References;
+        }
+        let note = "references are public: everyone who can read the chain sees them, forever";
+        self.notes.push(note.to_owned());
+    }
+
     /// Marks the outputs, which are in random order, with the positions and labels of the requested payees.
     pub fn set_payees(&mut self, payees: &[PaymentText]) {
         // The amounts may have been reduced by the fee, so payments to one address are paired by rank.

@@ -20,7 +20,7 @@ use bdk_wallet::{
 use super::{
     BuildError, Funding, Wallet, build::tip_lock, funding::output, raw::invalid, view::Coin,
 };
-use crate::keys::ScriptKind;
+use crate::{keys::ScriptKind, references};
 
 /// What a transaction is made of.
 pub(super) struct Parts<'w> {
@@ -70,7 +70,7 @@ impl Wallet {
                 dust_threshold,
                 remaining_amount,
                 change_fee,
-            } if parts.outputs.is_empty() => {
+            } if parts.outputs.iter().all(references::is_data) => {
                 return Err(BuildError::InsufficientFunds {
                     needed_sat: dust_threshold.to_sat(),
                     available_sat: remaining_amount
@@ -194,6 +194,7 @@ mod tests {
             recipients: vec![Recipient {
                 address: foreign_address(9),
                 amount: sat.map(Amount::from_sat),
+                reference: None,
             }],
             fee_rate: FeeRate::from_sat_per_kwu(777),
             reserved: Vec::new(),

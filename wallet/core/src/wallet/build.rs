@@ -9,6 +9,7 @@ use bdk_wallet::{
 use crate::{
     amount::{format_amount, format_rate},
     psbt::MAX_PSBT_BYTES,
+    references::Reference,
     text::counted,
 };
 
@@ -16,6 +17,7 @@ use super::{
     Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet,
     assemble::{Fee, Parts, in_key_order},
     funding::{by_value, output, split_least},
+    references::Required,
     view::Coin,
 };
 
@@ -91,6 +93,22 @@ pub enum BuildError {
     /// No recipient, or too many.
     #[error("a payment must have 1 to {MAX_RECIPIENTS} recipients")]
     Recipients,
+    /// The payee with this address would not see the reference.
+    #[error(
+        "address {0} has a reference, so it must appear in exactly one output, including the change; pay it in separate payments"
+    )]
+    AmbiguousReference(String),
+    /// Nodes would not relay the output with the references.
+    #[error(
+        "the references need {bytes} bytes, and this network relays at most {max_data_bytes} (max_data_bytes); shorten them, \
+         or split the payment"
+    )]
+    ReferencesTooLarge {
+        /// The length of their script.
+        bytes: usize,
+        /// The network's limit.
+        max_data_bytes: usize,
+    },
     /// The transaction is not the wallet's, or unknown.
     #[error("transaction {0} is not known to this wallet")]
     UnknownTransaction(Txid),
@@ -230,6 +248,8 @@ impl BuildError {
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
             Self::Dust(_) => "dust",
             Self::Recipients => "recipients",
+            Self::AmbiguousReference(_) => "reference-ambiguous",
+            Self::ReferencesTooLarge { .. } => "references-too-large",
             Self::UnknownTransaction(_) | Self::Replaced(..) => "tx-unknown",
             Self::Confirmed(_) => "tx-confirmed",
             Self::NotReplaceable(_) => "tx-not-replaceable",
@@ -267,6 +287,8 @@ pub struct Recipient {
     pub address: Address,
     /// How much; `None` is everything that can be spent, less the fee (then it is the only recipient).
     pub amount: Option<Amount>,
+    /// A public text that the payee sees, such as an invoice number.
+    pub reference: Option<Reference>,
 }
 
 /// A payment to build.
@@ -423,7 +445,9 @@ impl Wallet {
                 None => parts.change = script,
             }
         }
-        self.assemble(parts, &payment.funding)
+        let references = Required::of_payment(payment);
+        parts.outputs.extend(references.output());
+        references.check(self.assemble(parts, &payment.funding)?)
     }
 }
 

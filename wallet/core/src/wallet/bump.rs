@@ -11,9 +11,10 @@ use super::{
     build::{create_error, tip_lock},
     builder_wallet::BuilderWallet,
     records::is_record,
+    references::Required,
     view::CanonicalTransaction,
 };
-use crate::stake::StakeProgram;
+use crate::{references, stake::StakeProgram};
 
 /// What a node requires for its own relaying on top of all fees that a replacement takes away, in satoshis per
 /// virtual byte (Bitcoin Core 28: `incrementalrelayfee`).
@@ -59,18 +60,25 @@ impl Wallet {
     /// See [`BuildError`].
     pub fn build_bump(&self, wanted: &Replacement) -> Result<Psbt, BuildError> {
         let replaced = self.replaced(wanted)?;
+        let references = Required::of_transaction(&replaced.known.transaction);
+        references.check(self.raise_fee(wanted, &replaced)?)
+    }
+
+    fn raise_fee(&self, wanted: &Replacement, replaced: &Replaced<'_>) -> Result<Psbt, BuildError> {
         let transaction = &replaced.known.transaction;
         // Correctness: what stake is depends on the order of outputs, which a replacement changes.
         let mut outputs = transaction.output.iter();
         if outputs.any(|output| StakeProgram::of_script(&output.script_pubkey).is_some()) {
             return Err(BuildError::NotReplaceable(wanted.txid));
         }
-        let paid = transaction.output.iter().map(|it| &it.script_pubkey);
+        let outputs = transaction.output.iter();
+        let (data, paid): (Vec<_>, Vec<_>) = outputs.partition(|it| references::is_data(it));
+        let paid = paid.into_iter().map(|it| &it.script_pubkey);
         let paid: Vec<&ScriptBuf> = paid.filter(|script| !self.is_change(script)).collect();
         if paid.is_empty() {
-            return self.build_to_one(wanted, &replaced, None, &[]);
+            return self.build_to_one(wanted, replaced, None, &[]);
         }
-        let mut wallet_to_build = self.replacement_builder(&replaced, true)?;
+        let mut wallet_to_build = self.replacement_builder(replaced, true)?;
         let change = self.change_of(transaction, &wallet_to_build);
         let mut builder = wallet_to_build
             .wallet
@@ -94,9 +102,9 @@ impl Wallet {
                 if !wanted.fee_from_amount && place.is_none() {
                     return Err(BuildError::NoChange(wanted.txid));
                 }
-                self.build_to_one(wanted, &replaced, Some(ScriptBuf::clone(only)), &[])
+                self.build_to_one(wanted, replaced, Some(ScriptBuf::clone(only)), &data)
             }
-            (built, _) => self.check_fee(built?, &replaced),
+            (built, _) => self.check_fee(built?, replaced),
         }
     }
 
@@ -112,13 +120,7 @@ impl Wallet {
         let [only] = paid[..] else {
             return self.build_bump(wanted);
         };
-        let psbt =
-            self.build_to_one(wanted, &replaced, Some(only.script_pubkey.clone()), &change)?;
-        // The builder drops an output that the fee has reduced to dust.
-        if psbt.outputs.len() == change.len() {
-            return Err(BuildError::Dust(0));
-        }
-        Ok(psbt)
+        self.build_to_one(wanted, &replaced, Some(only.script_pubkey.clone()), &change)
     }
 
     /// Builds the replacement of an unconfirmed payment of this wallet by one to the wallet itself.
@@ -159,7 +161,12 @@ impl Wallet {
             .fee_rate(wanted.fee_rate)
             .nlocktime(tip_lock(self.height()))
             .drain_to(to.unwrap_or(change));
-        self.check_fee(builder.finish().map_err(create_error)?, replaced)
+        let psbt = self.check_fee(builder.finish().map_err(create_error)?, replaced)?;
+        // The builder drops an output that the fee has reduced to dust.
+        if psbt.outputs.len() == kept.len() {
+            return Err(BuildError::Dust(0));
+        }
+        Ok(psbt)
     }
 
     /// Finds what is to be replaced, and refuses what cannot be.

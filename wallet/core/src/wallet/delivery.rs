@@ -8,6 +8,7 @@ use bdk_wallet::{
 };
 
 use super::Wallet;
+use crate::references;
 
 /// Why a transaction cannot confirm on the chain that the wallet knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -172,6 +173,7 @@ impl Wallet {
 
     /// Returns whether the known transaction `other` has all outputs of a transaction, apart from change. It may add
     /// recipients. The amounts may differ if it has no change, because the recipient then pays for a fee bump.
+    /// It may lack references, which another program can drop, but an output with another reference pays another request.
     pub fn pays_same(&self, transaction: &Transaction, other: Txid) -> bool {
         let Some(other) = self.graph.graph().get_tx(other) else {
             return false;
@@ -179,7 +181,7 @@ impl Wallet {
         let paid = |outputs: &[TxOut]| {
             let outputs = outputs
                 .iter()
-                .filter(|output| !self.is_change(&output.script_pubkey));
+                .filter(|it| !self.is_change(&it.script_pubkey) && !references::is_data(it));
             let mut paid: Vec<_> = outputs
                 .map(|output| (output.script_pubkey.clone(), output.value))
                 .collect();
@@ -187,8 +189,21 @@ impl Wallet {
             paid
         };
         let (first, second) = (paid(&transaction.output), paid(&other.output));
-        let has_change = second.len() < other.output.len();
+        let has_change = other
+            .output
+            .iter()
+            .any(|it| self.is_change(&it.script_pubkey));
         let scripts = first.iter().map(|(script, _)| script);
+        let (own, given) = (
+            references::by_script(transaction),
+            references::by_script(&other),
+        );
+        if scripts
+            .clone()
+            .any(|it| given.contains_key(it) && given.get(it) != own.get(it))
+        {
+            return false;
+        }
         let mut remaining = second.iter();
         let is_included = !first.is_empty()
             && first

@@ -13,6 +13,7 @@ use bdk_wallet::{
 use super::{
     BuildError, Payment, Wallet,
     assemble::{Fee, Parts},
+    references::Required,
     view::Coin,
 };
 
@@ -195,6 +196,8 @@ impl Wallet {
                 script_pubkey: recipient.address.script_pubkey(),
             })
             .collect();
+        let (references, count) = (Required::of_payment(payment), outputs.len());
+        outputs.extend(references.output());
         let has_change = !change.is_dust(&change_script);
         if has_change {
             outputs.push(output(change, change_script));
@@ -206,8 +209,11 @@ impl Wallet {
         }
         // Change that is too small to be one goes towards the fee.
         let towards = if has_change { Amount::ZERO } else { change };
-        take_shares(&mut outputs, fee.checked_sub(towards).unwrap_or_default())?;
-        self.build_with_exact_fee(chosen, outputs, fee, &payment.funding)
+        take_shares(
+            &mut outputs[..count],
+            fee.checked_sub(towards).unwrap_or_default(),
+        )?;
+        references.check(self.build_with_exact_fee(chosen, outputs, fee, &payment.funding)?)
     }
 
     /// Builds a transaction whose coins, payments and fee are settled; what is left is change.

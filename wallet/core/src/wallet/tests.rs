@@ -94,6 +94,7 @@ pub(crate) fn pay(wallet: &mut Wallet, sat: u64) -> Result<bdk_wallet::bitcoin::
         recipients: vec![Recipient {
             address: foreign_address(9),
             amount: Some(Amount::from_sat(sat)),
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(2),
         reserved: Vec::new(),
@@ -187,6 +188,7 @@ fn reserved_coins_are_not_used() {
         recipients: vec![Recipient {
             address: foreign_address(9),
             amount: Some(Amount::from_sat(40_000)),
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(1),
         reserved: vec![largest],
@@ -263,6 +265,7 @@ fn coinbase_maturity_follows_the_network_parameter() {
                 recipients: vec![Recipient {
                     address: foreign_address(9),
                     amount: amount.map(Amount::from_sat),
+                    reference: None,
                 }],
                 fee_rate: FeeRate::from_sat_per_vb_u32(2),
                 reserved: Vec::new(),
@@ -294,6 +297,7 @@ fn everything_can_be_sent_without_change() {
         recipients: vec![Recipient {
             address: foreign_address(9),
             amount: None,
+            reference: None,
         }],
         fee_rate: FeeRate::from_sat_per_vb_u32(1),
         reserved: Vec::new(),

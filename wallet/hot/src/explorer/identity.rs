@@ -172,6 +172,18 @@ impl Explorer {
         self.identity().await.ok()??.ticker?.parse().ok()
     }
 
+    /// Returns the longest `OP_RETURN` script that nodes relay; `None` if the explorer does not report that, or does not respond.
+    ///
+    /// It is requested each time, because operators can change it while a wallet service runs.
+    pub(crate) async fn max_data_bytes(&self) -> Option<usize> {
+        #[derive(Deserialize)]
+        struct Policy {
+            max_data_bytes: usize,
+        }
+        let response = self.http.send(BACKEND_INFO, None).await.ok()?;
+        Some(response.json::<Policy>().ok()?.max_data_bytes)
+    }
+
     /// Returns whether a block is on the active chain.
     pub(crate) async fn has_block(
         &self,

@@ -60,6 +60,9 @@ pub struct StatementEntry {
     pub signed_sat: Option<u64>,
     /// The label of the payee, the address or the transaction.
     pub label: Option<String>,
+    /// The public reference of the output; absent if there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
 }
 
 /// The kind of a row. `cancellation` is the fee of one, `release` is withdrawn stake, and `signed` is a payment that has changed
@@ -140,6 +143,7 @@ impl StatementEntry {
             stake_change_sat: 0,
             signed_sat: None,
             label: None,
+            reference: None,
         }
     }
 

@@ -1,25 +1,31 @@
 //! The history as CSV (RFC 4180) for spreadsheets.
 //!
-//! Security: the label is the only free text, and it is quoted here instead of by the `csv` crate. Spreadsheets also split at
-//! semicolons, tabs or spaces, after which a label could start a formula. The crate quotes either too little for that, or every
-//! text cell, which would change the columns that scripts cut out.
+//! Security: labels and references are the only free text, and are quoted here instead of by the `csv` crate. Spreadsheets also
+//! split at semicolons, tabs or spaces, after which a text could start a formula. The crate quotes either too little for that, or
+//! every text cell, which would change the columns that scripts cut out.
 
 use serde_json::json;
 use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
 
 use super::{books::Statement, labels::Labels, statement::StatementRow};
-use crate::store::accounts::name;
+use crate::{hot::HistoryReferences, store::accounts::name};
 
-const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label\r\n";
-const RECIPIENT_HEADER: &str = "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label\r\n";
-const STATEMENT_HEADER: &str = "date,kind,txid,vout,state,height,address,balance_change_sat,stake_change_sat,signed_sat,label\r\n";
+const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label";
+const RECIPIENT_HEADER: &str =
+    "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label";
+const STATEMENT_HEADER: &str =
+    "date,kind,txid,vout,state,height,address,balance_change_sat,stake_change_sat,signed_sat,label";
 /// The characters that start a formula; the last four are the full-width forms of the first four.
 const FORMULA: [char; 11] = [
     '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
 ];
 
-/// Formats transactions as CSV.
-pub fn text(entries: &[HistoryEntry], labels: &Labels) -> String {
+/// Formats transactions as CSV. With `references`, their column has a line for each reference of a transaction.
+pub fn text(
+    entries: &[HistoryEntry],
+    labels: &Labels,
+    references: Option<&HistoryReferences>,
+) -> String {
     let rows = entries.iter().map(|entry| {
         let cells = [
             entry.time.map(utc),
@@ -31,13 +37,15 @@ pub fn text(entries: &[HistoryEntry], labels: &Labels) -> String {
             entry.fee_sat.map(|fee| fee.to_string()),
             labels.of_transaction(entry).map(cell),
         ];
-        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+        let own = references.and_then(|it| it.get(&entry.txid));
+        let own = Vec::from_iter(own.into_iter().flatten().map(|it| it.reference.as_str()));
+        (cells, own.join("\n"))
     });
-    HEADER.to_owned() + &rows.collect::<String>()
+    table(HEADER, rows, references.is_some())
 }
 
 /// Formats one row per recipient as CSV.
-pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels) -> String {
+pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels, with_references: bool) -> String {
     let rows = rows.iter().map(|row| {
         let entry = row.entry;
         let cells = [
@@ -53,13 +61,13 @@ pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels) -> String {
             row.label.map(cell),
             labels.of_txid(entry.txid).map(cell),
         ];
-        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+        (cells, row.reference.unwrap_or_default().to_owned())
     });
-    RECIPIENT_HEADER.to_owned() + &rows.collect::<String>()
+    table(RECIPIENT_HEADER, rows, with_references)
 }
 
 /// Formats the rows of a statement as CSV.
-pub fn statement(statement: &Statement) -> String {
+pub fn statement(statement: &Statement, with_references: bool) -> String {
     let rows = statement.rows.iter().map(|row| {
         let cells = [
             Some(row.date.clone()),
@@ -74,9 +82,26 @@ pub fn statement(statement: &Statement) -> String {
             row.signed_sat.map(|it| it.to_string()),
             row.label.as_deref().map(cell),
         ];
-        cells.map(Option::unwrap_or_default).join(",") + "\r\n"
+        (cells, row.reference.clone().unwrap_or_default())
     });
-    STATEMENT_HEADER.to_owned() + &rows.collect::<String>()
+    table(STATEMENT_HEADER, rows, with_references)
+}
+
+/// Joins rows, each with its cells and its reference. That column is the last, and only added on request, since scripts
+/// depend on the released ones.
+fn table<const N: usize>(
+    header: &str,
+    rows: impl Iterator<Item = ([Option<String>; N], String)>,
+    with_references: bool,
+) -> String {
+    let line = |cells: &str, reference: &str| match with_references {
+        true => format!("{cells},{}\r\n", cell(reference)),
+        false => format!("{cells}\r\n"),
+    };
+    let lines = rows.map(|(cells, reference)| {
+        line(&cells.map(Option::unwrap_or_default).join(","), &reference)
+    });
+    line(header, "reference") + &lines.collect::<String>()
 }
 
 /// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.
@@ -131,8 +156,8 @@ mod tests {
             state: synod_wallet_core::wallet::TransactionState::Pending,
         };
         let row = format!(",{},pending,,0,-5,,\r\n", entry.txid);
-        let written = text(&[entry], &Labels::default());
-        assert_eq!(written, format!("{HEADER}{row}"));
+        let written = text(&[entry], &Labels::default(), None);
+        assert_eq!(written, format!("{HEADER}\r\n{row}"));
         assert!(!file(&written).starts_with(b"\xef\xbb\xbf"));
         assert!(file("é").starts_with(b"\xef\xbb\xbf"));
     }

@@ -14,6 +14,8 @@ pub struct StatementRow<'a> {
     pub address: Option<&'a str>,
     /// The label of the recipient or address.
     pub label: Option<&'a str>,
+    /// The reference of the output.
+    pub reference: Option<&'a str>,
     /// Negative if it leaves the wallet; without the fee.
     pub amount_sat: i64,
     /// The fee that this wallet paid, in the first row of a transaction.

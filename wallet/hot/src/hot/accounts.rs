@@ -123,6 +123,7 @@ impl<'a> Accounts<'a> {
                 .ok()?
                 .to_string();
             deposit.amount_sat = amount(output.value.to_sat()).ok()?;
+            deposit.reference = wallet.reference(outpoint).map(|it| it.to_string());
             if let Location::Block(height) = location {
                 deposit.confirmations = confirmations(wallet.height(), height);
                 deposit.is_final = Some(height) <= self.final_height;

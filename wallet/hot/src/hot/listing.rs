@@ -5,5 +5,6 @@ pub(super) mod outcomes;
 pub(super) mod pages;
 pub(super) mod payment_filter;
 pub(super) mod payments;
+pub(super) mod references;
 mod rows;
 pub(super) mod statement;

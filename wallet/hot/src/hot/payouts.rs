@@ -67,6 +67,11 @@ pub enum PayoutError {
         "payout {0} needs more coins than fit into one transaction or PSBT; consolidate them, or cancel it and queue smaller payouts"
     )]
     TooLarge(i64),
+    /// No batch can carry the reference of the payout with this id.
+    #[error(
+        "no batch can carry the reference of payout {0}; raise the network's max_data_bytes, or cancel the payout"
+    )]
+    Reference(i64),
     /// The commit that included the payout failed or was interrupted.
     #[error("the payout may not have been stored; retry with the same idempotency key")]
     Undecided,
@@ -142,6 +147,7 @@ impl PayoutError {
             Self::QueueFull => "payout-queue-full",
             Self::ChainFull => "payout-chain-full",
             Self::TooLarge(_) => "tx-too-large",
+            Self::Reference(_) => "references-too-large",
             Self::Undecided => "payout-undecided",
             Self::NotFound(_) => "payout-not-found",
             Self::Batched(_) => "payout-batched",

@@ -2,9 +2,12 @@
 
 use std::collections::HashMap;
 
-use synod_wallet_core::bitcoin::{Address, Amount, ScriptBuf, Txid};
+use synod_wallet_core::{
+    bitcoin::{Address, Amount, ScriptBuf, Txid},
+    references::References,
+};
 
-use super::{BatchRequest, Payee};
+use super::{BatchRequest, Payee, Request};
 
 /// An output that a request wants; without an amount it is everything.
 pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
@@ -14,8 +17,9 @@ pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
 pub(crate) struct LostSpend {
     pub(crate) txid: Txid,
     pub(crate) payment_id: Txid,
-    /// The amounts that each script gets.
+    /// The amounts that each script gets. The output with the references is left out, so that they never prevent a hold.
     pub(crate) outputs: HashMap<ScriptBuf, Vec<Amount>>,
+    pub(crate) references: References,
     /// The scripts that need not be a recipient's: change and data.
     pub(crate) incidental: Vec<ScriptBuf>,
     pub(crate) fee: Amount,
@@ -34,6 +38,13 @@ impl LostSpend {
     pub(crate) fn recovered_batch(&self) -> Option<i64> {
         let (number, batch) = self.batch.as_ref()?;
         batch.is_recovered.then_some(*number)
+    }
+
+    /// Returns whether it has the reference of each payee of a request, and none for the payees without one. Only then may
+    /// the request claim it.
+    pub(crate) fn has_references_of(&self, request: &Request) -> bool {
+        let mut payees = request.purpose.payees().iter();
+        payees.all(|(address, _)| self.references.get(address) == request.references.get(address))
     }
 
     /// Removes the outputs that payouts have claimed.

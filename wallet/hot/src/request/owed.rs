@@ -8,6 +8,8 @@ use super::{Instruction, state::State};
 const OUTPUT_VB: u64 = 43;
 /// The size of a batch without payouts and inputs, with its change and the later input that spends it.
 const BATCH_VB: u64 = 200;
+/// The size of a data output with the longest reference.
+const REFERENCE_VB: u64 = 60;
 
 /// Payouts that are alike, and are all queued or all in one batch.
 #[derive(Debug, Clone, Copy)]
@@ -17,6 +19,8 @@ pub(crate) struct PayoutGroup {
     pub(crate) instruction: Instruction,
     pub(crate) awaits_approval: bool,
     pub(crate) count: u64,
+    /// How many of them have a reference.
+    pub(crate) referenced: u64,
     pub(crate) sum: Amount,
 }
 
@@ -34,10 +38,12 @@ impl PayoutGroup {
     }
 }
 
-/// Returns the effective balance that pays what is owed, with the fees.
+/// Returns the effective balance that pays what is owed, with the fees. A payout with a reference counts with a batch of its own,
+/// which it needs if its address repeats or the network relays little data.
 pub(crate) fn owed(groups: &[PayoutGroup], batch_size: u32, fee_rate: FeeRate) -> Amount {
     let costs = groups.iter().filter(|it| it.is_owed()).map(|it| {
-        let size = it.count * OUTPUT_VB + it.count.div_ceil(batch_size.max(1).into()) * BATCH_VB;
+        let batches = it.referenced + (it.count - it.referenced).div_ceil(batch_size.max(1).into());
+        let size = it.count * OUTPUT_VB + it.referenced * REFERENCE_VB + batches * BATCH_VB;
         it.sum + fee_rate.fee_vb(size).unwrap_or(Amount::MAX_MONEY)
     });
     Amount::from_sat(costs.map(Amount::to_sat).fold(0, u64::saturating_add)).min(Amount::MAX_MONEY)
@@ -53,6 +59,7 @@ mod tests {
             instruction: Pay,
             awaits_approval: false,
             count,
+            referenced: 0,
             sum: Amount::from_sat(10_000),
         }
     }
@@ -92,6 +99,13 @@ mod tests {
             (vec![group(Pending, 1)], 0),
             (vec![group(Queued, 2)], 10_000 + 2 * 43 + 200),
             (vec![group(Queued, 3)], 10_000 + 3 * 43 + 400),
+            (
+                vec![PayoutGroup {
+                    referenced: 2,
+                    ..group(Queued, 4)
+                }],
+                10_000 + 4 * 43 + 2 * 60 + 600,
+            ),
             (
                 vec![group(Queued, 1), group(Suspended, 1)],
                 20_000 + 2 * 43 + 400,

@@ -1,6 +1,7 @@
 use synod_wallet_core::{
-    bitcoin::{Txid, hashes::Hash as _},
-    wallet::Location,
+    NETWORK,
+    bitcoin::{Address, Amount, Script, Txid, hashes::Hash as _},
+    wallet::{Funding, Location, Recipient},
 };
 
 use super::{
@@ -96,5 +97,38 @@ fn a_key_pays_the_same_recipients_once_and_otherwise_keeps_its_scope() {
     ] {
         let found = request(new).find_among(stored.split(',').map(request).collect());
         assert_eq!(found, expected.map(|it| it.map(request)), "{stored}: {new}");
+    }
+}
+
+#[test]
+fn references_distinguish_requests_and_leave_the_released_fingerprint() {
+    let payment = |reference: &str| {
+        let recipient = Recipient {
+            address: Address::p2wsh(Script::new(), NETWORK),
+            amount: Some(Amount::ONE_BTC),
+            reference: reference.parse().ok(),
+        };
+        Request::payment(None, &[recipient], &Funding::default(), Some("rent"))
+    };
+    for (stored, repeated) in ["", "A", "B"]
+        .into_iter()
+        .flat_map(|it| [(it, ""), (it, "A")])
+    {
+        for is_psbt in [false, true] {
+            let request = Request {
+                is_psbt,
+                ..payment(repeated)
+            };
+            assert_eq!(
+                request.fingerprint.as_deref(),
+                Some(r#"[[],false,false,null,"rent"]"#)
+            );
+            let expected = if stored == repeated {
+                Ok(Some(payment(stored)))
+            } else {
+                Err(KeyTaken)
+            };
+            assert_eq!(request.find_among(vec![payment(stored)]), expected);
+        }
     }
 }

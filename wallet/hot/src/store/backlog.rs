@@ -10,6 +10,7 @@ macro_rules! select_groups {
     ($condition:literal) => {
         concat!(
             "SELECT instruction, stage = 'queued' AND hold IS NOT NULL AS awaits_approval, count(*) AS count, \
+             count(nullif(payee_references, '{}')) AS referenced, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS sum FROM payouts CROSS JOIN requests USING (request) WHERE ",
             $condition,
             " GROUP BY 1, 2"
@@ -83,6 +84,7 @@ fn read(row: &SqliteRow, state: State) -> Result<PayoutGroup, StoreError> {
         instruction: variant("requests", "instruction", row)?,
         awaits_approval: row.try_get("awaits_approval")?,
         count: row.try_get("count")?,
+        referenced: row.try_get("referenced")?,
         sum: Amount::from_sat(row.try_get("sum")?),
     })
 }

@@ -24,7 +24,7 @@ use super::{
 const COPY_SPENDS: &str = "
     INSERT OR IGNORE INTO main.requests
         SELECT -request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee,
-            instruction, is_psbt, is_single, is_undone, requested_at
+            instruction, is_psbt, is_single, is_undone, requested_at, payee_references
         FROM origin.requests AS old WHERE NOT EXISTS (SELECT 1 FROM main.requests WHERE key = old.key) AND request IN (
             SELECT request FROM origin.payments WHERE id IN (SELECT value ->> 0 FROM json_each(?1, '$.payments'))
             UNION SELECT value FROM json_each(?1, '$.spends')

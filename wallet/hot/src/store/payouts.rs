@@ -8,7 +8,10 @@ use sqlx::{
     sqlite::{SqliteArguments, SqliteRow},
 };
 use synod_api::wallet::{PayoutDecision, PayoutHold, PayoutState, TokenLimits};
-use synod_wallet_core::bitcoin::{Address, Amount, Txid, address::NetworkUnchecked, hashes::Hash};
+use synod_wallet_core::{
+    bitcoin::{Address, Amount, Txid, address::NetworkUnchecked, hashes::Hash},
+    references::{Reference, References},
+};
 
 use super::{
     Batch, NewPayment, PaymentRow, Store, StoreError, approvals, payments, requests,
@@ -43,6 +46,8 @@ pub struct NewPayout {
     pub amount: Amount,
     /// Its label.
     pub label: Option<String>,
+    /// The public text that the payee sees.
+    pub reference: Option<Reference>,
     /// The caller's metadata.
     pub metadata: BTreeMap<String, String>,
 }
@@ -102,6 +107,7 @@ impl PayoutRow {
             request: Request {
                 label: payout.label,
                 metadata: payout.metadata,
+                references: References::from_iter(payout.reference.map(|it| (payee.0.clone(), it))),
                 ..Request::new(payout.request_id, Purpose::Payout([payee])).by(caller)
             },
             address: payout.address,
@@ -115,6 +121,10 @@ impl PayoutRow {
             hold: None,
             decision: None,
         }
+    }
+
+    pub(crate) fn reference(&self) -> Option<&Reference> {
+        self.request.references.values().next()
     }
 
     pub(crate) fn output(&self) -> Wanted {
@@ -191,6 +201,13 @@ impl Store {
         .bind(after)
         .bind(limit);
         self.fetch_payouts(query).await
+    }
+
+    /// Returns whether a queued payout is set aside for a reason.
+    pub(crate) async fn is_any_set_aside(&self, reason: Option<&str>) -> Result<bool, StoreError> {
+        let query = "SELECT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued' AND error = ?)";
+        let query = sqlx::query_scalar(query).bind(reason);
+        Ok(query.fetch_one(&mut *self.connection().await?).await?)
     }
 
     /// Returns the payouts of the batch that one is in, unless they are to be cancelled, oldest first.

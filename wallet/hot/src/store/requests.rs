@@ -1,9 +1,11 @@
 //! Requests, which attempts, payouts and contract spends refer to.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_api::wallet::TokenName;
-use synod_wallet_core::bitcoin::FeeRate;
+use synod_wallet_core::{bitcoin::FeeRate, references::References};
 
 use super::{
     Batch, Store, StoreError,
@@ -57,7 +59,9 @@ pub(super) async fn find(
 /// Adds the statement that inserts a request, or gives the one with this number the options of its retry.
 pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request, now: i64) {
     let purpose = json!(request.purpose);
-    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single, requested_at) VALUES (";
+    let references = request.references.iter();
+    let references = references.map(|(address, it)| (address.clone(), it.as_str().into()));
+    let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single, requested_at, payee_references) VALUES (";
     let update = ") ON CONFLICT DO UPDATE SET fingerprint = excluded.fingerprint, fee_rate = excluded.fee_rate, \
          label = coalesce(excluded.label, label), metadata = coalesce(nullif(excluded.metadata, '{}'), metadata), \
          is_psbt = is_psbt AND excluded.is_psbt, is_single = excluded.is_single, raises_fee = excluded.raises_fee";
@@ -78,6 +82,7 @@ pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request, now
         .push_bind(request.is_psbt)
         .push_bind(request.is_single)
         .push_bind(now)
+        .push_bind(Value::Object(references.collect()).to_string())
         .push_unseparated(update);
 }
 
@@ -96,6 +101,7 @@ pub(super) fn read(row: &SqliteRow) -> Result<Request, StoreError> {
             table: TABLE,
             what: "details",
         })?,
+        references: read_references(row)?,
         fingerprint: row.try_get("fingerprint")?,
         fee_rate: fee_rate.map(FeeRate::from_sat_per_kwu),
         label: row.try_get("label")?,
@@ -106,4 +112,13 @@ pub(super) fn read(row: &SqliteRow) -> Result<Request, StoreError> {
         is_psbt: row.try_get("is_psbt")?,
         is_single: row.try_get("is_single")?,
     })
+}
+
+fn read_references(row: &SqliteRow) -> Result<References, StoreError> {
+    let what = "payee_references";
+    let texts: BTreeMap<String, String> = row::json(TABLE, what, row)?;
+    let references = texts
+        .into_iter()
+        .map(|(address, text)| Some((address, text.parse().ok()?)));
+    Option::from_iter(references).ok_or(StoreError::Broken { table: TABLE, what })
 }

@@ -165,5 +165,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "returned payments",
             include_str!("../../../../migrations/wallet/0032_returned_payments.sql"),
         ),
+        (
+            33,
+            "references",
+            include_str!("../../../../migrations/wallet/0033_references.sql"),
+        ),
     ],
 );

@@ -7,8 +7,8 @@ use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, EventStream};
 use crate::wallet::{
-    FeeBumpKind, FullPaymentBody, FullWalletEvent, FullWalletPaymentPage, MendPayment, PaymentBody,
-    PaymentRequest, PsbtBody, WalletPayment, WalletPaymentPage,
+    FeeBumpKind, FullHistoryPage, FullPaymentBody, FullWalletEvent, FullWalletPaymentPage,
+    MendPayment, PaymentBody, PaymentRequest, PsbtBody, WalletPayment, WalletPaymentPage,
 };
 
 /// # Errors
@@ -37,6 +37,16 @@ impl WalletClient {
         query: &[(&str, &str)],
     ) -> Result<FullWalletPaymentPage, ClientError> {
         let path = ["v1", "wallets", name, "payments"];
+        self.http.json(self.http.get(&path, query)).await
+    }
+
+    /// As [`WalletClient::history`], with the references of each transaction; `query` has `limit` and `cursor`.
+    pub async fn full_history(
+        &self,
+        name: &str,
+        query: &[(&str, &str)],
+    ) -> Result<FullHistoryPage, ClientError> {
+        let path = ["v1", "wallets", name, "history"];
         self.http.json(self.http.get(&path, query)).await
     }
 

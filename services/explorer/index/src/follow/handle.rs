@@ -118,6 +118,7 @@ pub(super) struct Shared {
     pub(super) network: ArcSwapOption<Network>,
     pub(super) retarget: ArcSwapOption<Retarget>,
     pub(super) ticker: ArcSwapOption<Ticker>,
+    pub(super) max_data_bytes: ArcSwapOption<u32>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
     /// A tip of the index that a quorum of members no longer has.
@@ -152,6 +153,7 @@ impl Shared {
             network: ArcSwapOption::default(),
             retarget: ArcSwapOption::default(),
             ticker: ArcSwapOption::default(),
+            max_data_bytes: ArcSwapOption::default(),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
@@ -302,6 +304,11 @@ impl FollowerHandle {
     /// The name of the network's coin, once the node has responded.
     pub fn ticker(&self) -> Option<Ticker> {
         self.shared.ticker.load().as_deref().copied()
+    }
+
+    /// The longest `OP_RETURN` script that the node relays, if it has reported that.
+    pub fn max_data_bytes(&self) -> Option<u32> {
+        self.shared.max_data_bytes.load().as_deref().copied()
     }
 
     /// The network, once the node has responded.

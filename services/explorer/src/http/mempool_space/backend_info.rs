@@ -42,6 +42,9 @@ pub(crate) struct BackendBody {
     /// The coins issued so far, including burned ones; absent if the node is of 0.6.0 or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     supply_sat: Option<u64>,
+    /// The longest `OP_RETURN` script that the node relays, in bytes; absent if the node is of 0.7.0 or earlier.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_data_bytes: Option<u32>,
     /// The height of the last block.
     height: u32,
     /// True when the index has reached the node's tip.
@@ -93,6 +96,7 @@ pub(super) async fn describe(
         instance: explorer.instance.as_deref().cloned(),
         allocation,
         supply_sat: issuance.map(|it| it.supply_sat(snapshot.tip.height)),
+        max_data_bytes: explorer.follower.max_data_bytes(),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
     })

@@ -11,6 +11,7 @@ use utoipa::ToSchema;
 use super::read_error;
 use super::transactions::{Counterparty, TransactionSummary};
 use crate::http::state::Explorer;
+use crate::pages::inputs_outputs::references;
 use crate::pages::texts::ENGLISH;
 use crate::pages::transaction::find;
 
@@ -59,6 +60,9 @@ pub(crate) struct TransactionOutput {
     spent_by: Option<String>,
     /// Whether it is paid, by this transaction or by one that replaced it.
     settlement: OutputSettlement,
+    /// The reference that the payer has attached, which is untrusted text; absent if there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<String>,
 }
 
 /// Get a transaction
@@ -142,9 +146,12 @@ fn outputs(
     names: &Names,
 ) -> Vec<TransactionOutput> {
     let outputs = view.transaction.outputs().iter().zip(spends);
+    let references = references(&view.transaction);
     outputs
         .zip(settlements)
-        .map(|((output, spend), settlement)| TransactionOutput {
+        .enumerate()
+        .map(|(vout, ((output, spend), settlement))| TransactionOutput {
+            reference: references.get(&vout).map(ToString::to_string),
             settlement,
             recipient: Counterparty::new(&output.script_pubkey, output.value.sat(), names),
             spent_by: spend.map(|spend| spend.txid.to_string()),

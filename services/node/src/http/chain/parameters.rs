@@ -47,6 +47,7 @@ pub(crate) async fn get_parameters(
     let recoveries = state.spec.recoveries.iter();
     parameters.signed_height = recoveries.filter_map(|it| Some(it.signed_height?.0)).max();
     parameters.issuance = Some(issuance(&state.spec));
+    parameters.max_data_bytes = Some(state.max_data_bytes);
     response::json(&headers, &parameters)
 }
 

@@ -1,16 +1,22 @@
-//! `--expect ADDRESS=AMOUNT`, in the current ticker.
+//! `--expect ADDRESS=AMOUNT`, in the current ticker, and `--expect-reference`.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
 use synod_payment_text::{Ticker, format_btc, parse_sat};
 use synod_primitives::{Transaction, TxOut};
+use synod_references::Reference;
 use synod_script::{Address, Network};
 
-use super::report::payee;
+use super::report::{payee, references};
 
-/// The satoshis that each script must get in total.
-pub(super) struct Expectations(BTreeMap<Vec<u8>, u64>);
+/// What a transaction must pay.
+pub(super) struct Expectations {
+    /// The satoshis that each script must get in total.
+    totals: BTreeMap<Vec<u8>, u64>,
+    /// The reference of the only such script.
+    reference: Option<Reference>,
+}
 
 impl Expectations {
     /// Parses the options. Amounts for the same address add up, so that one output cannot settle two invoices.
@@ -31,16 +37,32 @@ impl Expectations {
                 .or_default();
             *total = total.saturating_add(sat);
         }
-        Ok(Self(totals))
+        Ok(Self {
+            totals,
+            reference: None,
+        })
+    }
+
+    /// Adds the reference that the one expected address must have.
+    pub(super) fn with_reference(self, text: Option<&str>) -> Result<Self> {
+        ensure!(
+            text.is_none() || self.totals.len() == 1,
+            "--expect-reference needs exactly one address in --expect; check the proof once for each invoice"
+        );
+        let reference = text.map(str::parse::<Reference>).transpose();
+        Ok(Self {
+            reference: reference.context("--expect-reference")?,
+            ..self
+        })
     }
 
     /// Returns whether an output counts towards an expected amount.
     pub(super) fn includes(&self, output: &TxOut) -> bool {
-        self.0.contains_key(output.script_pubkey.as_bytes())
+        self.totals.contains_key(output.script_pubkey.as_bytes())
     }
 
     pub(super) fn check(&self, transaction: &Transaction) -> Result<()> {
-        for (script, expected) in &self.0 {
+        for (script, expected) in &self.totals {
             let paid = transaction
                 .outputs()
                 .iter()
@@ -55,6 +77,24 @@ impl Expectations {
                 format_btc(paid)
             );
         }
+        Ok(())
+    }
+
+    /// Security: an address has a reference only if it is paid once, so that output has the whole expected amount.
+    pub(super) fn check_reference(&self, transaction: &Transaction) -> Result<()> {
+        let Some((expected, script)) = self.reference.as_ref().zip(self.totals.keys().next())
+        else {
+            return Ok(());
+        };
+        let mut all = references(transaction).into_iter();
+        let found = all.find(|(vout, _)| self.includes(&transaction.outputs()[*vout]));
+        let found = found.map(|(_, it)| it);
+        ensure!(
+            found.as_ref() == Some(expected),
+            "expected the reference \"{expected}\" for {}, but the file's transaction has {}",
+            payee(script),
+            found.map_or_else(|| "none".to_owned(), |it| format!("\"{it}\""))
+        );
         Ok(())
     }
 }

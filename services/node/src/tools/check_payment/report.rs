@@ -1,11 +1,14 @@
 //! What a valid proof shows, what it trusts, and what it does not show.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use synod_chainspec::ChainSpec;
 use synod_node_core::Signers;
 use synod_payment_text::format_btc;
-use synod_primitives::TxOut;
+use synod_primitives::{Transaction, TxOut};
+use synod_references::Reference;
 use synod_script::{Address, Network};
 
 use super::Payment;
@@ -146,13 +149,18 @@ impl Report<'_> {
             ..
         } = *self;
         let outputs = payment.transaction.outputs().iter().enumerate();
+        let references = references(&payment.transaction);
         let outputs = outputs.map(|(vout, output)| {
-            json!({
+            let mut data = json!({
                 "vout": vout,
                 "address": address(output.script_pubkey.as_bytes()),
                 "amount_sat": output.value.to_sat_unsigned(),
                 "matched": self.expected.includes(output),
-            })
+            });
+            if let Some(reference) = references.get(&vout) {
+                data["reference"] = reference.as_str().into();
+            }
+            data
         });
         let signers = payment.signers.map(|it| {
             json!({"count": it.count, "members": it.members, "smallest_quorum": it.smallest_quorum})
@@ -225,10 +233,19 @@ fn facts(spec: &ChainSpec, payment: &Payment) -> Vec<String> {
         ),
         format!("time: {time}"),
     ];
+    let (txid, references) = (payment.transaction.txid(), references(&payment.transaction));
     for (vout, output) in payment.transaction.outputs().iter().enumerate() {
         lines.push(format!("output: {}", describe(payment, vout, output)));
+        let reference = references.get(&vout);
+        lines.extend(reference.map(|it| format!("reference: {txid}:{vout} has \"{it}\"")));
     }
     lines
+}
+
+/// Returns the references of a transaction by output index.
+pub(super) fn references(transaction: &Transaction) -> BTreeMap<usize, Reference> {
+    let outputs = transaction.outputs().iter();
+    synod_references::read(outputs.map(|it| it.script_pubkey.as_bytes()))
 }
 
 fn describe(payment: &Payment, vout: usize, output: &TxOut) -> String {

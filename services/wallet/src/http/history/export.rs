@@ -32,11 +32,13 @@ pub(crate) struct ExportQuery {
     until: Option<String>,
     /// Exports the rows of `GET /v1/wallets/{name}/history/statement` instead.
     statement: Option<bool>,
+    /// Adds the column `reference`.
+    references: Option<bool>,
 }
 
 /// Export a wallet's transactions as CSV
 ///
-/// Amounts are in satoshis, and labels are escaped so that spreadsheets do not run them as formulas. Syncs with the explorer
+/// Amounts are in satoshis, and labels and references are escaped so that spreadsheets do not run them as formulas. Syncs with the explorer
 /// first.
 #[utoipa::path(
     get,
@@ -64,13 +66,21 @@ pub(crate) async fn export(
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
+    let with_references = query.references == Some(true);
     let table = if query.statement == Some(true) {
-        csv::statement(&hot.statement(&selection, explorer).await.map_err(of_hot)?)
+        csv::statement(
+            &hot.statement(&selection, explorer).await.map_err(of_hot)?,
+            with_references,
+        )
     } else {
         let mut entries = selection.read(hot).await.map_err(of_hot)?;
         hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
         let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
-        csv::text(&entries, &labels)
+        let mut references = None;
+        if with_references {
+            references = Some(hot.references_for(&entries).await.map_err(of_hot)?);
+        }
+        csv::text(&entries, &labels, references.as_ref())
     };
     let file = format!("attachment; filename=\"{}.csv\"", wallet.hot().name());
     let head = [

@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/history`.
 
 use axum::extract::State;
-use synod_api::wallet::HistoryPage;
+use synod_api::wallet::{FullHistoryEntry, FullHistoryPage};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, PageQuery},
@@ -21,7 +21,7 @@ use crate::{AppState, error::of_hot, listings::page_range, problems::WalletProbl
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name."), PageQuery),
     responses(
-        (status = 200, description = "A page of transactions.", body = HistoryPage),
+        (status = 200, description = "A page of transactions.", body = FullHistoryPage),
         WalletProblem,
         CursorGone,
     ),
@@ -30,7 +30,7 @@ pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<HistoryPage>, ApiError> {
+) -> Result<Json<FullHistoryPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let range = page_range(wallet.hot(), &query).await?;
@@ -40,9 +40,13 @@ pub(crate) async fn list(
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
     hot.add_fees(&mut items, explorer).await.map_err(of_hot)?;
     let final_height = hot.final_height(explorer).await.map_err(of_hot)?;
-    let items = items
-        .iter()
-        .map(|entry| history_entry(entry, &labels, final_height))
-        .collect::<Result<_, _>>()?;
-    Ok(Json(HistoryPage { items, next_cursor }))
+    let mut references = hot.references_for(&items).await.map_err(of_hot)?;
+    let items = items.iter().map(|entry| {
+        let references = references.remove(&entry.txid).unwrap_or_default();
+        history_entry(entry, &labels, final_height).map(|it| FullHistoryEntry::new(it, references))
+    });
+    Ok(Json(FullHistoryPage::new(
+        items.collect::<Result<_, _>>()?,
+        next_cursor,
+    )))
 }

@@ -22,7 +22,9 @@ use crate::{
     coins::funding,
     dry_run::SpendBody,
     error::of_hot,
-    problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
+    problems::{
+        LabelProblem, PaymentProblem, ReferenceProblem, RestoredPaymentProblem, WalletProblem,
+    },
     spend::Spend,
 };
 
@@ -40,12 +42,7 @@ pub(crate) fn stored_request(
         return Err(PaymentProblem::BadMetadata.error(detail));
     }
     let funding = funding(&body.from, body.unconfirmed, body.fee_from_amount)?;
-    let request = Request::payment(
-        key,
-        &recipients(&body.recipients)?,
-        &funding,
-        label.as_deref(),
-    );
+    let request = Request::payment(key, &recipients(body)?, &funding, label.as_deref());
     Ok(Request {
         metadata: body.metadata.clone(),
         fee_rate: given_fee_rate(body.fee_rate_sat_vb)?,
@@ -66,12 +63,7 @@ pub(crate) async fn terms(
         .hot()
         .fetch_funding_ancestors(Some(explorer), &funding);
     ancestors.await.map_err(of_hot)?;
-    pay_request(
-        (recipients(&body.recipients)?, funding),
-        body.fee_rate_sat_vb,
-        explorer,
-    )
-    .await
+    pay_request((recipients(body)?, funding), body.fee_rate_sat_vb, explorer).await
 }
 
 /// Options of a payment.
@@ -113,6 +105,7 @@ pub(crate) struct PaymentQuery {
         PaymentProblem,
         RestoredPaymentProblem,
         LabelProblem,
+        ReferenceProblem,
     ),
 )]
 pub(crate) async fn create(
@@ -147,6 +140,7 @@ pub(crate) async fn create(
     let order = Box::pin(async {
         let mut order = wallet.payment(terms(&body, &wallet, explorer).await?);
         order.ignores_restore = query.restored == Some(false);
+        order.fetch_data_limit(Some(explorer)).await;
         Ok(order)
     });
     Spend::new(&state, &wallet, request)

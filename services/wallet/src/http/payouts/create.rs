@@ -14,11 +14,11 @@ use synod_wallet_offline::commands::address::parse_address;
 
 use crate::{
     AppState,
-    bodies::{idempotency_key, label},
+    bodies::{idempotency_key, label, reference},
     dry_run::SpendBody,
     error::{of_failure, of_hot},
     payouts::preview_batch,
-    problems::{LabelProblem, PayoutProblem, WalletProblem},
+    problems::{LabelProblem, PayoutProblem, ReferenceProblem, WalletProblem},
 };
 
 /// Queue a payout
@@ -42,6 +42,7 @@ use crate::{
         WalletProblem,
         PayoutProblem,
         LabelProblem,
+        ReferenceProblem,
     ),
 )]
 pub(crate) async fn create(
@@ -58,6 +59,7 @@ pub(crate) async fn create(
             .map_err(|error| of_failure(&error).with("field", "address"))?,
         amount: Amount::from_sat(body.amount_sat.to_sat()),
         label: label(body.label)?,
+        reference: body.reference.as_deref().map(reference).transpose()?,
         metadata: body.metadata,
     };
     if is_dry_run {

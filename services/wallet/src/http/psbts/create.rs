@@ -20,7 +20,9 @@ use crate::{
     error::of_hot,
     http::payments::{stored_request, terms},
     idempotency::Key,
-    problems::{LabelProblem, PaymentProblem, RestoredPaymentProblem, WalletProblem},
+    problems::{
+        LabelProblem, PaymentProblem, ReferenceProblem, RestoredPaymentProblem, WalletProblem,
+    },
 };
 
 /// Requests an unsigned payment: `POST /v1/wallets/{name}/psbts`.
@@ -62,6 +64,7 @@ impl ToSchema for CreatePsbt {
         PaymentProblem,
         RestoredPaymentProblem,
         LabelProblem,
+        ReferenceProblem,
     ),
 )]
 pub(crate) async fn create(
@@ -78,6 +81,7 @@ pub(crate) async fn create(
         .await?
         .order()
         .with_request(request);
+    order.fetch_data_limit(Some(explorer)).await;
     if is_dry_run {
         return preview(&wallet, &order).await;
     }

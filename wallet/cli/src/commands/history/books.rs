@@ -14,7 +14,7 @@ use synod_wallet_offline::{
     output::{Output, table},
 };
 
-use super::{HistoryArgs, table::SHORT_TXID_CHARS, write};
+use super::{HistoryArgs, shown_reference, table::SHORT_TXID_CHARS, write};
 
 const HEADER: [&str; 7] = [
     "DATE", "KIND", "TXID", "BALANCE", "STAKE", "STATE", "DETAILS",
@@ -22,9 +22,9 @@ const HEADER: [&str; 7] = [
 
 pub(super) fn output(statement: &Statement, args: &HistoryArgs) -> Result<Output, Failure> {
     let text = if args.csv {
-        csv::statement(statement)
+        csv::statement(statement, args.shows_references())
     } else {
-        text(statement)
+        text(statement, args.shows_references())
     };
     let Some(path) = &args.output else {
         return Ok(Output::new(statement, text));
@@ -33,7 +33,7 @@ pub(super) fn output(statement: &Statement, args: &HistoryArgs) -> Result<Output
     write(path, &text, txids.len(), args.force)
 }
 
-fn text(statement: &Statement) -> String {
+fn text(statement: &Statement, with_references: bool) -> String {
     let rows = statement.rows.iter().map(|row| {
         let [kind, state] = [json!(row.kind), json!(row.state)]
             .map(|it| it.as_str().unwrap_or_default().to_owned());
@@ -42,6 +42,10 @@ fn text(statement: &Statement) -> String {
         let details = [
             row.signed_sat.map(format_btc),
             row.label.as_deref().map(shown).or(row.address.clone()),
+            row.reference
+                .as_deref()
+                .filter(|_| with_references)
+                .map(shown_reference),
         ];
         let details = Vec::from_iter(details.into_iter().flatten()).join("  ");
         [

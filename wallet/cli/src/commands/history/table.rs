@@ -5,6 +5,8 @@ use synod_wallet_core::{amount::format_btc, dates::utc, text::counted, wallet::T
 use synod_wallet_hot::{history::statement::StatementRow, hot::Labels};
 use synod_wallet_offline::{commands::label::shown, output::table};
 
+use super::shown_reference;
+
 const HEADER: [&str; 7] = ["DATE", "TXID", "ADDRESS", "AMOUNT", "FEE", "STATE", "LABEL"];
 /// The digits of a txid that are shown; `tx show` accepts them.
 pub(crate) const SHORT_TXID_CHARS: usize = 8;
@@ -13,6 +15,7 @@ pub(super) fn text(
     rows: &[StatementRow<'_>],
     labels: &Labels,
     final_height: Option<u32>,
+    with_references: bool,
 ) -> String {
     if rows.is_empty() {
         return "No transactions.".to_owned();
@@ -26,6 +29,11 @@ pub(super) fn text(
             TransactionState::Confirmed => counted(entry.confirmations as usize, "confirmation"),
         };
         let sign = if row.amount_sat < 0 { '-' } else { '+' };
+        let label = row.label.or(labels.of_txid(entry.txid)).map(shown);
+        let reference = row
+            .reference
+            .filter(|_| with_references)
+            .map(shown_reference);
         [
             entry.time.map(utc).unwrap_or_default(),
             entry.txid.to_string()[..SHORT_TXID_CHARS].to_owned(),
@@ -35,10 +43,7 @@ pub(super) fn text(
                 .map(|fee| format!("{fee} sat"))
                 .unwrap_or_default(),
             state,
-            row.label
-                .or(labels.of_txid(entry.txid))
-                .map(shown)
-                .unwrap_or_default(),
+            Vec::from_iter(label.into_iter().chain(reference)).join("  "),
         ]
     });
     let lines = Vec::from_iter([HEADER.map(str::to_owned)].into_iter().chain(lines));

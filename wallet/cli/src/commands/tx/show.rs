@@ -3,7 +3,7 @@
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
-use synod_api::wallet::{FullWalletPayment, WalletPaymentState as State};
+use synod_api::wallet::{FullWalletPayment, PaymentRecipient, WalletPaymentState as State};
 use synod_wallet_core::{amount::format_btc, dates::utc, text::counted};
 use synod_wallet_hot::responses::with_fields;
 use synod_wallet_offline::{
@@ -16,6 +16,7 @@ use crate::commands::{
     HotSession,
     attempts::{self, to_txid},
     failure,
+    history::shown_reference,
 };
 use crate::resolve::TxidPrefix;
 
@@ -71,14 +72,19 @@ fn text(payment: &FullWalletPayment, attempts: &[FullWalletPayment]) -> String {
     );
     let recipients = table(payment.recipients.iter().map(|it| {
         [
-            it.address
-                .clone()
-                .unwrap_or_else(|| format!("output {}", it.vout)),
+            payee(it),
             format_btc(it.amount_sat.to_sat()),
             it.label.as_deref().map(shown).unwrap_or_default(),
         ]
     }));
-    let text = format!("{facts}\n\nPaid to:\n{recipients}");
+    let mut text = format!("{facts}\n\nPaid to:\n{recipients}");
+    if !payment.references.is_empty() {
+        let references = payment
+            .recipients
+            .iter()
+            .filter_map(|it| Some([payee(it), shown_reference(payment.reference(it.vout)?)]));
+        text = format!("{text}\n\nPublic references:\n{}", table(references));
+    }
     if attempts.len() < 2 {
         return text;
     }
@@ -93,6 +99,11 @@ fn text(payment: &FullWalletPayment, attempts: &[FullWalletPayment]) -> String {
         "{text}\n\nAttempts, of which at most one confirms:\n{}",
         table(attempts)
     )
+}
+
+fn payee(recipient: &PaymentRecipient) -> String {
+    let address = recipient.address.clone();
+    address.unwrap_or_else(|| format!("output {}", recipient.vout))
 }
 
 fn state(payment: &FullWalletPayment) -> String {

@@ -258,6 +258,7 @@ fn each_recovery_path_is_built_with_its_own_timelock() {
                     recipients: vec![Recipient {
                         address: foreign_address(9),
                         amount,
+                        reference: None,
                     }],
                     fee_rate: FeeRate::BROADCAST_MIN,
                     reserved: Vec::new(),

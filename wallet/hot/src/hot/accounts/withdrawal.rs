@@ -1,7 +1,9 @@
 //! The state of a withdrawal, which follows from its attempts.
 
 use futures_util::future::BoxFuture;
-use synod_api::wallet::{WalletPayment, WalletPaymentState, Withdrawal, WithdrawalState};
+use synod_api::wallet::{
+    FullWalletPayment, WalletPayment, WalletPaymentState, Withdrawal, WithdrawalState,
+};
 use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
 
 use super::Accounts;
@@ -47,10 +49,7 @@ impl<'a> Accounts<'a> {
                     .or(withdrawal.label);
             }
             let described = self.hot.describe_payments(&txids, None).await?;
-            add_attempts(
-                &mut withdrawal,
-                described.into_iter().map(|it| it.payment).collect(),
-            );
+            add_attempts(&mut withdrawal, described);
             if state == State::Suspended
                 && let Some(last) = withdrawal.attempts.last_mut()
             {
@@ -160,13 +159,14 @@ fn suspension_reason(last: &WalletPayment, payer: Option<Txid>) -> String {
 }
 
 /// Adds the attempts to a withdrawal, with the details that it takes from them.
-fn add_attempts(withdrawal: &mut Withdrawal, attempts: Vec<WalletPayment>) {
+fn add_attempts(withdrawal: &mut Withdrawal, attempts: Vec<FullWalletPayment>) {
     let current = attempts
         .iter()
         .find(|attempt| Some(attempt.txid) == withdrawal.txid);
     if let Some(shown) = current.or(attempts.last()) {
         withdrawal.amount_sat = shown.amount_sat;
         withdrawal.recipients.clone_from(&shown.recipients);
+        withdrawal.references.clone_from(&shown.references);
         if (withdrawal.state, shown.state)
             == (WithdrawalState::Confirmed, WalletPaymentState::Confirmed)
         {
@@ -174,5 +174,5 @@ fn add_attempts(withdrawal: &mut Withdrawal, attempts: Vec<WalletPayment>) {
         }
     }
     withdrawal.request_id = attempts.first().and_then(|first| first.request_id.clone());
-    withdrawal.attempts = attempts;
+    withdrawal.attempts = attempts.into_iter().map(|it| it.payment).collect();
 }

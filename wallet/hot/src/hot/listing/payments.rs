@@ -12,7 +12,7 @@ use synod_wallet_core::{
     wallet::Direction,
 };
 
-use super::outcomes::Outcome;
+use super::{outcomes::Outcome, references::of_outputs};
 use crate::{
     explorer::{Explorer, ExplorerError},
     hot::{HotError, HotWallet},
@@ -121,6 +121,7 @@ impl Found {
         } = self.outcome;
         let recipients = self.recipients.iter().map(|it| recipient(it, labels));
         let recipients: Vec<PaymentRecipient> = recipients.collect::<Result<_, _>>()?;
+        let references = of_outputs(&transaction, recipients.iter().map(|it| it.vout));
         let amounts = recipients.iter().map(|it| it.amount_sat.to_sat());
         let of_address = || recipients.iter().find_map(|it| it.label.as_ref());
         let height = progress.height.filter(|_| state == State::Confirmed);
@@ -148,10 +149,9 @@ impl Found {
             request_id: self.outcome.request_id,
             recipients,
         };
-        Ok(FullWalletPayment::new(
-            txid_hex(self.outcome.payment_id),
-            payment,
-        ))
+        let mut full = FullWalletPayment::new(txid_hex(self.outcome.payment_id), payment);
+        full.references = references;
+        Ok(full)
     }
 }
 

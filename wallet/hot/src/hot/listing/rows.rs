@@ -1,6 +1,6 @@
 //! Splitting the history into one row per recipient.
 
-use synod_api::wallet::{PaymentDirection, WalletPayment};
+use synod_api::wallet::{FullWalletPayment, PaymentDirection};
 use synod_wallet_core::{payment_text::parse_address, wallet::HistoryEntry};
 
 use crate::{history::statement::StatementRow, hot::RecentWallet};
@@ -10,7 +10,7 @@ impl RecentWallet {
     pub fn statement_rows<'a>(
         &self,
         entry: &'a HistoryEntry,
-        payment: &'a WalletPayment,
+        payment: &'a FullWalletPayment,
     ) -> Vec<StatementRow<'a>> {
         let is_payer = entry.sent_sat > 0 && payment.direction != PaymentDirection::Incoming;
         let blank = StatementRow {
@@ -18,6 +18,7 @@ impl RecentWallet {
             vout: None,
             address: None,
             label: None,
+            reference: None,
             amount_sat: 0,
             fee_sat: None,
         };
@@ -42,6 +43,7 @@ impl RecentWallet {
                         .label
                         .as_deref()
                         .or(is_unexplained.then_some("internal transfer")),
+                    reference: payment.reference(recipient.vout),
                     amount_sat,
                     ..blank
                 }

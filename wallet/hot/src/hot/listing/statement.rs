@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use synod_api::{node::Allocation, wallet::WalletPaymentState as State};
 use synod_wallet_core::{
     bitcoin::{OutPoint, Transaction, TxOut, Txid},
+    references,
     stake::{Delegate, StakeKind, StakeProgram},
     wallet::{TransactionState, Wallet, own_scripts},
 };
@@ -58,19 +59,14 @@ impl HotWallet {
                         payment.height,
                         payment.created_at.unwrap_or(now),
                     );
-                    rows.extend(
-                        payment
-                            .payment
-                            .recipients
-                            .into_iter()
-                            .map(|it| StatementEntry {
-                                vout: Some(it.vout),
-                                address: it.address,
-                                signed_sat: Some(it.amount_sat.to_sat()),
-                                label: it.label,
-                                ..blank.clone()
-                            }),
-                    );
+                    rows.extend(payment.recipients.iter().map(|it| StatementEntry {
+                        vout: Some(it.vout),
+                        address: it.address.clone(),
+                        signed_sat: Some(it.amount_sat.to_sat()),
+                        label: it.label.clone(),
+                        reference: payment.reference(it.vout).map(str::to_owned),
+                        ..blank.clone()
+                    }));
                 }
             }
             let mut statement = Statement::new(rows, selection, now);
@@ -180,10 +176,13 @@ impl Sources {
             });
             if let Some((transaction, blank)) = found {
                 let sent_sat = entry.map_or(0, |it| it.sent_sat);
-                rows.extend(
-                    self.movement(wallet, txid, &transaction, sent_sat)
-                        .rows(&blank, self.allocation),
-                );
+                let references = references::by_output(&transaction);
+                let movement = self.movement(wallet, txid, &transaction, sent_sat);
+                for mut row in movement.rows(&blank, self.allocation) {
+                    let reference = row.vout.and_then(|it| references.get(&(it as usize)));
+                    row.reference = reference.map(ToString::to_string);
+                    rows.push(row);
+                }
             }
         }
         let mut others = &self.signed - &txids;

@@ -7,6 +7,7 @@ use synod_wallet_core::{
     bitcoin::{OutPoint, Transaction, TxIn, Txid, absolute::LockTime},
     keystore::Revealed,
     psbt::Overrides,
+    references,
     wallet::{BuildError, Funded, RawFunding, RawTransaction, Wallet},
 };
 
@@ -184,7 +185,8 @@ impl HotWallet {
 fn is_bump(wallet: &Wallet, original: &Transaction, replacement: &Transaction) -> bool {
     let (_, before) = wallet.recipients(original, None);
     let (_, after) = wallet.recipients(replacement, None);
-    let has_change = after.len() < replacement.output.len();
+    let outputs = replacement.output.iter();
+    let has_change = after.len() < outputs.filter(|it| !references::is_data(it)).count();
     before.len() == after.len()
         && before.iter().zip(&after).all(|((_, old), (_, new))| {
             old.script_pubkey == new.script_pubkey && (old.value == new.value || !has_change)

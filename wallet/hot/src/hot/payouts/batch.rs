@@ -12,8 +12,8 @@ use synod_wallet_core::{
 use tokio::sync::MutexGuard;
 
 use super::{
-    PayoutError, build::build_batch, capped_fee_rate, configured_fee_rate, intake::check_payout,
-    rescue::Rescue, selection::Limits,
+    PayoutError, build::build_batch, capped_fee_rate, choice::data_limit, configured_fee_rate,
+    intake::check_payout, rescue::Rescue, selection::Limits,
 };
 use crate::{
     explorer::Explorer,
@@ -42,6 +42,8 @@ pub struct BatchOptions {
 pub(super) struct Terms {
     pub(super) limits: Limits,
     is_repeatable: bool,
+    /// The limit on data, for payouts that no selection has fitted to it.
+    max_data_bytes: Option<usize>,
 }
 
 impl Terms {
@@ -49,6 +51,7 @@ impl Terms {
         let recipients = payouts.iter().map(|payout| Recipient {
             address: payout.address.clone(),
             amount: Some(payout.amount),
+            reference: payout.reference().cloned(),
         });
         Payment {
             recipients: recipients.collect(),
@@ -100,7 +103,7 @@ impl<'w> Payouts<'w> {
             } else {
                 self.hot.begin_spend(explorer).await?
             };
-            let payouts = self.choose(&terms, options.is_dry_run).await?;
+            let payouts = self.choose(&terms, explorer, options.is_dry_run).await?;
             Ok((!payouts.is_empty())
                 .then(|| Batch::new(batching, &terms, &payouts, Vec::new(), Vec::new())))
         })
@@ -119,10 +122,11 @@ impl<'w> Payouts<'w> {
         Box::pin(async move {
             let batching = self.shared.batching.lock().await;
             let settings = self.hot.store.payout_settings().await?;
-            let terms = self.batch_terms(Some(explorer), settings, options).await?;
+            let mut terms = self.batch_terms(Some(explorer), settings, options).await?;
             check_payout(&payout)?;
             // A dry run shows the transaction, which does not depend on limits.
             let payouts = [PayoutRow::new(payout, &Caller::Operator, 0)];
+            terms.max_data_bytes = data_limit(&payouts, Some(explorer)).await;
             Ok(Some(Batch::new(
                 batching,
                 &terms,
@@ -158,6 +162,7 @@ impl<'w> Payouts<'w> {
                 terms.limits.fee_rate = terms.limits.fee_rate.max(raised);
             }
             let payouts = self.hot.store.batch_payouts(payout).await?;
+            terms.max_data_bytes = data_limit(&payouts, explorer).await;
             let mut status = self.batch_status(attempt).await?;
             if !payouts.iter().any(|it| it.id == payout) || current(&status.attempts).is_some() {
                 return Err(PayoutError::NotFailed(payout).into());
@@ -237,6 +242,7 @@ impl<'w> Payouts<'w> {
         Ok(Terms {
             limits,
             is_repeatable: options.is_repeatable,
+            max_data_bytes: None,
         })
     }
 }
@@ -263,6 +269,7 @@ impl<'w> Batch<'w> {
         )
         .without_history();
         order.exposed = exposed;
+        order.max_data_bytes = terms.max_data_bytes;
         Self {
             payouts: request.payouts,
             order,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_wallet_core::{
     bitcoin::{Address, Amount, OutPoint, Psbt, Transaction, TxOut},
+    references::{Reference, ScriptHash},
     wallet::{BuildError, Payment, Wallet},
 };
 
@@ -28,7 +29,12 @@ pub(super) fn build_batch(
         .iter()
         .fold(Outputs::default(), |sum, it| {
             let is_own = wallet.is_own(&it.address);
-            sum.with(&payout(&it.address, it.amount.unwrap_or_default(), is_own))
+            sum.with(&payout(
+                &it.address,
+                it.amount.unwrap_or_default(),
+                it.reference.as_ref(),
+                is_own,
+            ))
         });
     let funds = wallet.available_funds()?;
     let planner = Planner::new(&funds, limits);
@@ -54,14 +60,22 @@ fn coins_of(transaction: &Transaction) -> BTreeSet<OutPoint> {
 }
 
 /// Describes a payout for the selection.
-pub(super) fn payout(address: &Address, amount: Amount, is_own: bool) -> Payout {
+pub(super) fn payout(
+    address: &Address,
+    amount: Amount,
+    reference: Option<&Reference>,
+    is_own: bool,
+) -> Payout {
     let output = TxOut {
         value: amount,
         script_pubkey: address.script_pubkey(),
     };
+    let entry_bytes = reference.map_or(0, Reference::entry_bytes);
     Payout {
         amount,
-        size_vb: output.size() as u64,
+        script: ScriptHash::of(output.script_pubkey.as_bytes()),
+        size_vb: (output.size() + entry_bytes) as u64,
+        entry_bytes,
         is_own,
     }
 }

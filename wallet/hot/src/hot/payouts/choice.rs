@@ -19,6 +19,9 @@ use crate::{
     store::PayoutRow,
 };
 
+/// What a batch assumes if the network's limit on data is unknown: that of Bitcoin Core. A larger batch might never be relayed.
+const ASSUMED_DATA_BYTES: usize = 83;
+
 /// All that a selection depends on. While it stays equal, a queue that could not pay still cannot.
 #[derive(Debug, PartialEq)]
 pub struct Conditions {
@@ -27,6 +30,8 @@ pub struct Conditions {
     /// The revision of the database, which covers the coins.
     revision: i64,
     fee_rate: FeeRate,
+    /// Only requested while it keeps a payout from being paid.
+    max_data_bytes: Option<usize>,
 }
 
 /// The oldest payable payouts, and the selection among them.
@@ -47,7 +52,17 @@ impl Payouts<'_> {
         queue: PayoutQueue,
         explorer: &Explorer,
     ) -> Result<Conditions, HotError> {
+        let mut max_data_bytes = None;
+        if self
+            .hot
+            .store
+            .is_any_set_aside(Reason::Reference.text())
+            .await?
+        {
+            max_data_bytes = explorer.max_data_bytes().await;
+        }
         Ok(Conditions {
+            max_data_bytes,
             fee_rate: capped_fee_rate(queue.settings, Some(explorer)).await?,
             revision: self.hot.store.revision().await?,
             queue,
@@ -58,6 +73,7 @@ impl Payouts<'_> {
     pub(super) async fn choose(
         self,
         terms: &Terms,
+        explorer: Option<&Explorer>,
         is_dry_run: bool,
     ) -> Result<Vec<PayoutRow>, HotError> {
         let funds = self
@@ -67,7 +83,9 @@ impl Payouts<'_> {
         let mut held = HashSet::new();
         // Each further round has fewer payouts to select from.
         loop {
-            let choice = self.select_oldest(&funds, terms.limits, &held).await?;
+            let choice = self
+                .select_oldest(&funds, terms.limits, explorer, &held)
+                .await?;
             if !is_dry_run {
                 self.store_reasons(&choice).await?;
             }
@@ -85,6 +103,7 @@ impl Payouts<'_> {
         self,
         funds: &Funds,
         limits: Limits,
+        explorer: Option<&Explorer>,
         held: &HashSet<i64>,
     ) -> Result<Choice, HotError> {
         let (mut rows, mut payouts, mut after, mut wanted) =
@@ -95,14 +114,21 @@ impl Payouts<'_> {
             after = page.last().map_or(after, |it| it.id);
             page.retain(|it| !held.contains(&it.id));
             let describe = |wallet: &RecentWallet| {
-                payouts.extend(
-                    page.iter()
-                        .map(|it| payout(&it.address, it.amount, wallet.is_own(&it.address))),
-                );
+                payouts.extend(page.iter().map(|it| {
+                    payout(
+                        &it.address,
+                        it.amount,
+                        it.reference(),
+                        wallet.is_own(&it.address),
+                    )
+                }));
             };
             self.hot.read_recent(describe).await?;
             rows.append(&mut page);
-            let selection = select(funds, &payouts, limits);
+            let max_data_bytes = data_limit(&rows, explorer)
+                .await
+                .unwrap_or(ASSUMED_DATA_BYTES);
+            let selection = select(funds, &payouts, limits, max_data_bytes);
             let later = selection.later_reason();
             if is_last || later.is_some() {
                 let later = later.unwrap_or(Reason::Turn);
@@ -141,19 +167,33 @@ impl Choice {
             reasons,
             ..
         } = self.selection;
+        let first_with = |reason| {
+            let position = reasons.iter().position(|it| *it == Some(reason))?;
+            Some(self.rows[position].id)
+        };
         let positions = match (batch, costly) {
             (batch, _) if !batch.is_empty() => batch,
             (_, costly) if !costly.is_empty() => costly,
             _ if reasons.contains(&Some(Reason::Unconfirmed)) => {
                 return Err(PayoutError::ChainFull);
             }
-            _ => match reasons.iter().position(|it| *it == Some(Reason::TooLarge)) {
-                Some(position) => return Err(PayoutError::TooLarge(self.rows[position].id)),
-                None => vec![0],
+            _ => match [Reason::TooLarge, Reason::Reference].map(first_with) {
+                [Some(id), _] => return Err(PayoutError::TooLarge(id)),
+                [_, Some(id)] => return Err(PayoutError::Reference(id)),
+                _ => vec![0],
             },
         };
         let rows = self.rows.into_iter().enumerate();
         let chosen = rows.filter(|(position, _)| positions.binary_search(position).is_ok());
         Ok(chosen.map(|(_, row)| row).collect())
     }
+}
+
+/// Returns the longest data script that nodes relay, if that is known. Payouts without references need no request for it.
+pub(super) async fn data_limit(
+    payouts: &[PayoutRow],
+    explorer: Option<&Explorer>,
+) -> Option<usize> {
+    let has_reference = payouts.iter().any(|it| it.reference().is_some());
+    explorer.filter(|_| has_reference)?.max_data_bytes().await
 }

@@ -5,11 +5,16 @@ use std::collections::{BTreeSet, HashMap};
 use futures_util::future::BoxFuture;
 use synod_api::wallet::PayoutState;
 use synod_wallet_core::{
-    bitcoin::{FeeRate, Transaction, TxOut, Txid},
+    bitcoin::{FeeRate, Transaction, Txid},
     wallet::{MAX_RECIPIENTS, Wallet},
 };
 
-use super::{PayoutError, Payouts, batch::Terms, build::build_batch, configured_fee_rate};
+use super::{
+    PayoutError, Payouts,
+    batch::Terms,
+    build::{build_batch, payout},
+    configured_fee_rate,
+};
 use crate::{
     hot::{Extent, HotError, LockedWallet, Preview, RecentWallet},
     request::{Amendment, Purpose},
@@ -181,7 +186,7 @@ fn attempt_charges(
 
 /// Returns the id of each limited payout, its share of a fee, and its virtual bytes of the batch and one child.
 ///
-/// Security: any token may have caused all inputs, so each counts with everything but the outputs of others. Its own payouts
+/// Security: any token may have caused all inputs, so each counts with everything but the outputs and references of others. Its own payouts
 /// divide that by amount, so that small ones do not lower the share of a large one.
 fn limited_shares(
     wallet: &RecentWallet,
@@ -190,7 +195,7 @@ fn limited_shares(
     fee: u64,
 ) -> Vec<(i64, u64, u64)> {
     let output_size =
-        |it: &PayoutRow| (TxOut::NULL.size() + it.address.script_pubkey().len()) as u64;
+        |it: &PayoutRow| payout(&it.address, it.amount, it.reference(), false).size_vb;
     let size = wallet
         .size_with_child(batch)
         .unwrap_or(batch.vsize() as u64);

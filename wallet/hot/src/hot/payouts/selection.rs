@@ -5,6 +5,7 @@
 
 mod funding;
 mod pool;
+mod references;
 #[cfg(test)]
 mod tests;
 
@@ -13,17 +14,22 @@ use std::cmp::Reverse;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate},
     psbt::MAX_FEE_SHARE_PERCENT,
+    references::ScriptHash,
     wallet::Funds,
 };
 
 pub(super) use self::funding::{Outputs, Planner};
+use self::references::{Addresses, DataLimits};
 
 /// A payout that waits for a batch.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Payout {
     pub(super) amount: Amount,
-    /// The size of its output.
+    pub(super) script: ScriptHash,
+    /// The size of its output, and of the entry of its reference.
     pub(super) size_vb: u64,
+    /// The size of that entry; 0 without a reference.
+    pub(super) entry_bytes: usize,
     /// Whether it pays an address of the wallet itself, which does not count as sent when the fee is checked.
     pub(super) is_own: bool,
 }
@@ -59,6 +65,8 @@ pub(super) enum Reason {
     SmallAmount,
     /// The fee rate is too high for any payment.
     FeeRate,
+    /// Not even a batch of its own could carry its reference.
+    Reference,
 }
 
 impl Reason {
@@ -80,6 +88,9 @@ impl Reason {
             }
             Self::SmallCoins => {
                 "it needs so many coins that the fee would exceed 10 % of its batch, or 0.1 BTC; it waits for lower fees or a larger coin"
+            }
+            Self::Reference => {
+                "its reference exceeds the network's max_data_bytes, or its address is the wallet's next change address; raise that limit, or cancel it"
             }
             Self::SmallAmount => crate::store::UNECONOMICAL,
             Self::FeeRate => {
@@ -114,19 +125,32 @@ impl Selection {
 }
 
 /// Chooses the next batch among payouts that are sorted by age, the oldest first.
-pub(super) fn select(funds: &Funds, payouts: &[Payout], limits: Limits) -> Selection {
+pub(super) fn select(
+    funds: &Funds,
+    payouts: &[Payout],
+    limits: Limits,
+    max_data_bytes: usize,
+) -> Selection {
     let planner = Planner::new(funds, limits);
-    let mut batch = Draft::new(&planner, payouts, limits);
+    let data = DataLimits {
+        max_bytes: max_data_bytes,
+        change: ScriptHash::of(funds.least_change.script_pubkey.as_bytes()),
+    };
+    let mut batch = Draft::new(&planner, payouts, limits, data);
     batch.complete();
-    let mut costly = Draft::new(&planner, payouts, limits);
+    let mut costly = Draft::new(&planner, payouts, limits, data);
     if batch.chosen.is_empty() {
         costly.allows_high_fee = true;
         costly.grow(0..payouts.len());
     }
+    let reason = |payout: &Payout| match data.admit(Outputs::default(), payout) {
+        true => planner.reason(payout),
+        false => Reason::Reference,
+    };
     let reasons = payouts.iter().zip(&batch.is_chosen);
     Selection {
         reasons: reasons
-            .map(|(payout, is_chosen)| (!is_chosen).then(|| planner.reason(payout)))
+            .map(|(payout, is_chosen)| (!is_chosen).then(|| reason(payout)))
             .collect(),
         is_full: !batch.has_capacity() || !planner.has_room(batch.outputs),
         batch: batch.positions(),
@@ -139,24 +163,33 @@ struct Draft<'a> {
     planner: &'a Planner<'a>,
     payouts: &'a [Payout],
     limits: Limits,
+    data: DataLimits,
     allows_high_fee: bool,
     /// Whether further payouts must leave the change that raises the fee.
     keeps_reserve: bool,
     chosen: Vec<usize>,
     is_chosen: Vec<bool>,
+    addresses: Addresses,
     outputs: Outputs,
 }
 
 impl<'a> Draft<'a> {
-    fn new(planner: &'a Planner<'a>, payouts: &'a [Payout], limits: Limits) -> Self {
+    fn new(
+        planner: &'a Planner<'a>,
+        payouts: &'a [Payout],
+        limits: Limits,
+        data: DataLimits,
+    ) -> Self {
         Self {
             planner,
             payouts,
             limits,
+            data,
             allows_high_fee: false,
             keeps_reserve: false,
             chosen: Vec::new(),
             is_chosen: vec![false; payouts.len()],
+            addresses: Addresses::default(),
             outputs: Outputs::default(),
         }
     }
@@ -193,25 +226,32 @@ impl<'a> Draft<'a> {
     /// Adds the payouts that the coins can pay, up to the last with which the batch is valid. Returns whether there are any.
     fn grow(&mut self, positions: impl IntoIterator<Item = usize>) -> bool {
         let (before, mut outputs, mut pending) = (self.chosen.len(), self.outputs, Vec::new());
+        let mut added = Addresses::default();
         for position in positions {
             if outputs.count >= self.limits.batch_size {
                 break;
             }
-            if self.is_chosen[position] {
+            let payout = &self.payouts[position];
+            let fits = self.addresses.admit(payout)
+                && added.admit(payout)
+                && self.data.admit(outputs, payout);
+            if self.is_chosen[position] || !fits {
                 continue;
             }
-            let extended = outputs.with(&self.payouts[position]);
+            let extended = outputs.with(payout);
             let Some(plan) = self.planner.plan(extended) else {
                 continue;
             };
             outputs = extended;
             pending.push(position);
+            added.add(payout);
             if (self.allows_high_fee || !plan.is_fee_high)
                 && !(self.keeps_reserve && plan.forgoes_reserve)
             {
                 self.outputs = outputs;
                 for position in pending.drain(..) {
                     self.is_chosen[position] = true;
+                    self.addresses.add(&self.payouts[position]);
                     self.chosen.push(position);
                 }
             }

@@ -234,6 +234,7 @@ fn payout_body(
     final_height: Option<u32>,
 ) -> Result<Payout, StoreError> {
     let mut payout = Payout::default();
+    payout.reference = row.reference().map(ToString::to_string);
     if let Some(batch) = batch {
         let last = || {
             batch

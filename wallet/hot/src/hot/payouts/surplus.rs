@@ -52,6 +52,7 @@ pub(super) fn build_sweep(
         recipients: vec![Recipient {
             address: address.clone(),
             amount: Some(amount),
+            reference: None,
         }],
         fee_rate: terms.fee_rate,
         reserved: Vec::new(),

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
+    references,
     wallet::{Origin, Wallet, is_stake_transaction},
 };
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
@@ -51,7 +52,7 @@ impl HotWallet {
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let spends = self
+        let mut spends = self
             .lost_spends(
                 common_script(&wanted, restore.is_declared),
                 restore.is_declared,
@@ -79,6 +80,7 @@ impl HotWallet {
         if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
         }
+        spends.retain(|it| it.has_references_of(request));
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
@@ -132,9 +134,10 @@ impl HotWallet {
             let is_claimable = match named {
                 Some(txid) => spend.txid == txid,
                 None => {
-                    !self
-                        .had_ended(locked.wallet(), &attempts, spend.txid)
-                        .await?
+                    spend.has_references_of(request)
+                        && !self
+                            .had_ended(locked.wallet(), &attempts, spend.txid)
+                            .await?
                 }
             };
             spends.extend(is_claimable.then_some(spend));
@@ -389,7 +392,12 @@ pub(in crate::hot) fn describe(wallet: &Wallet, txid: Txid, transaction: Transac
     let is_displaced = wallet.is_displaced(&transaction);
     let is_stake = is_stake_transaction(&transaction);
     let (mut outputs, mut incidental) = (HashMap::<_, Vec<_>>::new(), Vec::new());
-    for output in transaction.output {
+    let references = references::by_address(&transaction);
+    for output in transaction
+        .output
+        .into_iter()
+        .filter(|it| !references::is_data(it))
+    {
         if output.value == Amount::ZERO || wallet.is_change(&output.script_pubkey) {
             incidental.push(output.script_pubkey.clone());
         }
@@ -402,6 +410,7 @@ pub(in crate::hot) fn describe(wallet: &Wallet, txid: Txid, transaction: Transac
         txid,
         payment_id: txid,
         outputs,
+        references,
         incidental,
         fee,
         is_displaced,
@@ -431,12 +440,12 @@ pub(in crate::hot) fn check_unpaid(
     .map_or(Ok(()), |payer| Err(HotError::MaybePaid(payer)))
 }
 
-/// Returns the outputs of a transaction, without change.
+/// Returns the outputs of a transaction, without change and references.
 pub(in crate::hot) fn outputs(wallet: &Wallet, transaction: &Transaction) -> Vec<Wanted> {
     let paid = transaction
         .output
         .iter()
-        .filter(|it| !wallet.is_change(&it.script_pubkey));
+        .filter(|it| !wallet.is_change(&it.script_pubkey) && !references::is_data(it));
     paid.map(|it| (it.script_pubkey.clone(), Some(it.value)))
         .collect()
 }

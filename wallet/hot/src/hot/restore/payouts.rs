@@ -1,13 +1,17 @@
 //! Finding the payouts that were paid after a backup.
 //!
 //! A restored wallet sees later batches as spends without a request. Each of their outputs pays at most one payout with its
-//! address and amount, which from then on has that transaction as its batch.
+//! address, amount and reference, which from then on has that transaction as its batch.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, slice::from_ref};
 
 use futures_util::future::BoxFuture;
 use synod_api::{AmountSat, wallet::UnclaimedOutput};
-use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
+use synod_wallet_core::{
+    NETWORK,
+    bitcoin::{Address, Txid},
+    wallet::Wallet,
+};
 
 use super::{claims::held_by, matching::match_payout, rules::claim};
 use crate::{
@@ -47,7 +51,7 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
+        let mut kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
         // Correctness: the other spends stop holding new requests. A rejected request that one of them may have paid must
         // still raise an alert, and not be refunded, also after a further restore.
         for (spend, attempt) in self.hot.duplicate_spends(true).await? {
@@ -58,7 +62,8 @@ impl Payouts<'_> {
         if let Some(target) = sweep_target {
             self.recover_sweeps(target, &kept).await?;
         }
-        self.hot.review_spends(None).await?;
+        let unclaimed = self.hot.review_spends(None).await?;
+        kept.extend(self.differing_in_reference(&unclaimed).await?);
         self.hot.store.end_reconciliation(&kept).await?;
         self.review_holds().await.map(drop)
     }
@@ -93,6 +98,33 @@ impl Payouts<'_> {
 
     /// Returns whether any payout was found to be paid.
     async fn recover_all(self) -> Result<bool, HotError> {
+        let mut has_changed = false;
+        // Of equal payouts, the oldest was paid first.
+        for row in self.unpaid().await?.iter().rev() {
+            has_changed |= self.recover_payout(row).await?;
+        }
+        Ok(has_changed)
+    }
+
+    /// Returns those of some spends that an unpaid payout could claim but for its reference.
+    ///
+    /// Correctness: they must go on holding that payout. For example, another program has bumped its fee and dropped the data.
+    async fn differing_in_reference(self, spends: &[LostSpend]) -> Result<Vec<Txid>, HotError> {
+        if spends.is_empty() {
+            return Ok(Vec::new());
+        }
+        let unpaid = self.unpaid().await?;
+        let differing = spends.iter().filter(|spend| {
+            unpaid.iter().any(|it| {
+                !spend.has_references_of(&it.request)
+                    && match_payout(from_ref(*spend), &it.output()).is_some()
+            })
+        });
+        Ok(differing.map(|it| it.txid).collect())
+    }
+
+    /// Returns the payouts that are neither cancelled nor in the network, newest first.
+    async fn unpaid(self) -> Result<Vec<PayoutRow>, HotError> {
         let (mut filter, mut unpaid) = (PayoutFilter::default(), Vec::new());
         loop {
             let (rows, mut batches) =
@@ -110,12 +142,7 @@ impl Payouts<'_> {
                 }
             }
         }
-        let mut has_changed = false;
-        // Of equal payouts, the oldest was paid first.
-        while let Some(row) = unpaid.pop() {
-            has_changed |= self.recover_payout(&row).await?;
-        }
-        Ok(has_changed)
+        Ok(unpaid)
     }
 
     /// Assigns a payout to a lost spend that pays it; returns whether there is one.
@@ -137,7 +164,8 @@ impl Payouts<'_> {
                 .map(|it| (it.newest.lineage(), it.attempts))
                 .unwrap_or_default();
             let output = payout.output();
-            let lost = self.claimable_spends(payout, &attempts).await?;
+            let mut lost = self.claimable_spends(payout, &attempts).await?;
+            lost.retain(|it| it.has_references_of(&payout.request));
             if match_payout(&lost, &output).is_none() {
                 return Ok(false);
             }
@@ -204,12 +232,12 @@ pub(in crate::hot) fn unclaimed_outputs(spends: &[LostSpend]) -> Vec<UnclaimedOu
     let outputs = spends.iter().flat_map(|spend| {
         spend.recipients().into_iter().map(|(script, amount)| {
             let address = Address::from_script(script, NETWORK).ok();
+            let address = address.map(|it| it.to_string());
+            let reference = address.as_ref().and_then(|it| spend.references.get(it));
             let amount = AmountSat::new(amount.to_sat()).unwrap_or(AmountSat::MAX);
-            UnclaimedOutput::new(
-                txid_hex(spend.txid),
-                address.map(|it| it.to_string()),
-                amount,
-            )
+            let mut output = UnclaimedOutput::new(txid_hex(spend.txid), address, amount);
+            output.reference = reference.map(ToString::to_string);
+            output
         })
     });
     outputs.take(MAX_UNCLAIMED_LISTED).collect()

@@ -112,6 +112,7 @@ mod tests {
                 txid: txid(index),
                 payment_id: txid(index),
                 outputs,
+                references: Default::default(),
                 incidental: vec![wanted(&payees("z")).remove(0).0],
                 fee: Amount::from_sat(5),
                 is_displaced: text.starts_with('!'),

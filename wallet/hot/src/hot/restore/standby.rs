@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     NETWORK,
     bitcoin::{Address, Transaction, Txid},
+    references,
     wallet::{Obstacle, Wallet},
 };
 
@@ -108,11 +109,16 @@ impl HotWallet {
             return Ok(Vec::new());
         };
         if purpose.batch().is_some() {
-            let payouts = wanted(&self.store.open_payees(row).await?);
+            let payees = self.store.open_payees(row).await?;
+            let own = attempts.iter().find(|it| it.txid == row.txid);
+            let own = references::by_address(&own.unwrap_or(first).transaction);
+            let payouts = Vec::from_iter(payees.iter().zip(wanted(&payees)));
+            // A payout cannot claim an output with another reference, so only a dismissal would end its hold.
             spends.retain(|spend| {
-                payouts
-                    .iter()
-                    .any(|it| match_payout(from_ref(spend), it).is_some())
+                payouts.iter().any(|((address, _), output)| {
+                    spend.references.get(address) == own.get(address)
+                        && match_payout(from_ref(spend), output).is_some()
+                })
             });
         } else {
             let (wanted, is_reduced) = (

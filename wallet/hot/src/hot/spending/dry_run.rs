@@ -27,7 +27,11 @@ impl HotWallet {
             preview.vsize = review.size_vb;
             preview.inputs = inputs.map(|it| it.outpoint.to_string()).collect();
             preview.outputs = outputs
-                .map(|it| PreviewOutput::new(it.address, it.amount_sat))
+                .map(|it| {
+                    let mut output = PreviewOutput::new(it.address, it.amount_sat);
+                    output.reference = it.reference;
+                    output
+                })
                 .collect();
             preview.notes = review.notes;
             Ok(preview)

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, Txid, consensus::serialize},
     payment_text::PaymentText,
     psbt::{self, ChainState, Context, Overrides, Review, Signer},
-    wallet::{BuildError, Preconditions, Wallet},
+    wallet::{BuildError, Preconditions, Wallet, check_data_size},
 };
 
 use super::{
@@ -45,6 +45,8 @@ pub struct Order {
     /// Whether it fails with [`HotError::ChainFull`] before it is signed, if nodes would refuse it until the next block.
     pub can_wait: bool,
     pub(in crate::hot) fee_from_amount: bool,
+    /// The longest data script that nodes relay. If it is unknown, the node is the first to refuse too many references.
+    pub(in crate::hot) max_data_bytes: Option<usize>,
     /// The key under which the response to a PSBT or a batch is stored with it.
     pub response_key: Option<RequestKey>,
     /// Sentences for the review.
@@ -77,6 +79,7 @@ impl Order {
             is_automatic: false,
             can_wait: false,
             fee_from_amount: false,
+            max_data_bytes: None,
             response_key: None,
             notes: Vec::new(),
             payees: Vec::new(),
@@ -455,6 +458,7 @@ impl HotWallet {
         synod_wallet_core::stake::set_ticker(&mut psbt, self.ticker());
         let unsigned = &psbt.unsigned_tx;
         wallet.check_size(unsigned)?;
+        check_data_size(unsigned, order.max_data_bytes.unwrap_or(usize::MAX))?;
         let preconditions = wallet.preconditions(unsigned, instead_of);
         let notes = [wallet.notes(unsigned, instead_of), order.notes.clone()].concat();
         let context = Context {
@@ -463,7 +467,7 @@ impl HotWallet {
             revealed: wallet.revealed(),
         };
         let mut review = psbt::review(psbt, context);
-        review.notes = notes;
+        review.notes.splice(..0, notes);
         review.accept_own_record();
         review.set_payees(&order.payees);
         wallet.review_ancestors(&mut review);

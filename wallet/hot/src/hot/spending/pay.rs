@@ -103,6 +103,15 @@ impl PayRequest {
     }
 }
 
+impl Order {
+    /// Looks up how much data the network relays. A payment without references needs no request for that.
+    pub async fn fetch_data_limit(&mut self, explorer: Option<&Explorer>) {
+        if let Some(explorer) = explorer.filter(|_| !self.request.references.is_empty()) {
+            self.max_data_bytes = explorer.max_data_bytes().await;
+        }
+    }
+}
+
 impl HotWallet {
     /// Builds and reviews a payment without keeping or signing anything.
     ///

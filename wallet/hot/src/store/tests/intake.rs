@@ -61,6 +61,7 @@ async fn queue(store: &Store, caller: &Caller) -> (Admission, u32) {
             .unwrap(),
         amount: Amount::from_sat(1000),
         label: None,
+        reference: None,
         metadata: [].into(),
     };
     let payouts = vec![PayoutRow::new(payout, caller, 0)];

@@ -49,6 +49,9 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
     outputs.sort_by_key(|output| output.payee.unwrap_or(usize::MAX));
     for output in outputs {
         text.push_str(&output_text(output, is_terminal));
+        if let Some(reference) = &output.reference {
+            let _ = writeln!(text, "reference    \"{reference}\"");
+        }
     }
     text.push_str(&record_text(review));
     text.push_str(&contract::render(review));
@@ -108,6 +111,8 @@ fn output_text(output: &OutputView, is_terminal: bool) -> String {
         Role::Own { index } => format!("own {index:<7}"),
         Role::Stake => "locks      ".to_owned(),
         Role::Registration => "registers  ".to_owned(),
+        // Each has a line below its output.
+        Role::References => return String::new(),
     };
     let target = output
         .address

@@ -217,6 +217,8 @@ impl Follower {
                 .store(parameters.retarget.map(Arc::new));
             let ticker = parameters.ticker.and_then(|it| it.parse().ok());
             self.shared.ticker.store(ticker.map(Arc::new));
+            let max_data_bytes = parameters.max_data_bytes.map(Arc::new);
+            self.shared.max_data_bytes.store(max_data_bytes);
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
             self.shared.can_mine.store(can_mine, Ordering::Relaxed);
             self.shared

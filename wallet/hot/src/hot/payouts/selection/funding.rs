@@ -14,6 +14,7 @@ use synod_wallet_core::{
 use super::{
     Limits, Payout, Reason,
     pool::{Inputs, Pool, Source, fee},
+    references::data_frame_vb,
 };
 
 /// The weight of a transaction's version, lock time, witness marker and input count.
@@ -30,6 +31,8 @@ const SPARE_ANCESTOR_FEE_SAT: u64 = FEE_SHARE_FLOOR_SAT;
 pub(in crate::hot::payouts) struct Outputs {
     pub(super) count: usize,
     size_vb: u64,
+    /// The part of that size which is references.
+    pub(super) entry_bytes: usize,
     sum_sat: u64,
     /// The part that leaves the wallet.
     sent_sat: u64,
@@ -41,6 +44,7 @@ impl Outputs {
         Self {
             count: self.count + 1,
             size_vb: self.size_vb + payout.size_vb,
+            entry_bytes: self.entry_bytes + payout.entry_bytes,
             sum_sat: self.sum_sat + sat,
             sent_sat: self.sent_sat + if payout.is_own { 0 } else { sat },
         }
@@ -48,7 +52,8 @@ impl Outputs {
 
     /// Returns the weight of the batch without inputs and change.
     fn weight(self) -> u64 {
-        HEADER_WU + 4 * (VarInt::from(self.count).size() as u64 + self.size_vb)
+        let count = VarInt::from(self.count + usize::from(self.entry_bytes > 0));
+        HEADER_WU + 4 * (count.size() as u64 + self.size_vb + data_frame_vb(self.entry_bytes))
     }
 }
 

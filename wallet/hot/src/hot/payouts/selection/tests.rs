@@ -3,6 +3,7 @@
 //! CI runs a fixed sample. `SYNOD_BATCH_PERCENT` sets another share of the cases, and `SYNOD_SWEEP_SEED` chooses which.
 
 mod batches;
+mod references;
 mod sweeps;
 mod world;
 

@@ -6,6 +6,7 @@ use synod_wallet_core::{
     bitcoin::{Amount, Psbt, Transaction, Txid},
     keys::ScriptKind::{Pkh, ShWpkh, Tr, Wpkh, Wsh},
     psbt::{MAX_PSBT_BYTES, Review},
+    references,
     wallet::{BuildError, Payment, Recipient, Replacement},
 };
 
@@ -52,6 +53,8 @@ struct Case {
     queue: Queue,
     /// Selects the type of the first address.
     address: usize,
+    /// The reference of each payout; empty for none.
+    reference: &'static str,
 }
 
 fn cases(setups: Vec<Setup>, queues: &[Queue]) -> Vec<Case> {
@@ -62,6 +65,7 @@ fn cases(setups: Vec<Setup>, queues: &[Queue]) -> Vec<Case> {
         setup,
         queue,
         address: number % 5,
+        reference: "",
     });
     cases.collect()
 }
@@ -110,7 +114,13 @@ fn wallets_with_few_coins_pay_what_they_can_and_explain_the_rest() {
         (10, &[(10, Sat(2000)), (1, Share(50))]),
         (1000, &[(40, Sat(60_000))]),
     ];
-    let cases = sample(cases(setups(&KINDS, &coins, &extras, &fees), &queues), 120);
+    let all = || cases(setups(&KINDS, &coins, &extras, &fees), &queues);
+    let referenced = all().into_iter().map(|case| Case {
+        reference: "INV-1002",
+        ..case
+    });
+    let mut cases = sample(all(), 120);
+    cases.extend(sample(referenced.collect(), 40));
     let expected = [
         "paid",
         "raised",
@@ -159,6 +169,7 @@ fn a_payout_that_needs_too_many_coins_does_not_delay_others() {
         },
         queue: (1000, payouts),
         address: 2,
+        reference: "",
     };
     let (hot, thousands) = (Kind::Hot(Wpkh), THOUSANDS_FROM_LARGE_TRANSACTIONS);
     let cases = [
@@ -233,10 +244,15 @@ pub(super) fn recipient(address: usize, sat: u64) -> Recipient {
     Recipient {
         address: foreign_address(address),
         amount: Some(Amount::from_sat(sat)),
+        reference: None,
     }
 }
 
 fn fill_queue(world: &World, case: &Case) -> Vec<Recipient> {
+    let recipient = |address, sat| Recipient {
+        reference: case.reference.parse().ok(),
+        ..recipient(address, sat)
+    };
     let mut queue = Vec::new();
     for &(count, sum) in case.queue.1 {
         let address = case.address + queue.len();
@@ -249,7 +265,8 @@ fn fill_queue(world: &World, case: &Case) -> Vec<Recipient> {
                     ..recipient(address, 0)
                 };
                 let built = world.wallet.build_payment(&world.payment(vec![all]));
-                built.map_or(0, |it| it.unsigned_tx.output[0].value.to_sat()) + more
+                let outputs = built.map_or_else(|_| Vec::new(), |it| it.unsigned_tx.output);
+                outputs.iter().map(|it| it.value.to_sat()).sum::<u64>() + more
             }
         };
         let mut recipient = recipient(address, sat.max(546));
@@ -271,10 +288,20 @@ fn limits(world: &World, batch_size: usize) -> Limits {
 }
 
 pub(super) fn run_selection(world: &World, queue: &[Recipient], batch_size: usize) -> Selection {
+    select_within(world, queue, batch_size, 100_000)
+}
+
+pub(super) fn select_within(
+    world: &World,
+    queue: &[Recipient],
+    batch_size: usize,
+    max_data_bytes: usize,
+) -> Selection {
     let describe = |it: &Recipient| {
         payout(
             &it.address,
             it.amount.unwrap(),
+            it.reference.as_ref(),
             world.wallet.is_own(&it.address),
         )
     };
@@ -283,6 +310,7 @@ pub(super) fn run_selection(world: &World, queue: &[Recipient], batch_size: usiz
         &world.wallet.available_funds().unwrap(),
         &payouts,
         limits(world, batch_size),
+        max_data_bytes,
     )
 }
 
@@ -366,6 +394,7 @@ fn check_reason(world: &mut World, recipient: &Recipient, reason: Reason, tally:
     let is_fee = |code: Option<&str>| code.is_some_and(|it| it.starts_with("fee-"));
     let is_true = match reason {
         Reason::Turn => true,
+        Reason::Reference => false,
         Reason::Unfunded => {
             is_lack(Some(now)) && is_lack(later(None)) && (is_huge || later(large_coin).is_none())
         }
@@ -410,6 +439,12 @@ pub(super) fn pay(
     );
     let batch = world.sign(review);
     tally.count("paid");
+    let shown = references::by_address(&batch);
+    let mut recipients = payment.recipients.iter();
+    tally.require(
+        recipients.all(|it| shown.get(&it.address.to_string()) == it.reference.as_ref()),
+        "each payee sees its reference",
+    );
     tally.require(
         world.leaves_room(&batch, batch.vsize() as u64),
         "a batch leaves room in its chain",

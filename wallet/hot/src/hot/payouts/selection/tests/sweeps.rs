@@ -106,6 +106,7 @@ fn check(case: &Case, tally: &mut Tally) {
         instruction: Instruction::Pay,
         awaits_approval: false,
         count: 1,
+        referenced: 0,
         sum: Amount::from_sat(sat),
     }));
     let terms = SurplusTerms {

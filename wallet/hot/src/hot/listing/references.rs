@@ -1,0 +1,52 @@
+//! The references in a wallet's history. They are read from the transactions, and have no index.
+
+use std::collections::HashMap;
+
+use synod_api::wallet::OutputReference;
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid},
+    references,
+    wallet::HistoryEntry,
+};
+
+use crate::hot::{HotError, HotWallet};
+
+/// The references of some transactions' recipients. A transaction without any has no entry.
+pub type HistoryReferences = HashMap<Txid, Vec<OutputReference>>;
+
+impl HotWallet {
+    /// Returns the references of what the wallet has received or paid in some transactions.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn references_for(
+        &self,
+        entries: &[HistoryEntry],
+    ) -> Result<HistoryReferences, HotError> {
+        let txids = Vec::from_iter(entries.iter().map(|it| it.txid));
+        let mut found = HashMap::new();
+        for portion in self.portions(&txids).await? {
+            let locked = self.lock_about(&portion).await?;
+            let wallet = locked.wallet();
+            found.extend(portion.into_iter().filter_map(|txid| {
+                let transaction = wallet.transaction(txid)?;
+                let (_, recipients) = wallet.recipients(&transaction, None);
+                let own = of_outputs(&transaction, recipients.iter().map(|it| it.0));
+                (!own.is_empty()).then_some((txid, own))
+            }));
+        }
+        Ok(found)
+    }
+}
+
+/// Returns the references of some outputs. A payee gets only its own, and not those of the rest of a batch.
+pub(super) fn of_outputs(
+    transaction: &Transaction,
+    vouts: impl Iterator<Item = u32>,
+) -> Vec<OutputReference> {
+    let all = references::by_output(transaction);
+    let found = vouts.filter_map(|vout| Some((vout, all.get(&(vout as usize))?)));
+    found
+        .map(|(vout, it)| OutputReference::new(vout, it.to_string()))
+        .collect()
+}
