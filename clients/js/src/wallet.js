@@ -74,26 +74,29 @@ class Wallet extends WebhookService {
 
   /**
    * Pays an address. `restored` repeats a request that a restored wallet may have paid.
+   * `reference` is a public text that the payee sees.
    * @param {string} address
    * @param {number} amountSat
-   * @param {SpendOptions & { label?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
+   * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
    */
   pay(address, amountSat, options = {}) {
-    const body = { recipients: [{ address, amount_sat: amountSat }], label: options.label, metadata: options.metadata };
+    const recipients = [{ address, amount_sat: amountSat, reference: options.reference }];
+    const body = { recipients, label: options.label, metadata: options.metadata };
     const query = options.restored === undefined ? '' : `?restored=${options.restored}`;
-    return this.#spend(`/payments${query}`, body, options, 'label', 'metadata', 'restored');
+    return this.#spend(`/payments${query}`, body, options, 'label', 'metadata', 'restored', 'reference');
   }
 
   /**
    * The transaction that `pay` would build. Nothing is reserved or sent.
    * @param {string} address
    * @param {number} amountSat
-   * @param {{ feeRate?: number }} [options]
+   * @param {{ feeRate?: number, reference?: string }} [options]
    * @returns {Promise<schemas.SpendPreview>}
    */
   async previewPayment(address, amountSat, options = {}) {
-    const { feeRate } = checkOptions(options, 'feeRate');
-    return this.call('POST', '/payments', { recipients: [{ address, amount_sat: amountSat }], fee_rate_sat_vb: feeRate, dry_run: true });
+    const { feeRate, reference } = checkOptions(options, 'feeRate', 'reference');
+    const recipients = [{ address, amount_sat: amountSat, reference }];
+    return this.call('POST', '/payments', { recipients, fee_rate_sat_vb: feeRate, dry_run: true });
   }
 
   /**
@@ -134,15 +137,15 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Queues a payout, which is paid in a batch.
+   * Queues a payout, which is paid in a batch. `reference` is a public text that the payee sees.
    * @param {string} address
    * @param {number} amountSat
-   * @param {{ label?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
+   * @param {{ label?: string, reference?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
    * @returns {Promise<schemas.Payout>}
    */
   async createPayout(address, amountSat, options = {}) {
-    const { label, metadata, idempotencyKey } = checkOptions(options, 'label', 'metadata', 'idempotencyKey');
-    return this.call('POST', '/payouts', { address, amount_sat: amountSat, label, metadata }, idempotencyKey);
+    const { label, reference, metadata, idempotencyKey } = checkOptions(options, 'label', 'metadata', 'idempotencyKey', 'reference');
+    return this.call('POST', '/payouts', { address, amount_sat: amountSat, label, reference, metadata }, idempotencyKey);
   }
 
   /**

@@ -301,6 +301,8 @@ export interface components {
             /** @description The label of that address. */
             label?: string | null;
             payment_id?: components["schemas"]["HashHex"] | null;
+            /** @description The reference that the payer has attached, which is untrusted text; absent if there is none. */
+            reference?: string | null;
             /** @description Its state. */
             state: components["schemas"]["DepositState"];
         };
@@ -614,6 +616,8 @@ export interface components {
             payment_id: components["schemas"]["HashHex"];
             /** @description The PSBT of a `draft` in Base64; only in `GET /v1/wallets/{name}/payments/{txid}`. */
             psbt?: string | null;
+            /** @description The references of its `recipients`; absent if there are none. */
+            references?: components["schemas"]["OutputReference"][];
         };
         /**
          * @description A 32-byte hash as text: 64 lower-case hex digits in display order.
@@ -720,6 +724,16 @@ export interface components {
              */
             vsize: number;
         };
+        /** @description The reference of an output. The payer has chosen its text, so treat it as untrusted. */
+        OutputReference: {
+            /** @description The text. */
+            reference: string;
+            /**
+             * Format: int64
+             * @description The output's index in the transaction.
+             */
+            vout: number;
+        };
         /** @description A payment that was made. */
         PaymentBody: {
             /** @description Its fee. */
@@ -792,6 +806,8 @@ export interface components {
                 [key: string]: string;
             };
             payment_id?: components["schemas"]["HashHex"] | null;
+            /** @description Its public reference; absent if there is none. */
+            reference?: string | null;
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
             requested_by?: components["schemas"]["TokenName"] | null;
@@ -927,6 +943,8 @@ export interface components {
              * @description Its amount.
              */
             amount_sat: number;
+            /** @description Its public reference; absent if there is none. */
+            reference?: string | null;
         };
         /** @description A partially signed transaction. */
         PsbtBody: {
@@ -1208,6 +1226,8 @@ export interface components {
             address?: string | null;
             /** @description What the recipient got. */
             amount_sat: components["schemas"]["AmountSat"];
+            /** @description Its reference, which a request must have to claim it; absent if there is none. */
+            reference?: string | null;
             /** @description The unexplained spend. */
             txid: components["schemas"]["HashHex"];
         };
@@ -1521,6 +1541,8 @@ export interface components {
             };
             /** @description The outputs of the current attempt, or else of the last, without change. */
             recipients: components["schemas"]["PaymentRecipient"][];
+            /** @description The references of those outputs; absent if there are none. */
+            references?: components["schemas"]["OutputReference"][];
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
             requested_by?: components["schemas"]["TokenName"] | null;
@@ -1578,6 +1600,7 @@ export type KeyHashHex = components['schemas']['KeyHashHex'];
 export type LiveEvent = components['schemas']['LiveEvent'];
 export type MemberSignature = components['schemas']['MemberSignature'];
 export type Mempool = components['schemas']['Mempool'];
+export type OutputReference = components['schemas']['OutputReference'];
 export type PaymentBody = components['schemas']['PaymentBody'];
 export type PaymentDirection = components['schemas']['PaymentDirection'];
 export type PaymentRecipient = components['schemas']['PaymentRecipient'];

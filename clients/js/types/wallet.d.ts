@@ -51,12 +51,14 @@ export class Wallet extends WebhookService {
     coins(): Promise<schemas.CoinBody[]>;
     /**
      * Pays an address. `restored` repeats a request that a restored wallet may have paid.
+     * `reference` is a public text that the payee sees.
      * @param {string} address
      * @param {number} amountSat
-     * @param {SpendOptions & { label?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
+     * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
      */
     pay(address: string, amountSat: number, options?: SpendOptions & {
         label?: string;
+        reference?: string;
         metadata?: Record<string, string>;
         restored?: boolean;
     }): Promise<string>;
@@ -64,11 +66,12 @@ export class Wallet extends WebhookService {
      * The transaction that `pay` would build. Nothing is reserved or sent.
      * @param {string} address
      * @param {number} amountSat
-     * @param {{ feeRate?: number }} [options]
+     * @param {{ feeRate?: number, reference?: string }} [options]
      * @returns {Promise<schemas.SpendPreview>}
      */
     previewPayment(address: string, amountSat: number, options?: {
         feeRate?: number;
+        reference?: string;
     }): Promise<schemas.SpendPreview>;
     /**
      * A payment that it sent or received.
@@ -96,14 +99,15 @@ export class Wallet extends WebhookService {
      */
     cancel(txid: string, options?: SpendOptions): Promise<string>;
     /**
-     * Queues a payout, which is paid in a batch.
+     * Queues a payout, which is paid in a batch. `reference` is a public text that the payee sees.
      * @param {string} address
      * @param {number} amountSat
-     * @param {{ label?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
+     * @param {{ label?: string, reference?: string, metadata?: Record<string, string>, idempotencyKey?: string }} [options]
      * @returns {Promise<schemas.Payout>}
      */
     createPayout(address: string, amountSat: number, options?: {
         label?: string;
+        reference?: string;
         metadata?: Record<string, string>;
         idempotencyKey?: string;
     }): Promise<schemas.Payout>;

@@ -141,6 +141,13 @@ class Mempool(TypedDict):
     vsize: int
 
 
+class OutputReference(TypedDict):
+    """The reference of an output. The payer has chosen its text, so treat it as untrusted."""
+
+    reference: str
+    vout: int
+
+
 class PaymentRecipient(TypedDict):
     """An output of a payment."""
 
@@ -173,6 +180,7 @@ class PreviewOutput(TypedDict):
 
     address: NotRequired[str | None]
     amount_sat: int
+    reference: NotRequired[str | None]
 
 
 class PsbtBody(TypedDict):
@@ -270,6 +278,7 @@ class UnclaimedOutput(TypedDict):
 
     address: NotRequired[str | None]
     amount_sat: int
+    reference: NotRequired[str | None]
     txid: str
 
 
@@ -408,6 +417,7 @@ class Deposit(TypedDict):
     immature: NotRequired[bool]
     label: NotRequired[str | None]
     payment_id: NotRequired[str | None]
+    reference: NotRequired[str | None]
     state: Literal['pending', 'confirmed', 'settled', 'dropped']
 
 
@@ -704,6 +714,7 @@ class Withdrawal(TypedDict):
     label: NotRequired[str | None]
     metadata: dict[str, str]
     recipients: list[PaymentRecipient]
+    references: NotRequired[list[OutputReference]]
     request_id: NotRequired[str | None]
     requested_by: NotRequired[TokenName | None]
     state: Literal['draft', 'unsent', 'pending', 'confirmed', 'suspended', 'cancelled']
@@ -721,6 +732,7 @@ class FullWalletPayment(WalletPayment):
 
     payment_id: str
     psbt: NotRequired[str | None]
+    references: NotRequired[list[OutputReference]]
 
 
 class Payout(TypedDict):
@@ -739,6 +751,7 @@ class Payout(TypedDict):
     label: NotRequired[str | None]
     metadata: NotRequired[dict[str, str]]
     payment_id: NotRequired[str | None]
+    reference: NotRequired[str | None]
     request_id: NotRequired[str | None]
     requested_by: NotRequired[TokenName | None]
     state: Literal[

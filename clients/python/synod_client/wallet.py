@@ -75,20 +75,28 @@ class Wallet(WebhookService):
         *,
         fee_rate: float | None = None,
         label: str | None = None,
+        reference: str | None = None,
         metadata: Mapping[str, str] | None = None,
         restored: bool | None = None,
         idempotency_key: str | None = None,
     ) -> str:
-        """Pays an address. `restored` repeats a request that a restored wallet may have paid."""
-        body: dict[str, object] = {"recipients": [{"address": address, "amount_sat": amount_sat}], "label": label}
+        """Pays an address. `restored` repeats a request that a restored wallet may have paid.
+
+        `reference` is a public text that the payee sees.
+        """
+        recipient = _given(address=address, amount_sat=amount_sat, reference=reference)
+        body: dict[str, object] = {"recipients": [recipient], "label": label}
         if metadata:
             body["metadata"] = dict(metadata)
         query = "" if restored is None else f"?restored={str(restored).lower()}"
         return self._spend("/payments" + query, body, fee_rate, idempotency_key)
 
-    def preview_payment(self, address: str, amount_sat: int, *, fee_rate: float | None = None) -> SpendPreview:
+    def preview_payment(
+        self, address: str, amount_sat: int, *, fee_rate: float | None = None, reference: str | None = None
+    ) -> SpendPreview:
         """The transaction that `pay` would build. Nothing is reserved or sent."""
-        body = {"recipients": [{"address": address, "amount_sat": amount_sat}], "fee_rate_sat_vb": fee_rate, "dry_run": True}
+        recipient = _given(address=address, amount_sat=amount_sat, reference=reference)
+        body = {"recipients": [recipient], "fee_rate_sat_vb": fee_rate, "dry_run": True}
         return cast("SpendPreview", self.call("POST", "/payments", body))
 
     def payment(self, txid: str) -> FullWalletPayment:
@@ -115,11 +123,12 @@ class Wallet(WebhookService):
         amount_sat: int,
         *,
         label: str | None = None,
+        reference: str | None = None,
         metadata: Mapping[str, str] | None = None,
         idempotency_key: str | None = None,
     ) -> Payout:
-        """Queues a payout, which is paid in a batch."""
-        body: dict[str, object] = {"address": address, "amount_sat": amount_sat, "label": label}
+        """Queues a payout, which is paid in a batch. `reference` is a public text that the payee sees."""
+        body: dict[str, object] = {"address": address, "amount_sat": amount_sat, "label": label, **_given(reference=reference)}
         if metadata:
             body["metadata"] = dict(metadata)
         return cast("Payout", self.call("POST", "/payouts", body, idempotency_key))

@@ -50,6 +50,7 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         amount_sat: sat(50_000),
     }]);
     payment.metadata.insert("customer".into(), "alice".into());
+    payment.references.insert(CUSTOMER.into(), "INV-1".into());
     let preview: SpendPreview = wallets.dry_run("hot", "payments", &payment).await?;
     assert!(preview.outputs.iter().any(|it| it.amount_sat == 50_000));
     let txid = wallets
@@ -73,13 +74,9 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         payment.metadata
     );
     wallets.finish_reconciliation("new").await?;
-    wallets
-        .create_payout(
-            "new",
-            &CreatePayout::new(CUSTOMER.into(), sat(20_000)),
-            None,
-        )
-        .await?;
+    let mut payout = CreatePayout::new(CUSTOMER.into(), sat(20_000));
+    payout.reference = Some("INV-2".into());
+    wallets.create_payout("new", &payout, None).await?;
     let batch: serde_json::Value = wallets
         .dry_run("new", "payout-queue/flush", &json!({}))
         .await?;
@@ -92,6 +89,12 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         .call(Method::GET, &target, None, None)
         .await?;
     assert_eq!(customer["chain_stats"]["funded_txo_sum"], 70_000);
+    let history = wallets.full_history("new", &[]).await?.items;
+    let references = history.iter().flat_map(|it| &it.references);
+    assert_eq!(
+        Vec::from_iter(references.map(|it| it.reference.as_str())),
+        ["INV-2", "INV-1"]
+    );
 
     stake(&network, &wallets).await?;
     Ok(network.stop().await?)

@@ -19,8 +19,9 @@ def test_an_exchange_pays_restores_its_backup_and_stakes(synod_network):
     assert hot.deposits()[0]["amount_sat"] == 10 * COIN
     backup = hot.backup(WALLET_PASSPHRASE)
 
-    assert 50_000 in [it["amount_sat"] for it in hot.preview_payment(CUSTOMER, 50_000)["outputs"]]
-    payment = {"metadata": {"customer": "alice"}, "idempotency_key": "w-1"}
+    preview = hot.preview_payment(CUSTOMER, 50_000, reference="INV-1")
+    assert (50_000, "INV-1") in [(it["amount_sat"], it.get("reference")) for it in preview["outputs"]]
+    payment = {"metadata": {"customer": "alice"}, "reference": "INV-1", "idempotency_key": "w-1"}
     txid = hot.pay(CUSTOMER, 50_000, **payment)
     network.mine()
 
@@ -33,8 +34,9 @@ def test_an_exchange_pays_restores_its_backup_and_stakes(synod_network):
     restored.new_address("bob", min_index=10)
     assert restored.pay(CUSTOMER, 50_000, **payment, restored=True) == txid
     assert restored.withdrawal(txid)["metadata"] == payment["metadata"]
+    assert [it["reference"] for it in restored.withdrawal(txid)["references"]] == ["INV-1"]
     restored.finish_reconciliation()
-    restored.create_payout(CUSTOMER, 20_000)
+    assert restored.create_payout(CUSTOMER, 20_000, reference="INV-2")["reference"] == "INV-2"
     restored.flush_payouts()
     network.mine()
     assert network.explorer.address(CUSTOMER)["chain_stats"]["funded_txo_sum"] == 70_000

@@ -14,9 +14,9 @@ test('an exchange pays, restores its backup and stakes', async (t) => {
   assert.equal((await hot.deposits())[0].amount_sat, 10 * COIN);
   const backup = await hot.backup(WALLET_PASSPHRASE);
 
-  const preview = await hot.previewPayment(CUSTOMER, 50_000);
-  assert(preview.outputs.some((output) => output.amount_sat === 50_000));
-  const payment = { metadata: { customer: 'alice' }, idempotencyKey: 'w-1' };
+  const preview = await hot.previewPayment(CUSTOMER, 50_000, { reference: 'INV-1' });
+  assert(preview.outputs.some((output) => output.amount_sat === 50_000 && output.reference === 'INV-1'));
+  const payment = { metadata: { customer: 'alice' }, reference: 'INV-1', idempotencyKey: 'w-1' };
   const txid = await hot.pay(CUSTOMER, 50_000, payment);
   await network.mine();
 
@@ -27,8 +27,9 @@ test('an exchange pays, restores its backup and stakes', async (t) => {
   await restored.newAddress('bob', { minIndex: 10 });
   assert.equal(await restored.pay(CUSTOMER, 50_000, { ...payment, restored: true }), txid);
   assert.deepEqual((await restored.withdrawal(txid)).metadata, payment.metadata);
+  assert.equal((await restored.withdrawal(txid)).references[0].reference, 'INV-1');
   await restored.finishReconciliation();
-  await restored.createPayout(CUSTOMER, 20_000);
+  assert.equal((await restored.createPayout(CUSTOMER, 20_000, { reference: 'INV-2' })).reference, 'INV-2');
   await restored.flushPayouts();
   await network.mine();
   assert.equal((await network.explorer.address(CUSTOMER)).chain_stats.funded_txo_sum, 70_000);
