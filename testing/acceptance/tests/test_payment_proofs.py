@@ -193,6 +193,21 @@ def test_the_exit_code_compares_the_exact_total_of_each_address(consortium, proo
         assert "expect" in consortium.check(proof, EXPECT, "--expect", second, code=1)
 
 
+def test_an_expected_reference_must_be_on_the_output_with_the_address_and_amount(consortium, proof):
+    other = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
+    recipients = [{"address": to, "amount_sat": AMOUNT_SAT, "reference": text} for to, text in ((SOMEBODY, "INV-1"), (other, "INV-2"))]
+    txid = consortium.control.wallet("alice").call("POST", "/payments", {"recipients": recipients})["txid"]
+    consortium.control.mine()
+    referenced = consortium.proof(txid)
+    outputs = json.loads(consortium.check(referenced, EXPECT, "--expect-reference=INV-1", "--json"))["data"]["outputs"]
+    assert {it["reference"]: it["matched"] for it in outputs if "reference" in it} == {"INV-1": True, "INV-2": False}
+    for text in "INV-2", "INV-", "inv-1":
+        assert 'has "INV-1"' in consortium.check(referenced, EXPECT, f"--expect-reference={text}", code=1)
+    assert "has none" in consortium.check(proof, EXPECT, "--expect-reference=INV-1", code=1)
+    assert "has 0.10000000 GLD" in consortium.check(referenced, f"--expect={SOMEBODY}=0.2btc", "--expect-reference=INV-1", code=1)
+    assert "exactly one" in consortium.check(referenced, EXPECT, f"--expect={other}=0.1btc", "--expect-reference=INV-2", code=1)
+
+
 def test_a_proof_or_node_of_another_network_is_refused(consortium, proof, tmp_path):
     twin = tmp_path / "twin.toml"
     twin.write_text(re.sub(r"(?m)^(block_time_s = \d+)", r"\g<1>0", consortium.spec.read_text()))

@@ -4,10 +4,9 @@ import contextlib
 import dataclasses
 from concurrent.futures import ThreadPoolExecutor
 
-from embit.networks import NETWORKS
 from embit.script import Script, address_to_scriptpubkey
 
-from .clients import Client
+from .clients import Client, payee
 from .deployment import RequestFailed
 from .journal import ACCEPTED, REFUSED, UNKNOWN
 from .transports import send
@@ -92,7 +91,7 @@ class Application(Client):
         script = script or Script(b"\x00\x14" + self.random.randbytes(20))
         amount_sat = self.random.choice([200_000, 1_000_000, 30_000_000]) + self.random.randrange(100_000)
         marks = {"marker": script.data.hex(), "amount_sat": amount_sat}
-        return {"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}, marks
+        return payee(script, amount_sat), marks
 
     def withdraw_rest(self, script=None):
         recipient, marks = self.recipient(script)

@@ -11,6 +11,7 @@ import sqlite3
 from bitcoin.core import CBlock, CTransaction, b2lx
 from embit.descriptor import Descriptor
 from network import PATIENCE_S, get, wait_for
+from payment_references import references
 
 from .deployment import PAYING_WALLETS, WALLETS
 from .journal import ACCEPTED, REFUSED, UNKNOWN
@@ -102,6 +103,8 @@ class Checker:
             with self.journal.checking("balance"):
                 self.check_states(wallet)
                 self.check_balance(wallet)
+        with self.journal.checking("references"):
+            self.check_references()
         self.check_explorer()
 
     def check_spend(self, spend):
@@ -128,6 +131,19 @@ class Checker:
             self.journal.violation("wrong-payout", f"{payout}, cancellation {spend.cancellation}, is paid in {payments}")
         elif payments and self.confirmed[payout["txid"]].vout[payout["vout"]].scriptPubKey.hex() != spend.marker:
             self.journal.violation("wrong-output", payout)
+
+    def check_references(self):
+        """Each attempt has the reference of its request, and a payee's deposit shows what its transaction has."""
+        published = {txid: references(transaction) for txid, transaction in self.known.items()}
+        for spend in self.journal.spends:
+            for txid in self.attempts(spend) if spend.kind in ("deposit", "withdrawal", "psbt", "payout") and not spend.is_replaced else []:
+                self.journal.count("effects", "reference" if spend.reference else "no reference")
+                if (found := published[txid].get(bytes.fromhex(spend.marker))) != spend.reference:
+                    self.journal.violation("wrong-reference", f"{spend} has {spend.reference}, and {txid} has {found}")
+        for deposit in (it for wallet in PAYING_WALLETS for it in self.deployment.items(wallet, "deposits")):
+            txid, vout = deposit["id"].split(":")
+            if txid in self.known and deposit.get("reference") != published[txid].get(bytes(self.known[txid].vout[int(vout)].scriptPubKey)):
+                self.journal.violation("wrong-reference", deposit)
 
     def check_payment_id(self, spend):
         attempts = self.attempts(spend)

@@ -25,6 +25,12 @@ RETRY_PAUSE_S = 1
 MAX_FINAL_RETRIES = 30
 
 
+def payee(script, amount_sat):
+    """Returns a recipient. Half of them have a reference, which equal ones share."""
+    recipient = {"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}
+    return recipient | ({"reference": f"INV-{script.data[-3:].hex()}-{amount_sat}"} if script.data[-1] % 2 else {})
+
+
 class Client:
     def __init__(self, number, seed, deployment, journal, calm):
         """While the event `calm` is set there are no faults, and the client does not disconnect."""
@@ -91,7 +97,7 @@ class Client:
 
     def pay(self, kind, wallet, transport, script):
         amount_sat = 1_000_000 if kind == "deposit" else self.random.randrange(100_000, 200_000)
-        body = {"recipients": [{"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}]}
+        body = {"recipients": [payee(script, amount_sat)]}
         return self.submit(kind, wallet, "payments", body, transport, marker=script.data.hex(), amount_sat=amount_sat)
 
     def deposit(self):
@@ -126,7 +132,7 @@ class Client:
 
     def payout(self, wallet, transport):
         script, amount_sat = Script(b"\x00\x14" + self.random.randbytes(20)), self.random.randrange(100_000, 200_000)
-        body = {"address": script.address(NETWORKS["regtest"]), "amount_sat": amount_sat}
+        body = payee(script, amount_sat)
         return self.submit("payout", wallet, "payouts", body, transport, marker=script.data.hex(), amount_sat=amount_sat)
 
     def payouts_rest(self):

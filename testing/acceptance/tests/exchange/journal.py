@@ -71,6 +71,11 @@ class Spend:
     def txids(self):
         return {response.txid for response in self.responses} - {None}
 
+    @property
+    def reference(self):
+        """JSON-RPC has no references."""
+        return None if self.transport == "rpc" else self.body.get("recipients", [self.body])[0].get("reference")
+
     def is_paid_by(self, txid, transaction):
         scripts = [output.scriptPubKey.hex() for output in transaction.vout if output.nValue == self.amount_sat]
         return txid in self.txids or any(self.marker and self.marker in script for script in scripts)

@@ -58,6 +58,7 @@ def send_cli(deployment, spend, timeout_s):
     [recipient] = spend.body.get("recipients", [spend.body])
     verb = ["payout", "add"] if spend.kind == "payout" else ["send"]
     command = [program("synod-wallet"), "-w", spend.wallet, *verb, "--to", f"{recipient['address']}:{recipient['amount_sat']}"]
+    command += ["--reference", recipient["reference"]] if "reference" in recipient else []
     command += ["--request-id", spend.key, "--password-file", deployment.password_file, "--yes", "--json"]
     environment = {**os.environ, **deployment.environment}
     process = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment, timeout=timeout_s)
