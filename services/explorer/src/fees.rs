@@ -56,6 +56,11 @@ impl FeeCache {
 }
 
 impl Explorer {
+    /// Returns the lowest fee rate that nodes relay: the chain spec's, or else Bitcoin Core 28's.
+    pub(crate) fn min_relay_sat_kvb(&self) -> f64 {
+        self.follower.min_fee_sat_kvb().map_or(1000.0, f64::from)
+    }
+
     /// Waits until the index has what the node had accepted, and returns fee estimates. Where those are not cached, one
     /// request to the node serves both.
     pub(crate) async fn catch_up_with_fees(&self) -> Option<FeeEstimates> {

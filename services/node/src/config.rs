@@ -158,7 +158,7 @@ pub struct NodeConfig {
     #[serde(default = "default_mempool_save")]
     pub mempool_save_s: u64,
     /// The mempool's policy, for programs that run the node in their own process. By default it is
-    /// Bitcoin Core's, with the chain spec's `max_data_bytes`.
+    /// Bitcoin Core's, with the chain spec's `max_data_bytes` and `min_fee_sat_kvb`.
     #[serde(skip)]
     pub policy: Option<Policy>,
     /// Limits for each class of requests, besides those of every service.

@@ -5,6 +5,7 @@
 //! | [`maintenance`] | syncing deferred commits, pruning, expiry of the mempool, saving peer addresses |
 //! | [`save_mempool`] | saves the mempool at intervals |
 //! | [`publish_events`] | passes events of the chain on to `/v1/events` and to peers |
+//! | [`announce_again`] | on a network without fees, offers waiting transactions to peers again |
 //! | [`engine_timers`] | wakes the chain thread for the timers of the consensus engine |
 //! | [`send_peer_messages`] | hands votes and evidence to the peer sessions |
 //! | [`update_coin_stats`] | keeps number, sum and hash of all coins up to date |
@@ -17,6 +18,7 @@
 //!
 //! All end when shutdown begins but `publish_events`, which ends with the chain thread.
 
+mod announce_again;
 mod disk_space;
 mod download;
 mod engine_timers;
@@ -101,6 +103,10 @@ impl Tasks {
             ("engine timers", tokio::spawn(timers)),
             ("messages to peers", tokio::spawn(messages)),
             ("repairing blocks", tokio::spawn(repairs)),
+            (
+                "announcing transactions again",
+                tokio::spawn(announce_again::run(state.clone(), stop())),
+            ),
             (
                 "coin statistics",
                 tokio::spawn(update_coin_stats::run(state.clone())),

@@ -134,6 +134,9 @@ pub struct UpArgs {
     /// The coin's name, 2 to 8 letters, which the explorer and wallets show in place of BTC [default: as at the last start].
     #[arg(long)]
     pub ticker: Option<Ticker>,
+    /// Under bft, raft and paxos, payments need no fee [default: as at the last start].
+    #[arg(long)]
+    pub no_fees: bool,
     /// Lets scripts that were written for another program work; the rules are regtest's by default.
     #[arg(long, value_name = "PROGRAM")]
     pub compat: Option<Compat>,

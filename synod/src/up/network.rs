@@ -155,10 +155,13 @@ fn update_spec(spec: &mut ChainSpec, args: &UpArgs, data: &Path) -> Result<()> {
         args.max_data_bytes.unwrap_or(spec.max_data_bytes),
         args.ticker.or(spec.ticker),
     );
+    let min_fee = args.no_fees.then_some(0).or(spec.min_fee_sat_kvb);
     let (option, key) = if bytes != spec.max_data_bytes {
         ("--max-data-bytes", "max_data_bytes")
     } else if ticker != spec.ticker {
         ("--ticker", "ticker")
+    } else if min_fee != spec.min_fee_sat_kvb {
+        ("--no-fees", "min_fee_sat_kvb = 0")
     } else {
         return Ok(());
     };
@@ -169,6 +172,7 @@ fn update_spec(spec: &mut ChainSpec, args: &UpArgs, data: &Path) -> Result<()> {
         file.display()
     );
     (spec.max_data_bytes, spec.ticker) = (bytes, ticker);
+    spec.min_fee_sat_kvb = min_fee;
     secrets::write_private(&file, &spec.format())?;
     Ok(())
 }
@@ -234,8 +238,13 @@ fn check_clock(spec: &ChainSpec, unix: u32) -> Result<()> {
     check_time(unix, genesis).map_err(|failure| anyhow!("--time: {failure}"))
 }
 
-/// Refuses the options for miners where there are none.
+/// Refuses the options that do not fit how an engine makes blocks.
 fn check_mining(args: &UpArgs, engine: &EngineKind) -> Result<()> {
+    ensure!(
+        !args.no_fees || engine.has_members,
+        "--no-fees is for bft, raft and paxos, not for {}",
+        engine.name
+    );
     for (flag, is_given) in [
         ("--mine interval", args.mine == Some(Mine::Interval)),
         ("--mine on-tx", args.mine == Some(Mine::OnTx)),

@@ -12,6 +12,10 @@ pub struct ChainParameters {
     /// The name of the coin, which is 100,000,000 satoshis; absent if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ticker: Option<String>,
+    /// The lowest fee rate that nodes relay and put into blocks, in satoshis per 1000 virtual bytes; absent if the chain spec
+    /// sets none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min_fee_sat_kvb: Option<u32>,
     /// The first height with the stake amendment: 0 under stake rules version 3, absent if it is not adopted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amendment_height: Option<u32>,

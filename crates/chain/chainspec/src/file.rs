@@ -41,6 +41,9 @@ struct SpecFile {
     /// The longest `OP_RETURN` script that nodes relay, in bytes, at most 100,000; 83 if absent. No part of the chain id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     max_data_bytes: Option<u32>,
+    /// The lowest fee rate that nodes relay and put into blocks, in satoshis per 1,000 vB; 1,000 if absent. 0 is only for `bft`, `raft` and `paxos`. No part of the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    min_fee_sat_kvb: Option<u32>,
     /// The new coins of each block.
     subsidy: SubsidyFile,
     /// The first balances, 300 at most, which block 1 must pay in addition to its subsidy.
@@ -369,6 +372,10 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         max_data_bytes > ChainSpec::MAX_DATA_BYTES,
         "max_data_bytes must be at most 100000",
     )?;
+    refuse(
+        file.min_fee_sat_kvb == Some(0) && !consensus.engine.kind().has_members,
+        "min_fee_sat_kvb = 0 needs an engine with members",
+    )?;
     Ok(ChainSpec {
         ticker: coin::read_ticker(file.ticker.as_deref())?,
         fee_address: coin::read_fee_address(file.fee_address, &consensus)?,
@@ -380,6 +387,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         peers: file.peers,
         members: file.members,
         max_data_bytes,
+        min_fee_sat_kvb: file.min_fee_sat_kvb,
     })
 }
 
@@ -396,6 +404,7 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
         coinbase_maturity: consensus.coinbase_maturity,
         // The default is omitted, so that releases without this setting can read the file.
         max_data_bytes: Some(spec.max_data_bytes).filter(|it| *it != ChainSpec::CORE_DATA_BYTES),
+        min_fee_sat_kvb: spec.min_fee_sat_kvb,
         subsidy: (&consensus.subsidy).into(),
         balances: consensus.balances.iter().map(BalanceFile::from).collect(),
         activation: (&consensus.activations).into(),

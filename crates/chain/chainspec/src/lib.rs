@@ -56,6 +56,8 @@ pub struct ChainSpec {
     pub members: Vec<String>,
     /// The longest `OP_RETURN` script that nodes relay, in bytes. Blocks may contain longer ones.
     pub max_data_bytes: u32,
+    /// The lowest fee rate that nodes relay and put into blocks, in satoshis per 1,000 vbytes; `None` leaves Bitcoin Core's.
+    pub min_fee_sat_kvb: Option<u32>,
 }
 
 /// The parameters of consensus; the chain id is their hash.

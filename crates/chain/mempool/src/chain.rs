@@ -46,7 +46,7 @@ impl Mempool {
         }
         self.disconnected.remove_block(block);
         self.dropped.clear();
-        self.rolling_fee.record_block(now);
+        self.relax_min_fee(now);
         self.touch();
         self.self_check();
     }

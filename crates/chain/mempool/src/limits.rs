@@ -59,7 +59,7 @@ impl RollingFee {
         }
     }
 
-    pub(crate) fn record_block(&mut self, now: u64) {
+    fn record_block(&mut self, now: u64) {
         self.updated_at = now;
         self.has_block_since = true;
     }
@@ -101,6 +101,15 @@ impl Mempool {
     #[must_use]
     pub fn min_fee_rate(&self, now: u64) -> FeeRate {
         self.mempool_min_fee(now).max(self.policy.min_relay_fee)
+    }
+
+    /// Lets the minimum fall after a block. On a network without fees it ends once half of the mempool is free, because the
+    /// hours of its decay would stop all payments.
+    pub(crate) fn relax_min_fee(&mut self, now: u64) {
+        if self.policy.has_no_fees() && self.graph.totals().bytes <= self.policy.max_bytes / 2 {
+            self.rolling_fee = RollingFee::default();
+        }
+        self.rolling_fee.record_block(now);
     }
 
     fn decayed_fee(&self, now: u64) -> RollingFee {

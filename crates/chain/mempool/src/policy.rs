@@ -40,6 +40,8 @@ pub struct Policy {
     pub require_standard: bool,
     /// The minimum fee rate of any transaction by itself.
     pub min_relay_fee: FeeRate,
+    /// The minimum fee rate of a transaction with its ancestors in a block that this node builds.
+    pub block_min_fee: FeeRate,
     /// The extra fee rate that a replacement must pay. After an eviction, the minimum fee rate exceeds the
     /// evicted package's by this much.
     pub incremental_relay_fee: FeeRate,
@@ -67,12 +69,28 @@ pub struct Policy {
     pub max_standard_sigop_cost: u64,
 }
 
+impl Policy {
+    /// Sets the minimum fee rate both for relay and for blocks.
+    #[must_use]
+    pub const fn with_min_fee(mut self, rate: FeeRate) -> Self {
+        (self.min_relay_fee, self.block_min_fee) = (rate, rate);
+        self
+    }
+
+    /// Returns whether transactions without a fee are relayed and put into blocks.
+    #[must_use]
+    pub fn has_no_fees(&self) -> bool {
+        self.min_relay_fee.max(self.block_min_fee) == FeeRate::ZERO
+    }
+}
+
 impl Default for Policy {
     /// Returns Bitcoin Core 28's defaults.
     fn default() -> Self {
         Self {
             require_standard: true,
             min_relay_fee: FeeRate::from_sat_per_kvb(1_000),
+            block_min_fee: FeeRate::from_sat_per_kvb(1_000),
             incremental_relay_fee: FeeRate::from_sat_per_kvb(1_000),
             dust_relay_fee: FeeRate::from_sat_per_kvb(3_000),
             max_bytes: 300_000_000,

@@ -84,6 +84,15 @@ pub struct TemplateTransaction {
 }
 
 impl Mempool {
+    /// Returns the limits of [`TemplateLimits::new`], with the policy's minimum fee rate for blocks.
+    #[must_use]
+    pub const fn template_limits(&self, height: Height, median_time: u32) -> TemplateLimits {
+        TemplateLimits {
+            min_fee_rate: self.policy.block_min_fee,
+            ..TemplateLimits::new(height, median_time)
+        }
+    }
+
     /// Chooses the transactions of the next block as [`Mempool::build_template`] does, and keeps
     /// what it found for the next time.
     #[must_use]

@@ -346,3 +346,34 @@ fn the_data_limit_is_outside_the_chain_id_and_is_cores_in_older_files() {
     let refused = parse_spec("base = \"devnet\"\nmax_data_bytes = 100001").expect_err("too high");
     assert!(refused.to_string().contains("at most 100000"), "{refused}");
 }
+
+#[test]
+fn the_minimum_fee_rate_is_outside_the_chain_id_and_is_zero_only_with_members() {
+    let members = ["01", "02"].map(|it| it.repeat(32));
+    for engine in ["pow", "pos", "dpos", "bft", "raft", "paxos"] {
+        let (rest, has_members) = match engine {
+            "pow" => ("base = 'devnet'".to_owned(), false),
+            "pos" | "dpos" => (format!("base = 'sealed'\nengine = '{engine}'"), false),
+            _ => {
+                let table = format!("[{engine}]\nmembers = {members:?}");
+                (
+                    format!("base = 'sealed'\nengine = '{engine}'\n{table}"),
+                    true,
+                )
+            }
+        };
+        let unset = parse_spec(&rest).expect(engine);
+        assert!(!unset.format().contains("min_fee"), "{engine}");
+        for rate in [0, 1, 1_000] {
+            match parse_spec(&format!("min_fee_sat_kvb = {rate}\n{rest}")) {
+                Ok(spec) => {
+                    assert!(has_members || rate > 0, "{engine}");
+                    assert_eq!(spec.chain_id(), unset.chain_id());
+                    let read = parse_spec(&spec.format()).expect(engine);
+                    assert_eq!(read.min_fee_sat_kvb, Some(rate));
+                }
+                Err(error) => assert!(!has_members && rate == 0, "{engine}: {error}"),
+            }
+        }
+    }
+}

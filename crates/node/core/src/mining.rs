@@ -29,7 +29,8 @@ impl Node {
         let view = self.view();
         let height = view.height.next();
         let chosen = if self.has_segwit(height) {
-            self.choose_transactions(TemplateLimits::new(height, view.median_time))
+            let limits = read(&self.mempool).template_limits(height, view.median_time);
+            self.choose_transactions(limits)
         } else {
             // Before segwit activates, a block cannot commit to witnesses (BIP141), so the template stays empty.
             Arc::default()

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use synod_engine::{Input, Millis, Proposal};
-use synod_mempool::TemplateLimits;
 use synod_primitives::{Amount, Block, Height, OutPoint, Script, Transaction, Txid};
 use synod_seal::{MAX_POOL_RECORD_SIZE, MAX_REWARD_OUTPUTS, MAX_SEAL_SIZE};
 use synod_storage::StorageError;
 
-use crate::node::Node;
+use crate::node::{Node, read};
 use crate::template::{
     BlockTemplate, ChosenTransactions, EXTRA_NONCE_BYTES, FoundWork, TemplateEntry,
     TransactionTrees,
@@ -79,7 +78,7 @@ impl Node {
         if proposal.parent != view.hash {
             return None;
         }
-        let mut limits = TemplateLimits::new(view.height.next(), view.median_time);
+        let mut limits = read(&self.mempool).template_limits(view.height.next(), view.median_time);
         limits.reserved_weight += SEAL_WEIGHT + REWARDS_WEIGHT;
         for slashing in &slashings {
             let inputs = u64::try_from(slashing.inputs().len()).ok()?;

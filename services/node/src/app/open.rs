@@ -6,7 +6,7 @@ use std::thread::JoinHandle;
 use anyhow::{Context, Result, anyhow};
 use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
-use synod_mempool::Policy;
+use synod_mempool::{FeeRate, Policy};
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
 use synod_service::{EventLog, ServiceFuture, Token, bind};
 use synod_sqlite::{Identity, Maintenance, Options, Reader, SqliteStorage, Store};
@@ -224,9 +224,17 @@ fn core_settings(config: &NodeConfig, spec: &ChainSpec) -> Result<Settings> {
             threads: config.thread_count(),
             hash_key: ((key >> 64) as u64, key as u64),
         },
-        policy: config.policy.clone().unwrap_or_else(|| Policy {
-            max_data_carrier_bytes: Some(spec.max_data_bytes as usize),
-            ..Policy::default()
-        }),
+        policy: config.policy.clone().unwrap_or_else(|| policy_of(spec)),
     })
+}
+
+fn policy_of(spec: &ChainSpec) -> Policy {
+    let policy = Policy {
+        max_data_carrier_bytes: Some(spec.max_data_bytes as usize),
+        ..Policy::default()
+    };
+    match spec.min_fee_sat_kvb {
+        Some(rate) => policy.with_min_fee(FeeRate::from_sat_per_kvb(rate.into())),
+        None => policy,
+    }
 }

@@ -99,6 +99,10 @@ pub async fn run(config: NodeConfig, network: &NewNetwork, file: &Path) -> Resul
 async fn create(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result<String> {
     check_free(file)?;
     let coin = network.coin.read(&config.payout.address)?;
+    ensure!(
+        !coin.has_no_fees || synod_registry::with_members().any(|it| it.name == network.engine),
+        "--no-fees is for bft, raft and paxos"
+    );
     if network.is_mined() {
         return create_mined(&config, network, &coin, file);
     }

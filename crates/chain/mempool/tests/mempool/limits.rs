@@ -207,3 +207,38 @@ fn m12_a_damaged_file_is_refused_wherever_a_bit_is_flipped() {
     let result = SavedMempool::decode(&Bytes::from(version));
     assert_eq!(result, Err(SaveError::Version(2)));
 }
+
+#[test]
+fn a_flood_without_fees_is_bounded_admits_a_fee_and_ends_when_half_has_drained() {
+    let mut chain = Chain::new();
+    let mut pool = pool_with(small(10).with_min_fee(FeeRate::ZERO));
+    let flood: Vec<_> = (0..10).map(|_| pay(chain.fund(), COIN, 0)).collect();
+    for payment in &flood {
+        admit(&mut pool, &chain, payment);
+    }
+    let coin = chain.fund();
+    let free = pay(coin, COIN, 0);
+    let rejected = accept(&mut pool, &chain, &free).expect_err("full");
+    assert_eq!(rejected.code(), "mempool full");
+    let vsize = i64::try_from(free.weight().vsize()).expect("small");
+    let code = refuse(&mut pool, &chain, &pay(coin, COIN, vsize - 1));
+    assert_eq!(code, "mempool min fee not met");
+    let paying = pay(chain.fund(), COIN, vsize);
+    admit(&mut pool, &chain, &paying);
+    let limits = pool.template_limits(chain.limits().height, chain.limits().median_time);
+    let template = pool.next_block(&limits).transactions;
+    assert_eq!((pool.len(), template.len()), (10, 10));
+    assert_eq!(template[0].transaction.txid(), paying.txid());
+
+    for (confirmed, minimum) in [(&flood[..4], 1_000), (&flood[4..5], 0)] {
+        let block = chain.block(confirmed);
+        chain.connect(&block);
+        pool.remove_for_block(&block, NOW);
+        assert_eq!(pool.min_fee_rate(NOW).sat_per_kvb(), minimum);
+    }
+    admit(&mut pool, &chain, &free);
+    let code = refuse(&mut pool, &chain, &pay(coin, COIN, vsize - 1));
+    assert_eq!(code, "insufficient fee");
+    admit(&mut pool, &chain, &pay(coin, COIN, vsize));
+    check(&pool, &chain);
+}

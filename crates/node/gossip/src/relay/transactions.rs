@@ -26,6 +26,13 @@ impl<N: NodeBackend> Relay<N> {
         });
     }
 
+    /// Announces transactions also to the peers that have heard of them, and may have refused them then.
+    pub fn announce_again(&self, wtxids: &[Wtxid]) {
+        let now = self.clock.now_ms();
+        self.registry
+            .announce(&[], |outbox| outbox.retry_later(wtxids, now));
+    }
+
     /// Decides which of the announced transactions to request.
     pub fn handle_announcement(&self, peer: PeerId, wtxids: &[Wtxid]) -> AnnouncementReply {
         let tip = self.node.tip();

@@ -119,6 +119,7 @@ pub(super) struct Shared {
     pub(super) retarget: ArcSwapOption<Retarget>,
     pub(super) ticker: ArcSwapOption<Ticker>,
     pub(super) max_data_bytes: ArcSwapOption<u32>,
+    pub(super) min_fee_sat_kvb: ArcSwapOption<u32>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
     /// A tip of the index that a quorum of members no longer has.
@@ -154,6 +155,7 @@ impl Shared {
             retarget: ArcSwapOption::default(),
             ticker: ArcSwapOption::default(),
             max_data_bytes: ArcSwapOption::default(),
+            min_fee_sat_kvb: ArcSwapOption::default(),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
@@ -309,6 +311,11 @@ impl FollowerHandle {
     /// The longest `OP_RETURN` script that the node relays, if it has reported that.
     pub fn max_data_bytes(&self) -> Option<u32> {
         self.shared.max_data_bytes.load().as_deref().copied()
+    }
+
+    /// The chain spec's minimum fee rate in sat/kvB, if it sets one and the node has responded.
+    pub fn min_fee_sat_kvb(&self) -> Option<u32> {
+        self.shared.min_fee_sat_kvb.load().as_deref().copied()
     }
 
     /// The network, once the node has responded.

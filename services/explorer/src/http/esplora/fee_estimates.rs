@@ -9,7 +9,7 @@ use crate::http::state::Explorer;
 
 /// Get fee rates by confirmation target
 ///
-/// The node's estimates in sat/vB, never below the minimum fee rate of its mempool.
+/// The node's estimates in sat/vB, never below the minimum fee rate of its mempool. On a network without fees they are always 0.
 #[utoipa::path(
     get,
     path = "/fee-estimates",

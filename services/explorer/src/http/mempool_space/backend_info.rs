@@ -24,6 +24,9 @@ pub(crate) struct BackendBody {
     /// The name of its coin; absent if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     ticker: Option<String>,
+    /// The chain spec's minimum fee rate in satoshis per 1000 virtual bytes, 0 on a network without fees; absent if it sets none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    min_fee_sat_kvb: Option<u32>,
     /// The network's chain id.
     chain_id: Option<String>,
     /// The consensus engine.
@@ -89,6 +92,7 @@ pub(super) async fn describe(
         version: env!("CARGO_PKG_VERSION"),
         network: network.as_ref().map(|it| it.name.clone()),
         ticker: explorer.follower.ticker().map(|it| it.to_string()),
+        min_fee_sat_kvb: explorer.follower.min_fee_sat_kvb(),
         chain_id: network.as_ref().map(|it| it.chain_id.clone()),
         engine: network.as_ref().map(|it| it.engine.clone()),
         genesis_hash: genesis.map(|record| record.hash.to_string()),

@@ -15,8 +15,6 @@ use crate::http::esplora::mempool_recent::RecentBody;
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
 
-/// The lowest fee rate that nodes pass on, which is Bitcoin Core 28's and no setting.
-const MIN_RELAY_SAT_KVB: f64 = 1000.0;
 /// Blocks in an overview.
 pub(super) const BLOCKS: u32 = 8;
 /// Transactions in an overview.
@@ -114,7 +112,7 @@ impl MempoolInfoBody {
             usage: limits.map(|it| it.memory_bytes),
             maxmempool: limits.map(|it| it.memory_limit_bytes),
             mempoolminfee: limits.map(|it| it.minimum_fee_sat_kvb as f64 / COIN),
-            minrelaytxfee: limits.map(|_| MIN_RELAY_SAT_KVB / COIN),
+            minrelaytxfee: limits.map(|_| explorer.min_relay_sat_kvb() / COIN),
             incrementalrelayfee: limits.map(|it| it.incremental_fee_sat_kvb as f64 / COIN),
         }
     }

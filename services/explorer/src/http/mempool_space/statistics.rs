@@ -49,14 +49,14 @@ pub(crate) struct StatisticBody {
 }
 
 impl StatisticBody {
-    pub(super) fn of(sample: MempoolSample) -> Self {
+    pub(super) fn of(explorer: &Explorer, sample: MempoolSample) -> Self {
         Self {
             added: sample.time,
             count: sample.tx_count,
             vbytes_per_second: sample.arrived as f64 / 60.0,
             mempool_byte_weight: sample.vsize,
             total_fee: sample.fees_sat,
-            min_fee: 1.0,
+            min_fee: explorer.min_relay_sat_kvb() / 1000.0,
             vsizes: sample.vsizes,
         }
     }
@@ -88,6 +88,9 @@ pub(crate) async fn statistics(
         period(&interval, system_time()).ok_or_else(|| Refusal::bad("Invalid interval"))?;
     let mut snapshot = explorer.snapshot().await?;
     let samples = snapshot.reader.mempool_samples(since, every).await?;
-    let bodies: Vec<StatisticBody> = samples.into_iter().map(StatisticBody::of).collect();
+    let bodies: Vec<StatisticBody> = samples
+        .into_iter()
+        .map(|it| StatisticBody::of(&explorer, it))
+        .collect();
     Reply::json(&bodies, CachePolicy::Revalidate)
 }

@@ -29,6 +29,7 @@ pub(crate) async fn get_parameters(
     let schedule = state.spec.consensus.engine.settings().retarget();
     let mut parameters = ChainParameters::default();
     parameters.ticker = state.spec.ticker.map(|it| it.to_string());
+    parameters.min_fee_sat_kvb = state.spec.min_fee_sat_kvb;
     parameters.retarget = schedule.map(|(interval, spacing_s)| Retarget {
         interval,
         spacing_s,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_api::node::FeeEstimates;
-use synod_mempool::{FeeRate, Policy, TemplateLimits};
+use synod_mempool::{FeeRate, Policy};
 use synod_service::ApiError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -85,25 +85,37 @@ impl Estimator {
 fn estimate(state: &AppState) -> (u64, FeeEstimates) {
     let view = state.chain.view();
     let mempool = read(state);
-    let limits = TemplateLimits::new(view.height.next(), view.median_time);
+    let limits = mempool.template_limits(view.height.next(), view.median_time);
     let mut projected = mempool.projected_blocks(&limits, PROJECTED_BLOCKS + 1);
     // A block that left transactions for the next one is full, however much space large ones left unused in it.
     for block in projected.iter_mut().rev().skip(1) {
         block.is_full = true;
     }
     let found = mempool.fee_estimates(&projected, clock::now());
-    let lowest = lowest_estimate(found.minimum, mempool.policy());
     let within = |blocks: u32| {
-        (
-            blocks,
-            sat_per_vb(found.within(blocks as usize).max(lowest)),
-        )
+        let rate = recommended(
+            found.within(blocks as usize),
+            found.minimum,
+            mempool.policy(),
+        );
+        (blocks, sat_per_vb(rate))
     };
     let estimates = FeeEstimates {
         minimum_sat_vb: sat_per_vb(found.minimum),
         estimates: NEAR_TARGETS.chain(FAR_TARGETS).map(within).collect(),
     };
     (mempool.generation(), estimates)
+}
+
+/// Returns the estimate to report, given the rate that the projected blocks call for.
+///
+/// Security: on a network without fees it stays zero. Wallets follow it, so a flood would otherwise make all of them pay.
+fn recommended(projected: FeeRate, minimum: FeeRate, policy: &Policy) -> FeeRate {
+    if policy.has_no_fees() {
+        return FeeRate::ZERO;
+    }
+    let lowest = lowest_estimate(minimum, policy);
+    projected.max(lowest).max(policy.block_min_fee)
 }
 
 /// Returns the lowest rate to recommend. A minimum that evictions have raised gets a margin: a payment at exactly
@@ -128,6 +140,26 @@ mod tests {
         for (minimum, lowest) in [(1_000, 1_000), (11_729, 12_729)] {
             let [minimum, lowest] = [minimum, lowest].map(FeeRate::from_sat_per_kvb);
             assert_eq!(lowest_estimate(minimum, &Policy::default()), lowest);
+        }
+    }
+
+    #[test]
+    fn an_estimate_is_zero_exactly_where_blocks_need_no_fee() {
+        let rate = FeeRate::from_sat_per_kvb;
+        for case @ (relay, block, projected, minimum, expected) in [
+            (0, 0, 0, 0, 0),
+            (0, 0, 3_000, 1_000, 0),
+            (0, 1_000, 0, 0, 1_000),
+            (1_000, 1_000, 3_000, 1_000, 3_000),
+            (5_000, 5_000, 5_000, 5_000, 5_000),
+        ] {
+            let policy = Policy {
+                min_relay_fee: rate(relay),
+                block_min_fee: rate(block),
+                ..Policy::default()
+            };
+            let found = recommended(rate(projected), rate(minimum), &policy);
+            assert_eq!(found, rate(expected), "{case:?}");
         }
     }
 }

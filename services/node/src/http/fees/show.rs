@@ -17,7 +17,7 @@ use crate::state::AppState;
     summary = "Get fee estimates",
     description = "Fee rates in sat/vB by the number of blocks within which a transaction should \
                    confirm, estimated from the current mempool. If the next blocks have space \
-                   left, that is the minimum rate of the mempool.",
+                   left, that is the minimum rate of the mempool. On a network without fees the estimates are always 0.",
     responses(
         (status = 200, description = "The estimates", headers(("ETag" = String, description = "Changes with the response")), body = FeeEstimates, example = json!({
             "minimum_sat_vb": 1.0,

@@ -40,6 +40,9 @@ pub(super) struct CoinArgs {
     /// Under bft, raft and paxos, the address that gets all fees and the emission [default: --payout, with first balances]
     #[arg(long, value_name = "ADDRESS")]
     fee_address: Option<String>,
+    /// Under bft, raft and paxos, payments need no fee.
+    #[arg(long)]
+    no_fees: bool,
 }
 
 /// The parsed options.
@@ -50,6 +53,7 @@ pub(super) struct Coin {
     /// What the founders of a network with stake share.
     pub(super) allocation_sat: u64,
     pub(super) fee_address: Option<String>,
+    pub(super) has_no_fees: bool,
 }
 
 impl CoinArgs {
@@ -80,6 +84,7 @@ impl CoinArgs {
                 .context("--allocation")?
                 .unwrap_or(MAX_MONEY_SAT / 2),
             fee_address: self.fee_address.clone().or(default_address),
+            has_no_fees: self.no_fees,
         })
     }
 }
@@ -129,6 +134,9 @@ impl Coin {
         }
         if let Some(address) = &self.fee_address {
             writeln!(text, "fee_address = {address:?}")?;
+        }
+        if self.has_no_fees {
+            writeln!(text, "min_fee_sat_kvb = 0")?;
         }
         text += spec;
         for (address, sat) in &self.balances {
@@ -236,6 +244,9 @@ pub(super) fn distribution(spec: &ChainSpec, payouts: &[String]) -> String {
             ),
         },
     );
-    lines.push(format!("Fees: to {recipient}"));
+    lines.push(match spec.min_fee_sat_kvb {
+        Some(0) => format!("Fees: none are needed; any that are paid go to {recipient}"),
+        _ => format!("Fees: to {recipient}"),
+    });
     lines.join("\n")
 }

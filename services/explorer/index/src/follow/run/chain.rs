@@ -219,6 +219,8 @@ impl Follower {
             self.shared.ticker.store(ticker.map(Arc::new));
             let max_data_bytes = parameters.max_data_bytes.map(Arc::new);
             self.shared.max_data_bytes.store(max_data_bytes);
+            let min_fee = parameters.min_fee_sat_kvb.map(Arc::new);
+            self.shared.min_fee_sat_kvb.store(min_fee);
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
             self.shared.can_mine.store(can_mine, Ordering::Relaxed);
             self.shared

@@ -22,7 +22,7 @@ impl Client {
         match newest.await {
             Ok(Some(sample)) if sample.time > self.charted => {
                 self.charted = sample.time;
-                vec![json!({ "live-2h-chart": StatisticBody::of(sample) })]
+                vec![json!({ "live-2h-chart": StatisticBody::of(&self.explorer, sample) })]
             }
             Ok(_) => Vec::new(),
             Err(refusal) => {
