@@ -36,7 +36,7 @@ use std::{
 
 use synod_wallet_core::{
     amount::{Ticker, parse_amount},
-    bitcoin::Amount,
+    bitcoin::{Amount, FeeRate},
     descriptors::Descriptors,
 };
 use synod_wallet_hot::{
@@ -208,6 +208,21 @@ impl HotSession {
             }
         }
         Ok(parse_amount(text)?)
+    }
+
+    /// Returns the given fee rate, or else the network's.
+    pub(crate) async fn fee_rate(
+        &self,
+        wallet: &HotWallet,
+        given: Option<FeeRate>,
+    ) -> Result<FeeRate, Failure> {
+        match given {
+            Some(rate) => Ok(rate),
+            None => wallet
+                .default_fee_rate(self.network())
+                .await
+                .map_err(failure),
+        }
     }
 
     /// Opens the selected wallet and syncs it, unless `--offline` is given.

@@ -197,7 +197,7 @@ impl Explorer {
         self.http.get(http::TIP_HEIGHT).await?.parse()
     }
 
-    /// Returns the fee rate for a confirmation within six blocks, at least the relay minimum.
+    /// Returns the fee rate for a confirmation within six blocks; zero on a network without fees.
     ///
     /// # Errors
     /// See [`ExplorerError`].
@@ -316,8 +316,11 @@ fn script_path(script: &Script) -> String {
     format!("/scripthash/{}", sha256::Hash::hash(script.as_bytes()))
 }
 
-/// Turns an estimate in sat/vB into a fee rate, rounded up, and at least the relay minimum.
-fn fee_rate_of(sat_per_vb: f64) -> FeeRate {
+/// Turns an estimate in sat/vB into a fee rate, rounded up to at least 1 sat/vB. Only a network without fees estimates zero.
+pub(crate) fn fee_rate_of(sat_per_vb: f64) -> FeeRate {
+    if sat_per_vb == 0.0 {
+        return FeeRate::ZERO;
+    }
     let text = format!("{:.3}", sat_per_vb.max(0.0));
     synod_wallet_core::amount::parse_fee_rate(&text)
         .unwrap_or(FeeRate::BROADCAST_MIN)
@@ -353,6 +356,8 @@ mod tests {
     #[test]
     fn fee_estimates_convert_to_rates_and_invalid_ones_fall_back_to_the_minimum() {
         assert_eq!(fee_rate_of(1.5).to_sat_per_kwu(), 375);
+        assert_eq!(fee_rate_of(0.0), FeeRate::ZERO);
+        assert_eq!(fee_rate_of(0.0001), FeeRate::BROADCAST_MIN);
         assert_eq!(fee_rate_of(f64::NAN), FeeRate::BROADCAST_MIN);
         assert_eq!(fee_rate_of(-3.0), FeeRate::BROADCAST_MIN);
     }

@@ -21,6 +21,7 @@ mod gap_limit;
 mod history;
 mod inheritance;
 mod labels;
+mod min_fee;
 pub(crate) mod networks;
 mod payment_list;
 mod payments;

@@ -200,12 +200,14 @@ fn build_class(error: &BuildError) -> Class {
         | E::TooLarge { .. }
         | E::PsbtTooLarge { .. }
         | E::Dust(_)
+        | E::DustChange { .. }
         | E::Recipients
         | E::AmbiguousReference(_)
         | E::ReferencesTooLarge { .. }
         | E::Confirmed(_)
         | E::NotReplaceable(_)
         | E::FeeTooLow(_)
+        | E::FeeNeeded(_)
         | E::LaterPayments { .. }
         | E::NamedCoins
         | E::HeldCoin(_)

@@ -9,6 +9,7 @@ use synod_service::{
     ApiError, Json, Path, Query,
     page::{ALL, CursorGone, PageQuery, Paged},
 };
+use synod_wallet_core::bitcoin::FeeRate;
 use synod_wallet_offline::commands::address::parse_address;
 
 use crate::{
@@ -85,8 +86,11 @@ pub(crate) async fn create(
         normalize(limits, body.scope)?;
         if limits.per_payment_sat.or(limits.per_day_sat).is_some() {
             let wallet = state.wallets.find(&name).await?;
-            let queue = wallet.hot().payouts().queue().await.map_err(of_hot)?;
-            if queue.settings.max_fee_rate_sat_vb.is_none() {
+            let (payouts, explorer) = (wallet.hot().payouts(), state.wallets.explorer());
+            let settings = payouts.queue().await.map_err(of_hot)?.settings;
+            if settings.max_fee_rate_sat_vb.is_none()
+                && payouts.fee_rate(settings, Some(explorer)).await.ok() != Some(FeeRate::ZERO)
+            {
                 return Err(LimitsProblem::Invalid.error(format!(
 "A limit includes fees, so it needs a fee cap. First set `max_fee_rate_sat_vb` with PUT /v1/wallets/{name}/payout-queue."
 )));

@@ -11,7 +11,7 @@ use clap::Args;
 use serde_json::json;
 use synod_wallet_core::{
     amount::{format_btc, parse_fee_rate},
-    bitcoin::{Amount, FeeRate},
+    bitcoin::Amount,
     psbt::Overrides,
     text::counted,
     wallet::Consolidation,
@@ -25,7 +25,7 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, explorer_failure, failure,
+    HotSession, failure,
     submit::{payment_output, suggest_psbt},
 };
 use crate::interrupt;
@@ -60,19 +60,15 @@ pub(crate) struct ConsolidateArgs {
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Output, Failure> {
+    let below = match &args.below {
+        Some(text) => Some(hot.amount(text).await?),
+        None => None,
+    };
+    let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
+    let wallet = hot.fresh_wallet().await?;
     let wanted = Consolidation {
-        below: match &args.below {
-            Some(text) => Some(hot.amount(text).await?),
-            None => None,
-        },
-        fee_rate: match (&args.fee_rate, hot.network()) {
-            (Some(text), _) => parse_fee_rate(text)?,
-            (None, Some(explorer)) => explorer
-                .fee_rate()
-                .await
-                .map_err(|e| explorer_failure(&e))?,
-            (None, None) => FeeRate::BROADCAST_MIN,
-        },
+        below,
+        fee_rate: hot.fee_rate(&wallet, given).await?,
         max_inputs: args.max_inputs.into(),
         as_psbts: args.output.is_some(),
     };
@@ -80,7 +76,6 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
         high_fee: args.allow_high_fee,
         ..Overrides::default()
     };
-    let wallet = hot.fresh_wallet().await?;
     let mut run = ConsolidationRun::plan(&wallet, &wanted, overrides)
         .await
         .map_err(failure)?;

@@ -6,7 +6,6 @@ mod status;
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::parse_fee_rate,
-    bitcoin::FeeRate,
     contract::{AccountKey, Contract},
     wallet::{Funding, Recipient},
 };
@@ -24,7 +23,7 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, explorer_failure,
+    HotSession,
     submit::{Submission, payment_output},
 };
 
@@ -85,9 +84,10 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         reference: None,
     };
     let wallet = hot.fresh_wallet().await?;
+    let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let request = PayRequest {
         recipients: vec![recipient],
-        fee_rate: fee_rate(hot, args.fee_rate.as_deref()).await?,
+        fee_rate: hot.fee_rate(&wallet, given).await?,
         funding: Funding::default(),
         request_id: args.request_id.clone(),
         overrides: args.allow.overrides(),
@@ -130,18 +130,6 @@ fn terms(contract: &Contract, wallet: &HotWallet) -> Vec<String> {
         )
     });
     branches.collect()
-}
-
-/// Reads a fee rate, or fetches an estimate from the explorer.
-async fn fee_rate(hot: &HotSession, given: Option<&str>) -> Result<FeeRate, Failure> {
-    match given {
-        Some(text) => Ok(parse_fee_rate(text)?),
-        None if hot.offline => Ok(FeeRate::BROADCAST_MIN),
-        None => {
-            let estimate = hot.explorer.fee_rate().await;
-            estimate.map_err(|error| explorer_failure(&error))
-        }
-    }
 }
 
 /// Refuses `--offline`, where a contract's coins are needed.

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use clap::Args;
 use synod_wallet_core::{
     amount::{format_btc, parse_fee_rate},
-    bitcoin::{FeeRate, OutPoint},
+    bitcoin::OutPoint,
     labels::clean,
     payment_text::PaymentText,
     psbt::Finding,
@@ -25,8 +25,8 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, attempts, explorer_failure, failure, label::parse_label, payees,
-    recipients::RecipientArgs, submit::Submission,
+    HotSession, attempts, failure, label::parse_label, payees, recipients::RecipientArgs,
+    submit::Submission,
 };
 use crate::resolve::is_name;
 
@@ -124,15 +124,8 @@ impl PaymentArgs {
             Some(count) => largest_coins(wallet, count.into()).await?,
             None => self.funding.from.clone(),
         };
-        let fee_rate = match &self.fee_rate {
-            Some(text) => parse_fee_rate(text)?,
-            None if hot.offline => FeeRate::BROADCAST_MIN,
-            None => hot
-                .explorer
-                .fee_rate()
-                .await
-                .map_err(|e| explorer_failure(&e))?,
-        };
+        let given = self.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
+        let fee_rate = hot.fee_rate(wallet, given).await?;
         let request = PayRequest {
             recipients,
             fee_rate,

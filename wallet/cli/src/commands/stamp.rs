@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     amount::parse_fee_rate,
-    bitcoin::{FeeRate, hashes::sha256},
+    bitcoin::hashes::sha256,
     psbt::Review,
     stamp::{Batch, Locator},
     text::counted,
@@ -75,16 +75,10 @@ async fn stamp(hot: &HotSession, args: &StampArgs) -> Result<Output, Failure> {
         Batch::new(&digests).map_err(|e| Failure::new(Exit::Internal, "stamp-failed", e))?;
 
     let wallet = hot.fresh_wallet().await?;
-    let (fee_rate, chain_id) = match (fee_rate, hot.network()) {
-        (rate, None) => (rate.unwrap_or(FeeRate::BROADCAST_MIN), None),
-        (Some(rate), Some(explorer)) => (rate, explorer.chain_id().await),
-        (None, Some(explorer)) => {
-            let rate = explorer
-                .fee_rate()
-                .await
-                .map_err(|e| explorer_failure(&e))?;
-            (rate, explorer.chain_id().await)
-        }
+    let fee_rate = hot.fee_rate(&wallet, fee_rate).await?;
+    let chain_id = match hot.network() {
+        Some(explorer) => explorer.chain_id().await,
+        None => None,
     };
     let count = counted(documents.len(), "file");
     let overrides = args.submit.allow.overrides();

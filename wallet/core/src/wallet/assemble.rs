@@ -112,6 +112,9 @@ impl Wallet {
             candidates(&in_key_order(&parts.optional)),
         );
         let (ancestry, change) = (self.ancestry(), &parts.change);
+        if matches!(parts.fee, Fee::Rate(FeeRate::ZERO)) && !parts.outputs.is_empty() {
+            return self.select_without_fee(required, optional, target, change, weight);
+        }
         if funding.is_repeatable {
             ancestry
                 .selection(LargestFirstCoinSelection)

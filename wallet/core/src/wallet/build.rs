@@ -90,6 +90,18 @@ pub enum BuildError {
     /// A recipient would get less than the network relays.
     #[error("recipient {0} would get less than the dust limit")]
     Dust(usize),
+    /// On a network without fees, the coins exceed the amounts by less than an output can have.
+    #[error(
+        "the change of {change_sat} sat would be below the dust limit of {limit_sat} sat, and is not given away as a fee; pay \
+         {change_sat} sat more, or at least {} sat less",
+        limit_sat - change_sat
+    )]
+    DustChange {
+        /// What would be left, in satoshis.
+        change_sat: u64,
+        /// The smallest change, in satoshis.
+        limit_sat: u64,
+    },
     /// No recipient, or too many.
     #[error("a payment must have 1 to {MAX_RECIPIENTS} recipients")]
     Recipients,
@@ -124,6 +136,12 @@ pub enum BuildError {
     /// The new fee rate is not above the old one.
     #[error("the fee must rise: at least {0} sat per 1000 virtual bytes")]
     FeeTooLow(u64),
+    /// On a network without fees, a replacement was requested without a fee rate. This one suffices, in sat/kvB.
+    #[error(
+        "a bump or cancellation needs a higher fee, also on a network without fees; to pay it, give a fee rate of {} or more",
+        format_rate(*.0)
+    )]
+    FeeNeeded(u64),
     /// Other payments of this wallet spend its change and would be cancelled with it.
     #[error(
         "payment {txid} cannot be replaced without cancelling later payments that spend its change: {}",
@@ -247,13 +265,14 @@ impl BuildError {
             Self::Unconfirmed { cause, .. } | Self::Immature { cause, .. } => cause.code(),
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
             Self::Dust(_) => "dust",
+            Self::DustChange { .. } => "dust-change",
             Self::Recipients => "recipients",
             Self::AmbiguousReference(_) => "reference-ambiguous",
             Self::ReferencesTooLarge { .. } => "references-too-large",
             Self::UnknownTransaction(_) | Self::Replaced(..) => "tx-unknown",
             Self::Confirmed(_) => "tx-confirmed",
             Self::NotReplaceable(_) => "tx-not-replaceable",
-            Self::FeeTooLow(_) => "fee-too-low",
+            Self::FeeTooLow(_) | Self::FeeNeeded(_) => "fee-too-low",
             Self::LaterPayments { .. } => "later-payments",
             Self::NamedCoins => "named-coins",
             Self::UnknownCoin(_) => "coin-unknown",
@@ -390,7 +409,7 @@ impl Wallet {
     fn fund(&self, payment: &Payment, mut coins: Vec<&Coin>) -> Result<Psbt, BuildError> {
         let (funding, everything) = (&payment.funding, payment.sends_everything());
         let is_named = !funding.from.is_empty();
-        if funding.fee_from_amount && !everything {
+        if funding.fee_from_amount && !everything && payment.fee_rate != FeeRate::ZERO {
             coins.sort_by_key(|coin| by_value(coin));
             return self.build_with_fee_from_amount(payment, &coins);
         }
@@ -412,7 +431,9 @@ impl Wallet {
             (coin.height.unwrap_or(u32::MAX), coin.outpoint)
         });
         match self.build_from(payment, &coins[..OFFERED]) {
-            Err(BuildError::InsufficientFunds { .. }) => self.build_from(payment, &coins),
+            Err(BuildError::InsufficientFunds { .. } | BuildError::DustChange { .. }) => {
+                self.build_from(payment, &coins)
+            }
             built => built,
         }
     }

@@ -4,6 +4,8 @@
 //! selected. The waste of a selection is the fee of its inputs plus either the excess that goes to the miner or the cost
 //! of creating a change output and spending it later. The result depends on the coins and the payment only.
 
+mod without_fee;
+
 use std::{cmp::Reverse, collections::HashMap};
 
 use bdk_wallet::{
@@ -45,6 +47,18 @@ struct Costs {
     change: u64,
     /// The excess from which the builder creates a change output.
     least_change: u64,
+    /// Whether these costs are paid. Otherwise they only rank selections, and no excess may go to the miner.
+    is_paid: bool,
+}
+
+impl Costs {
+    fn effective_value(self, sat: u64) -> u64 {
+        sat.saturating_sub(if self.is_paid { self.input } else { 0 })
+    }
+
+    fn allows_excess(self, sat: u64) -> bool {
+        sat == 0 || (self.is_paid && sat < self.least_change)
+    }
 }
 
 /// The waste of a selection in satoshis, and the positions of its coins.
@@ -112,7 +126,17 @@ impl LeastWaste {
             input: input_fee(any, rate).to_sat(),
             change: (change_fee + input_fee(any, self.spend_rate)).to_sat(),
             least_change: (change_fee + change.minimal_non_dust()).to_sat(),
+            is_paid: true,
         };
+        self.choose_at(coins, target, costs)
+    }
+
+    fn choose_at(
+        &self,
+        coins: &[WeightedUtxo],
+        target: u64,
+        costs: Costs,
+    ) -> Option<Vec<WeightedUtxo>> {
         let selections = [1, MAX_CHAIN].into_iter().filter_map(|limit| {
             let is_offered = |coin: &&WeightedUtxo| {
                 let chain = self.chains.get(&coin.utxo.outpoint().txid);
@@ -120,7 +144,7 @@ impl LeastWaste {
             };
             let offered: Vec<&WeightedUtxo> = coins.iter().filter(is_offered).collect();
             let amounts = offered.iter().map(|coin| coin.utxo.txout().value.to_sat());
-            let values: Vec<u64> = amounts.map(|sat| sat.saturating_sub(costs.input)).collect();
+            let values: Vec<u64> = amounts.map(|sat| costs.effective_value(sat)).collect();
             let (waste, positions) = select(&values, target, costs)?;
             let chosen = positions.into_iter().map(|at| offered[at].clone());
             let premium = if limit == 1 { 0 } else { CONFIRMED_PREMIUM_SAT };
@@ -167,7 +191,7 @@ fn without_change(values: &[u64], target: u64, costs: Costs, mut limit: u64) -> 
     for _ in 0..MAX_TRIES {
         let fees = chosen.len() as u64 * costs.input;
         if let Some(excess) = sum.checked_sub(target) {
-            if excess < costs.least_change && fees + excess < limit {
+            if costs.allows_excess(excess) && fees + excess < limit {
                 limit = fees + excess;
                 best = Some((limit, chosen.clone()));
             }
@@ -198,6 +222,7 @@ mod tests {
         input: 680,
         change: 378,
         least_change: 604,
+        is_paid: true,
     };
 
     fn waste(values: &[u64], target: u64) -> Option<u64> {

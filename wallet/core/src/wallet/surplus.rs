@@ -104,6 +104,10 @@ impl Wallet {
     /// Returns what must stay beyond the terms, so that the inputs of the owed payouts can be raised to the cap: the largest
     /// coins that cover them, the sweep's change, and the input of a child.
     fn input_reserve(&self, terms: SurplusTerms) -> Result<Amount, BuildError> {
+        // Without a fee, what the payouts leave must be enough for a change output.
+        if terms.owed > Amount::ZERO && terms.fee_rate == FeeRate::ZERO {
+            return Ok(MIN_CHANGE.checked_sub(terms.above).unwrap_or_default());
+        }
         if terms.owed == Amount::ZERO || terms.cap == terms.fee_rate {
             return Ok(Amount::ZERO);
         }

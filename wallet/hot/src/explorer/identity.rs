@@ -26,6 +26,8 @@ pub struct NetworkIdentity {
     pub(crate) ticker: Option<String>,
     /// Its first balances, which follow from the chain id and the first block.
     pub(crate) allocation: Option<Allocation>,
+    /// The minimum fee rate of its chain spec, which distinguishes nothing.
+    pub(crate) min_fee_sat_kvb: Option<u32>,
 }
 
 /// What the explorer last reported about the network's coin.
@@ -85,6 +87,7 @@ impl NetworkIdentity {
             instance: Some(instance),
             ticker: None,
             allocation: None,
+            min_fee_sat_kvb: None,
         }
     }
 

@@ -16,7 +16,7 @@ const MAX_SPENDER_LOOKUPS: usize = 25;
 const TXIDS_PER_QUERY: usize = 50;
 
 /// The reject reasons of nodes, each with what to do about it.
-const ADVICE: [(&[&str], &str); 12] = [
+const ADVICE: [(&[&str], &str); 13] = [
     (
         &["bad-stake-registration"],
         "a network with stake rules version 1 has no commissions, since proposers keep all rewards: leave the commission at 0; on any network, bond at least the minimum",
@@ -38,12 +38,12 @@ const ADVICE: [(&[&str], &str); 12] = [
         "it depends on too many unconfirmed transactions: wait for the next block; payouts (`synod-wallet payout`, POST /v1/wallets/{name}/payouts) pay many recipients per transaction",
     ),
     (
-        &[
-            "min relay fee not met",
-            "mempool min fee not met",
-            "mempool full",
-        ],
+        &["min relay fee not met"],
         "its fee rate is below the node's minimum: try again with a higher fee rate",
+    ),
+    (
+        &["mempool min fee not met", "mempool full"],
+        "its fee rate is below the node's minimum: try again with a higher fee rate, or once the mempool has drained",
     ),
     (
         &["insufficient fee", "txn-mempool-conflict"],

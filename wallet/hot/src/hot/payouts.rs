@@ -327,19 +327,31 @@ impl Payouts<'_> {
     }
 }
 
-/// Returns the fee rate of a queue's new transactions.
-async fn capped_fee_rate(
-    settings: PayoutSettings,
-    explorer: Option<&Explorer>,
-) -> Result<FeeRate, HotError> {
-    let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
-    Ok(
-        match (configured_fee_rate(settings.fee_rate_sat_vb)?, explorer) {
-            (Some(rate), _) => rate.min(cap),
-            (None, Some(explorer)) => explorer.fee_rate().await?.min(cap),
-            (None, None) => FeeRate::BROADCAST_MIN,
-        },
-    )
+impl Payouts<'_> {
+    /// Returns the fee rate of a queue's new transactions.
+    ///
+    /// # Errors
+    /// When the explorer or the database fails.
+    pub async fn fee_rate(
+        self,
+        settings: PayoutSettings,
+        explorer: Option<&Explorer>,
+    ) -> Result<FeeRate, HotError> {
+        let cap = configured_fee_rate(settings.max_fee_rate_sat_vb)?.unwrap_or(FeeRate::MAX);
+        let rate = match configured_fee_rate(settings.fee_rate_sat_vb)? {
+            Some(rate) => rate,
+            None => self.hot.default_fee_rate(explorer).await?,
+        };
+        Ok(rate.min(cap))
+    }
+}
+
+/// Returns the rate up to which the queue may raise a transaction. One without a fee is never raised.
+fn raised_rate(fee_rate: FeeRate, cap: Option<FeeRate>) -> FeeRate {
+    match cap {
+        Some(cap) if fee_rate > FeeRate::ZERO => cap.max(fee_rate),
+        _ => fee_rate,
+    }
 }
 
 fn configured_fee_rate(sat_vb: Option<f64>) -> Result<Option<FeeRate>, PayoutError> {

@@ -22,11 +22,11 @@ pub(crate) fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<Strin
 /// The restore has lost any approval. A payout that exceeds a limit even with the smallest fee must have had one, and does not count.
 pub(crate) fn counted_from(
     limits: &TokenLimits,
-    amount_sat: u64,
+    (amount_sat, has_fee): (u64, bool),
     block_time: Option<u64>,
     now: u64,
 ) -> Option<u64> {
-    let was_approved = excess(limits, amount_sat + 1, 0).is_some();
+    let was_approved = excess(limits, amount_sat + u64::from(has_fee), 0).is_some();
     (!was_approved).then(|| block_time.map_or(now, |time| time.min(now)))
 }
 
@@ -49,10 +49,17 @@ mod tests {
         ] {
             let limits = serde_json::from_value(json!({limit: 100})).unwrap();
             assert_eq!(
-                counted_from(&limits, amount_sat, block_time, NOW),
+                counted_from(&limits, (amount_sat, true), block_time, NOW),
                 expected,
                 "{case:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_recovered_payout_without_a_fee_counts_up_to_exactly_its_limit() {
+        let limits = serde_json::from_value(json!({"per_day_sat": 100})).unwrap();
+        let counted = [100, 101].map(|sat| counted_from(&limits, (sat, false), None, 7));
+        assert_eq!(counted, [Some(7), None]);
     }
 }

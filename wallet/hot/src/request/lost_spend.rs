@@ -113,8 +113,9 @@ impl LostSpend {
         let shortfall = shortfalls.sum::<Option<Amount>>()?;
         let rest_of_fee = self.fee.checked_sub(shortfall)?;
         if fee_from_amount {
-            // What is too little for change can cover the whole fee.
-            (shortfall > Amount::ZERO || rest.is_empty()).then_some(rest_of_fee)
+            // What is too little for change can cover the whole fee, and there may be no fee at all.
+            (shortfall > Amount::ZERO || rest.is_empty() || self.fee == Amount::ZERO)
+                .then_some(rest_of_fee)
         } else {
             // Without change, a fee bump can take its fee from the amount too.
             (shortfall == Amount::ZERO || paid.len() + rest.len() == 1).then_some(shortfall)

@@ -394,6 +394,7 @@ fn read(row: &SqliteRow) -> Result<NetworkRow, StoreError> {
             // A closed wallet is read without being migrated.
             ticker: row.try_get("ticker").unwrap_or_default(),
             allocation: None,
+            min_fee_sat_kvb: None,
         },
         explorer: row.try_get("explorer")?,
     })

@@ -170,5 +170,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "references",
             include_str!("../../../../migrations/wallet/0033_references.sql"),
         ),
+        (
+            34,
+            "min fee",
+            include_str!("../../../../migrations/wallet/0034_min_fee.sql"),
+        ),
     ],
 );

@@ -3,6 +3,7 @@
 use clap::Args;
 use serde_json::json;
 use synod_wallet_core::{
+    amount::parse_fee_rate,
     bitcoin::Psbt,
     contract::{Branch, Secret},
     psbt::{self, Review, encode_base64},
@@ -27,7 +28,7 @@ use super::{
         HotSession, explorer_failure,
         submit::{SubmitArgs, check},
     },
-    fee_rate, need_explorer,
+    need_explorer,
 };
 use crate::{failure::failure, interrupt};
 
@@ -78,8 +79,9 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     };
     let branch = spender.choose(args.branch.as_deref());
     let branch = branch.map_err(|error| with_hint(error, &args.file))?;
-    let fee_rate = fee_rate(hot, args.fee_rate.as_deref()).await?;
+    let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let wallet = hot.wallet().await?;
+    let fee_rate = hot.fee_rate(&wallet, given).await?;
     let draft = spender
         .draft(branch, (&to, fee_rate), (&wallet, &hot.explorer))
         .await

@@ -12,8 +12,8 @@ use synod_wallet_core::{
 use tokio::sync::MutexGuard;
 
 use super::{
-    PayoutError, build::build_batch, capped_fee_rate, choice::data_limit, configured_fee_rate,
-    intake::check_payout, rescue::Rescue, selection::Limits,
+    PayoutError, build::build_batch, choice::data_limit, configured_fee_rate, intake::check_payout,
+    rescue::Rescue, selection::Limits,
 };
 use crate::{
     explorer::Explorer,
@@ -234,7 +234,7 @@ impl<'w> Payouts<'w> {
     ) -> Result<Terms, HotError> {
         self.check_reconciled().await?;
         let limits = Limits {
-            fee_rate: capped_fee_rate(settings, explorer).await?,
+            fee_rate: self.fee_rate(settings, explorer).await?,
             cap: configured_fee_rate(settings.max_fee_rate_sat_vb)?,
             batch_size: settings.batch_size as usize,
             is_psbt: options.is_psbt,

@@ -9,7 +9,6 @@ use super::{
     PayoutError, Payouts,
     batch::Terms,
     build::payout,
-    capped_fee_rate,
     selection::{Limits, Reason, Selection, select},
 };
 use crate::{
@@ -63,7 +62,7 @@ impl Payouts<'_> {
         }
         Ok(Conditions {
             max_data_bytes,
-            fee_rate: capped_fee_rate(queue.settings, Some(explorer)).await?,
+            fee_rate: self.fee_rate(queue.settings, Some(explorer)).await?,
             revision: self.hot.store.revision().await?,
             queue,
         })

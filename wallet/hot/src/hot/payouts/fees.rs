@@ -175,6 +175,8 @@ fn attempt_charges(
     fee: u64,
     cap: Option<FeeRate>,
 ) -> HashMap<i64, Charge> {
+    // A batch without a fee is never raised, so it needs no cap and counts no allowance.
+    let cap = if fee == 0 { Some(FeeRate::ZERO) } else { cap };
     let shares = limited_shares(wallet, batch, payouts, fee);
     let charges = shares.into_iter().map(|(id, share, size)| {
         // One more virtual byte covers the rounding of each later share.

@@ -55,6 +55,8 @@ pub(super) enum Reason {
     Unfunded,
     /// The wallet has enough, but cannot spend all of it now.
     Unavailable,
+    /// Without a fee, the spendable coins exceed it by less than the dust limit.
+    DustChange,
     /// The spendable coins could pay it if they were confirmed.
     Unconfirmed,
     /// It needs more inputs than a batch can have.
@@ -79,6 +81,9 @@ impl Reason {
             }
             Self::Unavailable => {
                 "it needs coins that are unconfirmed, immature, frozen, or held by a PSBT or an unsent payment; the balance shows which"
+            }
+            Self::DustChange => {
+                "it would leave change below the dust limit, which is not given away as a fee; fund the wallet, or cancel it and queue another amount"
             }
             Self::Unconfirmed => {
                 "its coins depend on unconfirmed transactions that are too many, too large or too costly to build on; it waits for them to confirm"

@@ -12,7 +12,7 @@ use synod_wallet_core::{
     wallet::{BuildError, Funding, Payment, Recipient, SurplusTerms, Wallet},
 };
 
-use super::{Payouts, capped_fee_rate, configured_fee_rate};
+use super::{Payouts, configured_fee_rate, raised_rate};
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, Order},
@@ -116,9 +116,12 @@ impl Payouts<'_> {
         else {
             return Ok(None);
         };
-        let fee_rate = capped_fee_rate(queue.settings, Some(explorer)).await?;
+        let fee_rate = self.fee_rate(queue.settings, Some(explorer)).await?;
         let groups = self.hot.payout_groups().await?;
-        let cap = configured_fee_rate(queue.settings.max_fee_rate_sat_vb)?.unwrap_or(fee_rate);
+        let cap = raised_rate(
+            fee_rate,
+            configured_fee_rate(queue.settings.max_fee_rate_sat_vb)?,
+        );
         let terms = SurplusTerms {
             above: Amount::from_sat(sweep.above_sat.to_sat()),
             owed: owed(&groups, queue.settings.batch_size, cap),
@@ -142,7 +145,8 @@ impl Payouts<'_> {
         // A queue that is being paid is read without a request to the explorer.
         let explorer =
             explorer.filter(|_| queue.set_aside > 0 || groups.iter().any(PayoutGroup::has_failed));
-        let fee_rate = capped_fee_rate(queue.settings, explorer)
+        let fee_rate = self
+            .fee_rate(queue.settings, explorer)
             .await
             .unwrap_or(FeeRate::BROADCAST_MIN);
         let available = self

@@ -191,7 +191,8 @@ impl Payouts<'_> {
             let entry = locked.wallet().find_history_entry(spend.txid);
             let block_time = entry.and_then(|it| it.height.and(it.time));
             let counted_from = payout.limits.as_ref().and_then(|it| {
-                counted_from(it, payout.amount.to_sat(), block_time, self.hot.now())
+                let paid = (payout.amount.to_sat(), spend.fee.to_sat() > 0);
+                counted_from(it, paid, block_time, self.hot.now())
             });
             let revision = self
                 .hot

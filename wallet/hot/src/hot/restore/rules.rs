@@ -173,6 +173,16 @@ mod tests {
     }
 
     #[test]
+    fn a_spend_without_a_fee_matches_a_request_that_would_take_the_fee_from_its_amount() {
+        let mut lost = spends("a49 z1,a50 z1");
+        for spend in &mut lost {
+            spend.fee = Amount::ZERO;
+        }
+        let found = match_payment(&lost, &wanted(&payees("a50")), true);
+        assert_eq!(found.map(|it| it.txid), Some(txid(1)));
+    }
+
+    #[test]
     fn an_output_is_contested_if_two_requests_need_it() {
         for case @ (paid, claimable, others, expected) in [
             ("a50", "a50 a50", "", true),

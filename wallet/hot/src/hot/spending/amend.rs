@@ -149,10 +149,9 @@ impl HotWallet {
         explorer: Option<&Explorer>,
         request: &AmendRequest,
     ) -> Result<AmendmentBasis, HotError> {
-        let fee_rate = match (request.fee_rate, explorer) {
-            (Some(rate), _) => rate,
-            (None, Some(explorer)) => explorer.fee_rate().await?,
-            (None, None) => FeeRate::BROADCAST_MIN,
+        let fee_rate = match request.fee_rate {
+            Some(rate) => rate,
+            None => self.default_fee_rate(explorer).await?,
         };
         let package = match request.amendment {
             Amendment::Cpfp => self.package(explorer, request.txid).await?,
@@ -246,6 +245,11 @@ fn build(
         cancels_later: request.cancels_later,
         fee_from_amount: basis.fee_from_amount,
     };
+    // On a network without fees, the loop only finds the rate to ask for.
+    let is_free = basis.fee_rate == FeeRate::ZERO;
+    if is_free {
+        wanted.fee_rate = FeeRate::BROADCAST_MIN;
+    }
     let mut raises = 0;
     loop {
         let built = match request.amendment {
@@ -259,7 +263,7 @@ fn build(
             Amendment::Cancel => {
                 wallet.replace_at_effective_rate(&wanted, |own| wallet.build_cancel(own))
             }
-            Amendment::Cpfp => wallet.build_child(request.txid, basis.fee_rate, &basis.package),
+            Amendment::Cpfp => wallet.build_child(request.txid, wanted.fee_rate, &basis.package),
         };
         let built = built.and_then(|psbt| match wallet.cost(request.txid) {
             Some(mut cost) if basis.evicted_fee_sat > 0 => {
@@ -276,6 +280,9 @@ fn build(
                 wanted.fee_rate = FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4));
             }
             Err(BuildError::UnknownTransaction(txid)) => return Err(explain_absence(wallet, txid)),
+            Ok(_) if is_free => {
+                return Err(BuildError::FeeNeeded(wanted.fee_rate.to_sat_per_kwu() * 4));
+            }
             built => return built,
         }
     }

@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use futures_util::future::BoxFuture;
 use synod_api::node::Allocation;
-use synod_wallet_core::{amount::Ticker, descriptors::Descriptors};
+use synod_wallet_core::{amount::Ticker, bitcoin::FeeRate, descriptors::Descriptors};
 
 use crate::{
     clock::Clock,
@@ -47,6 +47,20 @@ impl HotWallet {
         Ticker::current().or(self.ticker)
     }
 
+    /// Returns the fee rate of a transaction that is given none: the explorer's estimate, or without one the network's minimum.
+    ///
+    /// # Errors
+    /// When the explorer or the database fails.
+    pub async fn default_fee_rate(&self, explorer: Option<&Explorer>) -> Result<FeeRate, HotError> {
+        if let Some(explorer) = explorer {
+            return Ok(explorer.fee_rate().await?);
+        }
+        Ok(match self.store.min_fee().await? {
+            Some(sat_kvb) => crate::explorer::fee_rate_of(f64::from(sat_kvb) / 1000.0),
+            None => FeeRate::BROADCAST_MIN,
+        })
+    }
+
     /// Returns the coinbase outputs that are first balances, and stores what the explorer reports for use without it.
     pub(in crate::hot) async fn allocation(
         &self,
@@ -84,12 +98,17 @@ impl HotWallet {
             let is_new = !path.exists();
             let main = Store::open(&path, descriptors, birthday, clock).await?;
             let is_online = matches!(reported, Reported::Identity(_));
-            let key = match reported {
-                Reported::Identity(identity) => source.select(&main, Some(&identity)).await?,
+            let key = match &reported {
+                Reported::Identity(identity) => source.select(&main, Some(identity)).await?,
                 Reported::Plain => String::new(),
                 Reported::Nothing => source.select(&main, None).await?,
             };
             let store = main.open_network(&path, &key, descriptors).await?;
+            if let Reported::Identity(identity) = &reported
+                && identity.chain_id.is_some()
+            {
+                store.set_min_fee(identity.min_fee_sat_kvb).await?;
+            }
             let network = store.network().await?;
             let mut wallet = Self::with_store(name, descriptors, store, lock_path).await?;
             wallet.ticker = network.and_then(|it| it.identity.ticker?.parse().ok());
@@ -158,6 +177,8 @@ impl NetworkSource<'_> {
         if identity.chain_id.is_some() {
             stored.ticker.clone_from(&identity.ticker);
         }
+        // The network's own database has it.
+        stored.min_fee_sat_kvb = None;
         stored.chain_id = identity.chain_id.clone().or(stored.chain_id.take());
         stored.first_block = stored
             .first_block

@@ -16,6 +16,7 @@ use super::{
     pool::{Inputs, Pool, Source, fee},
     references::data_frame_vb,
 };
+use crate::hot::payouts::raised_rate;
 
 /// The weight of a transaction's version, lock time, witness marker and input count.
 const HEADER_WU: u64 = 4 * (4 + 4 + 1) + 2;
@@ -92,7 +93,7 @@ impl<'f> Planner<'f> {
             limits.fee_rate,
             Vec::from_iter(funds.coins.iter().map(|it| it.value)),
         );
-        let cap = limits.cap.unwrap_or(rate).max(rate);
+        let cap = raised_rate(rate, limits.cap);
         let net = |values: &[Amount], rate| net_value(values, rate, funds.input_weight.to_wu());
         let source = Source {
             funds,
@@ -175,6 +176,9 @@ impl<'f> Planner<'f> {
                 Reason::SmallAmount
             }
             Some(_) => Reason::SmallCoins,
+            None if self.is_unpaid_dust(self.spendable_sat.saturating_sub(needed_sat)) => {
+                Reason::DustChange
+            }
             None if self.spendable_sat >= needed_sat => Reason::TooLarge,
             None if self.spendable_sat + self.unavailable_sat >= needed_sat => Reason::Unavailable,
             None => Reason::Unfunded,
@@ -202,10 +206,19 @@ impl<'f> Planner<'f> {
         self.source.funds.least_change.weight().to_wu()
     }
 
+    /// Returns whether a rest is too small for change, in a batch that has no fee to add it to.
+    fn is_unpaid_dust(&self, rest_sat: u64) -> bool {
+        let least_sat = self.source.funds.least_change.value.to_sat();
+        self.source.fee_rate == FeeRate::ZERO && (1..least_sat).contains(&rest_sat)
+    }
+
     /// Pays a batch with as few coins of a pool as possible.
     fn take<'p>(&self, pool: &'p Pool, outputs: Outputs) -> Option<Plan<'p>> {
         let (prefixes, needed_sat) = (&pool.prefixes, self.need(outputs));
-        let inputs = prefixes.get(prefixes.partition_point(|it| it.net_sat < needed_sat))?;
+        let enough = &prefixes[prefixes.partition_point(|it| it.net_sat < needed_sat)..];
+        let inputs = enough
+            .iter()
+            .find(|it| !self.is_unpaid_dust(it.net_sat - needed_sat))?;
         self.price(&pool.coins[..inputs.count], inputs, outputs)
     }
 

@@ -42,6 +42,8 @@ enum Sum {
     Share(u64),
     /// All that the wallet can pay, and so many satoshis more.
     All(u64),
+    /// The same, and so many satoshis less.
+    Less(u64),
 }
 
 /// A batch size, and groups of equal payouts, the oldest first.
@@ -131,6 +133,39 @@ fn wallets_with_few_coins_pay_what_they_can_and_explain_the_rest() {
         "SmallAmount",
         "FeeRate",
     ];
+    Tally::run(&cases, &expected, check);
+}
+
+#[test]
+fn wallets_without_fees_pay_what_they_can_and_give_nothing_away() {
+    use Sum::{All, Less, Sat, Share};
+    let coins: [Coins; 3] = [
+        &[(1, 60_000, 1)],
+        &[(1, 60_000, 1), (1, 600, 1)],
+        &[(1, 300_000, 1), (8, 9000, 8), (2, 600, 1)],
+    ];
+    let extras = [
+        Extra::Nothing,
+        Extra::Chain(19, 0),
+        Extra::Chain(20, 0),
+        Extra::Incoming,
+    ];
+    let queues: [Queue; 11] = [
+        (1000, &[(1, All(0))]),
+        (1000, &[(1, All(1))]),
+        (1000, &[(1, Less(1))]),
+        (1000, &[(1, Less(293))]),
+        (1000, &[(1, Less(294))]),
+        (1000, &[(1, Less(546))]),
+        (1000, &[(1, Sat(59_900))]),
+        (1000, &[(1, Less(100)), (1, Sat(2000))]),
+        (1000, &[(1, Less(2100)), (1, Sat(2000))]),
+        (1, &[(2, Share(50))]),
+        (1000, &[(40, Sat(9000))]),
+    ];
+    let fees = [(0, None), (0, Some(50))];
+    let cases = sample(cases(setups(&KINDS, &coins, &extras, &fees), &queues), 60);
+    let expected = ["paid", "Turn", "Unfunded", "Unconfirmed", "DustChange"];
     Tally::run(&cases, &expected, check);
 }
 
@@ -256,18 +291,20 @@ fn fill_queue(world: &World, case: &Case) -> Vec<Recipient> {
     let mut queue = Vec::new();
     for &(count, sum) in case.queue.1 {
         let address = case.address + queue.len();
+        let all = || {
+            let all = Recipient {
+                amount: None,
+                ..recipient(address, 0)
+            };
+            let built = world.wallet.build_payment(&world.payment(vec![all]));
+            let outputs = built.map_or_else(|_| Vec::new(), |it| it.unsigned_tx.output);
+            outputs.iter().map(|it| it.value.to_sat()).sum::<u64>()
+        };
         let sat = match sum {
             Sum::Sat(sat) | Sum::Own(sat) => sat,
             Sum::Share(percent) => world.wallet.balance().spendable_sat * percent / 100,
-            Sum::All(more) => {
-                let all = Recipient {
-                    amount: None,
-                    ..recipient(address, 0)
-                };
-                let built = world.wallet.build_payment(&world.payment(vec![all]));
-                let outputs = built.map_or_else(|_| Vec::new(), |it| it.unsigned_tx.output);
-                outputs.iter().map(|it| it.value.to_sat()).sum::<u64>() + more
-            }
+            Sum::All(more) => all() + more,
+            Sum::Less(less) => all().saturating_sub(less),
         };
         let mut recipient = recipient(address, sat.max(546));
         if matches!(sum, Sum::Own(_)) {
@@ -401,6 +438,7 @@ fn check_reason(world: &mut World, recipient: &Recipient, reason: Reason, tally:
         Reason::Unavailable => {
             is_lack(Some(now)) && balance.total_sat > amount.to_sat().max(balance.spendable_sat)
         }
+        Reason::DustChange => now == "dust-change" && later(large_coin).is_none(),
         Reason::Unconfirmed => later(None).is_none(),
         Reason::TooLarge => now == "tx-too-large" && later(large_coin).is_none(),
         Reason::SmallCoins => !is_lack(later(None)) && later(large_coin).is_none(),
@@ -437,6 +475,11 @@ pub(super) fn pay(
         contents(review.psbt()) == contents(&build().unwrap()),
         "a flush does what its dry run showed",
     );
+    let is_free = world.setup.fees.0 == 0;
+    tally.require(
+        !is_free || review.fee_sat == Some(0),
+        "a batch without a fee rate gives nothing away",
+    );
     let batch = world.sign(review);
     tally.count("paid");
     let shown = references::by_address(&batch);
@@ -452,7 +495,7 @@ pub(super) fn pay(
     check_ancestor_fee(world, &payment, &batch, tally);
     let (txid, could_reserve) = (batch.compute_txid(), could_reserve(world, &payment));
     world.broadcast(batch);
-    if world.cap().is_none() {
+    if world.cap().is_none() || is_free {
         return Some(true);
     }
     let is_raisable = is_raisable(world, txid);

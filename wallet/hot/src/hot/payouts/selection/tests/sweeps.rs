@@ -86,6 +86,16 @@ fn a_sweep_of_few_coins_can_be_raised_and_leaves_what_is_owed() {
 }
 
 #[test]
+fn a_sweep_without_a_fee_leaves_what_is_owed_payable() {
+    let coins: [Coins; 2] = [&[(1, 300_000, 1)], &[(2, 20_000, 2), (1, 200_000, 1)]];
+    let owed = [None, Some(199_900), Some(200_000), Some(200_900)];
+    let kept = [0, 100, 25_000].map(|above| owed.map(|owed| (above, owed)));
+    let setups = setups(&KINDS, &coins, &[Extra::Nothing], &[(0, None)]);
+    let cases = sample(cases(setups, kept.as_flattened()), 24);
+    Tally::run(&cases, &["swept with change", "paid"], check);
+}
+
+#[test]
 fn a_sweep_of_thousands_of_coins_stays_within_the_limits() {
     let coins: [Coins; 2] = [&[(1100, 20_000, 250)], &[(1100, 1_000_000, 10)]];
     let fees: [Fees; 2] = [(1, Some(50)), (200, None)];
@@ -124,6 +134,10 @@ fn check(case: &Case, tally: &mut Tally) {
         &format!("a sweep passes the review: {:?}", review.as_ref().err()),
     );
     let Ok(review) = review else { return };
+    tally.require(
+        case.setup.fees.0 > 0 || review.fee_sat == Some(0),
+        "a sweep without a fee rate gives nothing away",
+    );
     let sweep = world.sign(review);
     tally.count(["swept without change", "swept with change"][sweep.output.len() - 1]);
     tally.require(
