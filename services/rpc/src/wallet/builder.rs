@@ -188,8 +188,33 @@ impl Wallet {
     }
 
     /// Returns the transaction's inputs, followed by those that it needs besides. `change` is the smallest change output.
+    ///
+    /// Without a fee, they leave nothing or enough for change.
     fn select_inputs(
         &self,
+        transaction: &Transaction,
+        funding: &Funding,
+        change: &TxOut,
+    ) -> Result<Vec<Input>> {
+        let inputs = self.select_leaving(0, transaction, funding, change)?;
+        let (excess, least) = (
+            input_value(&inputs) - total(&transaction.output),
+            total([change]),
+        );
+        if funding.sat_kvb > 0 || !(1..least).contains(&excess) {
+            return Ok(inputs);
+        }
+        self.select_leaving(least, transaction, funding, change).map_err(|error| {
+            error.code.error(format!(
+                "The change of {excess} sat would be below the dust limit of {least} sat, and is not given away as a fee"
+            ))
+        })
+    }
+
+    /// Selects inputs that exceed the outputs and the fee by at least `rest_sat`.
+    fn select_leaving(
+        &self,
+        rest_sat: i64,
         transaction: &Transaction,
         funding: &Funding,
         change: &TxOut,
@@ -202,7 +227,7 @@ impl Wallet {
         };
         let outputs = &transaction.output;
         let missing = |inputs: &[Input]| {
-            total(outputs) + self.ledger.required_fee(inputs, outputs, sat_kvb)
+            total(outputs) + rest_sat + self.ledger.required_fee(inputs, outputs, sat_kvb)
                 - input_value(inputs)
         };
         if !preset.is_empty() && missing(&preset) <= 0 {

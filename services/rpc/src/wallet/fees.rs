@@ -127,7 +127,8 @@ impl FeeOptions {
             call.context.node.fees().await?,
         );
         let per_kvb = |sat_vb: f64| u64::try_from((sat_vb * 1000.0).round() as i64).unwrap_or(0);
-        let least = if self.allows_any_rate && self.sat_kvb.is_some() {
+        let has_no_fees = fees.estimates.get(&1) == Some(&0.0);
+        let least = if has_no_fees || (self.allows_any_rate && self.sat_kvb.is_some()) {
             0
         } else {
             settings.min_fee_sat_kvb.max(per_kvb(fees.minimum_sat_vb))
