@@ -123,3 +123,13 @@ test('a transfer between two customers is a withdrawal and a deposit', async (t)
   await shop.createPayout(address, 30_000, { metadata: { customer: 'alice' } });
   assert.deepEqual((await shop.accountEvents(cursor)).map(({ payout }) => payout.metadata), [{ customer: 'alice' }]);
 });
+
+test('a wallet pays its whole balance on a network without fees', async (t) => {
+  const network = await testNetwork(t, '--engine', 'raft', '--nodes', '1', '--no-fees', '--wallet', 'shop=1btc', '--wallet', 'till');
+  const [shop, till] = [network.wallet('shop'), network.wallet('till')];
+  const address = await till.newAddress();
+  await assert.rejects(shop.pay(address, 99_999_900), { code: 'dust-change' });
+  await shop.pay(address, 100_000_000);
+  await network.mine();
+  assert.equal((await till.balance()).spendable_sat, 100_000_000);
+});

@@ -42,6 +42,12 @@ impl NetworkBuilder {
         self.options(["--engine", name])
     }
 
+    /// Payments need no fee; for the engines `bft`, `raft` and `paxos`.
+    #[must_use]
+    pub fn no_fees(self) -> Self {
+        self.options(["--no-fees"])
+    }
+
     /// The time between blocks, which are then mined automatically.
     #[must_use]
     pub fn block_time(self, time: Duration) -> Self {

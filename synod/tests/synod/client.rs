@@ -177,3 +177,22 @@ async fn a_scenario_over_rest_refuses_commands_outside_its_network() -> Result<(
     assert_eq!(network.node(0)?.chain().await?.height, before);
     network.stop().await
 }
+
+#[tokio::test]
+async fn a_wallet_pays_its_whole_balance_on_a_network_without_fees() -> Result<(), NetworkError> {
+    let builder = Network::for_test().program(env!("CARGO_BIN_EXE_synod"));
+    let builder = builder.engine("raft").nodes(1).no_fees();
+    let network = builder
+        .options(["--wallet=shop=1btc", "--wallet=till"])
+        .start()
+        .await?;
+    let wallets = network.wallets()?;
+    let recipient = json!({"address": wallets.new_address("till", None).await?.address, "amount_sat": 100_000_000});
+    let payment: CreatePayment =
+        serde_json::from_value(json!({"recipients": [recipient]})).expect("a payment");
+    wallets.pay("shop", &payment, None).await?;
+    network.mine(1).await?;
+    let received = wallets.balance("till").await?.confirmed_sat;
+    assert_eq!(received.to_sat(), 100_000_000);
+    network.stop().await
+}

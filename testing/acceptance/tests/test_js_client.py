@@ -16,4 +16,4 @@ def test_the_clients_own_tests_pass():
         env={**os.environ, "SYNOD_BIN": os.path.dirname(program("synod"))}, timeout=PATIENCE_S,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "pass 9\n" in done.stdout, done.stdout
+    assert "pass 10\n" in done.stdout, done.stdout
