@@ -202,6 +202,9 @@ sweep typescript-client "a payment through OpenAPI Generator's TypeScript client
 sweep payout-batches 'every case of the selection of batches and sweeps against the real builder; a scale of 0.1 runs a tenth' \
     'wallet/hot/src/hot/payouts wallet/hot/src/hot/restore/payouts wallet/core/src/wallet/ wallet/core/src/psbt/fees' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_BATCH_PERCENT=$(scaled 100) crate synod-wallet-hot --lib payouts::selection -- --show-output'
+sweep no-fees '1,000 random payments among 20 wallets without fees, under bft, raft and paxos' \
+    'wallet/core/src/wallet/selection wallet/hot/src/hot/payouts/selection crates/chain/mempool/src/policy services/node/src/http/fees' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_FREE_PAYMENTS=$(scaled 1000) acceptance test_no_fees.py -k random'
 sweep large-surplus 'a surplus in many small coins, moved to a cold wallet' \
     'wallet/hot/*sweep wallet/hot/src/hot/payouts wallet/hot/src/hot/restore/payouts services/wallet/src/sweep' \
     'SYNOD_SWEEP_COINS=$(scaled 12000) acceptance test_treasury.py -k sweep'

@@ -20,8 +20,8 @@ from exchange import scenario
 from exchange.plan import ALWAYS, EXTRAS, FAILOVER, FEATURES, LOOP, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
 from network import ROOT
 
-# Sweeps with failed batches, restores with limits, a standby whose old host returns, and failovers.
-RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover").split()
+# Sweeps with failed batches, restores with limits, a standby whose old host returns, failovers, and a network without fees.
+RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover raft:385:15:no-fees").split()
 MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
 STEPS = 80
 ENGINES = ("pow", "pos", "raft")

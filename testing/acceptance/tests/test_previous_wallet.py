@@ -11,7 +11,7 @@ import re
 import pytest
 from synod_client import ControlError, Network
 
-from network import SOMEBODY
+from network import SOMEBODY, Person, Services
 
 PREVIOUS = os.environ.get("SYNOD_PREVIOUS_BIN")
 FIRST_SEED = int(os.environ.get("SYNOD_SWEEP_SEED", "0"))
@@ -94,3 +94,17 @@ def test_the_responses_are_those_of_the_previous_release(seed, tmp_path_factory,
         assert (lists(migrated), migrated.wallet("shop").account_events()) == (seen, events)
         for request in keyed:
             assert respond(migrated, *request) == respond(new, *request), request
+
+
+@pytest.mark.skipif(not PREVIOUS, reason="SYNOD_PREVIOUS_BIN is not set")
+def test_the_previous_wallet_pays_on_a_network_without_fees(tmp_path, monkeypatch):
+    with Network.up(tmp_path, "--test", "--engine", "raft", "--no-fees") as network:
+        monkeypatch.setenv("SYNOD_BIN", PREVIOUS)
+        person = Person(tmp_path, Services(network.endpoints))
+        person.hot("create", "old")
+        network.faucet(person.hot("address", "new").strip(), 100_000)
+        network.mine()
+        txid = person.json("send", "--to", f"{SOMEBODY}:10000", "--yes")["txid"]
+        network.mine()
+        paid = network.explorer.transaction(txid)
+        assert paid["status"]["confirmed"] and person.json("balance")["spendable_sat"] == 90_000 - paid["fee"]

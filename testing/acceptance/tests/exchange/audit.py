@@ -14,7 +14,8 @@ class Audit(Checker):
         self.withdrawals = {it.get("request_id"): it for it in self.deployment.items("hot", "withdrawals")}
 
     def check(self):
-        for check in super().check, self.check_keys, self.check_limits, self.check_statement, self.check_recovery, self.check_vault:
+        own = self.check_keys, self.check_limits, self.check_no_fees, self.check_statement, self.check_recovery, self.check_vault
+        for check in super().check, *own:
             with self.journal.checking(check.__name__):
                 check()
 
@@ -56,12 +57,16 @@ class Audit(Checker):
         super().check_payout(spend)
 
     def fee_share_sat(self, txid):
-        """Returns at most what each recipient of a batch has cost in fees. A bump by another caller does not count."""
+        """Returns at most what each recipient of a batch has cost in fees."""
+        return self.fee_sat(txid) // len(self.confirmed[txid].vout)
+
+    def fee_sat(self, txid):
+        """A bump by another caller does not count."""
         if any(spend.kind == "bump" and (txid in spend.txids or spend.outcome == UNKNOWN) for spend in self.journal.spends):
             return 0
         batch = self.confirmed[txid]
         spent_sat = sum(it.nValue for it in self.prevouts(txid))
-        return (spent_sat - sum(it.nValue for it in batch.vout)) // len(batch.vout)
+        return spent_sat - sum(it.nValue for it in batch.vout)
 
     def check_limits(self):
         """An unpaid payout that a restore has lost counts for the token that has repeated it."""
@@ -75,6 +80,17 @@ class Audit(Checker):
                         costs_sat[period] += cost_sat if spend.day == today else spend.amount_sat
                     if self.application.exceeds_limits(cost_sat) or costs_sat[period] > self.application.limits["per_day_sat"]:
                         self.journal.violation("over-limit", f"{spend} cost {cost_sat} sat, and its token {costs_sat[period]}")
+
+    def check_no_fees(self):
+        """Only a caller's rate causes a fee: that of a bump, or the queue's for payouts."""
+        if self.deployment.has_fees:
+            return
+        kinds = ("withdrawal", "deposit") if self.deployment.had_queue_rate else ("withdrawal", "deposit", "payout")
+        for spend in (it for it in self.journal.spends if it.kind in kinds):
+            for txid in self.payments(spend):
+                self.journal.count("effects", "payment without a fee")
+                if self.fee_sat(txid):
+                    self.journal.violation("needless-fee", f"{spend} in {txid}")
 
     def check_statement(self):
         self.accountant.read_statement()

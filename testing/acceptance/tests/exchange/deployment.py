@@ -56,18 +56,19 @@ class Service:
 
 
 class Deployment:
-    def __init__(self, folder, engine, seed, books, cleanup, is_replicated=False):
-        self.books = books
+    def __init__(self, folder, engine, seed, books, cleanup, is_replicated=False, has_fees=True):
+        self.books, self.has_fees = books, has_fees
         self.folder, self.engine, self.cleanup = folder, engine, cleanup
         self.stakes = STAKES if engine in ("pos", "dpos") else 0
-        self.network = Network(folder, "--test", "--nodes", "3", "--engine", engine, "--seed", str(seed))
+        fees = [] if has_fees else ["--no-fees"]
+        self.network = Network(folder, "--test", "--nodes", "3", "--engine", engine, "--seed", str(seed), *fees)
         cleanup.callback(self.network.stop)
         self.node = self.network.node()
         self.password_file = folder / "password"
         self.password_file.touch(0o600)
         self.password_file.write_text(secrets.token_hex())
         self.environment = {"SYNOD_WALLET_DIR": str(folder / "wallets"), "SYNOD_WALLET_SERVE_CLOCK_OFFSET_FILE": str(folder / "clock")}
-        self.day = 0
+        self.day, self.had_queue_rate = 0, False
         self.explorer = self.launch("synod-explorer", "--node", self.node, "--esplora-listen", "127.0.0.1:0")
         self.environment["SYNOD_EXPLORER"] = f"{self.explorer.url}/api"
         if is_replicated:
@@ -105,6 +106,7 @@ class Deployment:
     def call(self, path, body=None, method=None):
         """Calls the wallet service."""
         method = method or ("GET" if body is None else "POST")
+        self.had_queue_rate |= path.endswith("/payout-queue") and bool((body or {}).get("fee_rate_sat_vb"))
         return successful(request(method, f"{self.wallet.url}/v1/{path}", body, self.wallet_auth))
 
     def next_day(self):

@@ -46,6 +46,8 @@ EXTRAS = {
 # The machine is lost, and its volume keeps only what was synced. Every fourth seed has this instead of the features that
 # restore a copy, because a reconciliation would hide a loss.
 FAILOVER = {"failover": {"crash": 2, "crash_in_request": 3}}
+# The network has no fees. Half of the seeds under raft have this instead of a rising estimate.
+NO_FEES = {"no-fees": {"withdraw_rest": 2, "queue_payout": 2, "flush": 1}}
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}
 RECOVERIES = {"restarts": "restart", "failover": "fail_over", **RESTORES}
@@ -137,10 +139,14 @@ class Plan:
             self.features.append("failover")
         if "failover" in self.features:
             self.features = [it for it in self.features if it not in RESTORING]
+        if extras is None and engine == "raft" and seed % 2 == 0:
+            self.features.append("no-fees")
+        if "no-fees" in self.features:
+            self.features = [it for it in self.features if it != "rising fees"]
         self.recoveries = [method for feature, method in RECOVERIES.items() if feature in self.features]
         self.weights = ALWAYS | (LOOP if seed % 5 == 4 else {})
         for feature in self.features:
-            for action, weight in (FEATURES | EXTRAS | FAILOVER)[feature].items():
+            for action, weight in (FEATURES | EXTRAS | FAILOVER | NO_FEES)[feature].items():
                 self.weights[action] = max(weight, self.weights.get(action, 0))
         if "days" in self.features:
             # Only the service's clock can be moved.

@@ -160,7 +160,8 @@ def run(plan, steps, folder):
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(journal.save, folder / "journal.jsonl")
         print(f"\n{plan}\n{steps} steps in {folder}", flush=True)
-        deployment = Deployment(folder, plan.engine, plan.seed, Books(journal, cleanup), cleanup, "failover" in plan.features)
+        options = {"is_replicated": "failover" in plan.features, "has_fees": "no-fees" not in plan.features}
+        deployment = Deployment(folder, plan.engine, plan.seed, Books(journal, cleanup), cleanup, **options)
         Scenario(plan, deployment, journal).run(steps)
     print(f"{journal.summary()}\n{len(journal.spends)} keys in {time.monotonic() - started:.0f} s\n{journal.report()}", flush=True)
     return journal
