@@ -315,6 +315,10 @@ impl ServerContext {
             .route("/api/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
             .idempotency_keys(&self.config.handle.idempotency_keys)
+            .route_hints(|path| {
+                (path == "/v1/transactions")
+                    .then_some("POST /api/tx broadcasts a transaction; its body is the bare hex.")
+            })
             .routes(routes)
             .long_polls(main_long_polls().with_state(explorer.clone()))
             .streams(v1::records::streams().with_state(explorer.clone()))

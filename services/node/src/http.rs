@@ -139,7 +139,8 @@ fn app(state: &AppState, wiring: &Wiring) -> App {
         .access(wiring.access.clone())
         .idempotency_keys(&wiring.idempotency_keys)
         .health(&wiring.health)
-        .metrics(&wiring.metrics);
+        .metrics(&wiring.metrics)
+        .route_hints(route_hint);
     for (class, routes) in request_routes(&wiring.classes, Some(state)) {
         app = app.routes_of(class, routes.with_state(state.clone()));
     }
@@ -160,6 +161,23 @@ fn app(state: &AppState, wiring: &Wiring) -> App {
         app = app.routes_of(operator, dev::routes_of(state).with_state(state.clone()));
     }
     app
+}
+
+/// Names the service that has a route which users look for on the node.
+fn route_hint(path: &str) -> Option<&'static str> {
+    Some(match path {
+        "/v1/blocks" => {
+            "The explorer's GET /v1/blocks lists blocks. Here, GET /v1/chain/headers lists their headers."
+        }
+        _ if path.starts_with("/v1/address") => {
+            "A node has no address index; use the explorer's GET /v1/addresses/{address}."
+        }
+        _ if path.starts_with("/v1/wallet") => {
+            "A node has no wallets; use the wallet service's GET /v1/wallets."
+        }
+        _ if path.starts_with("/api/") => "The explorer serves the Esplora API.",
+        _ => return None,
+    })
 }
 
 /// Builds the router of the listener for peers.

@@ -89,10 +89,12 @@ impl AccessPolicy {
         if is_listed || is_local {
             return Ok(());
         }
-        let detail = "The Host header does not match this service.";
+        let detail =
+            "The Host header does not match this service, or a name of its --allowed-host.";
         Err(
-            ApiError::new(StatusCode::MISDIRECTED_REQUEST, code::MISDIRECTED, detail)
-                .with_hint("Start the service with --allowed-host to allow this host."),
+            ApiError::new(StatusCode::MISDIRECTED_REQUEST, code::MISDIRECTED, detail).with_hint(
+                "Start the service, or `synod up`, with --allowed-host to allow this host.",
+            ),
         )
     }
 

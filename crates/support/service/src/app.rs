@@ -12,7 +12,7 @@ use crate::docs::{self, Documents, LazyDocument};
 use crate::documented::{self, DocumentedStatuses};
 use crate::health::{self, Health};
 use crate::per_address::RequestRates;
-use crate::stack::{BodyTimeout, Gate, Stack};
+use crate::stack::{BodyTimeout, Gate, RouteHints, Stack};
 use crate::telemetry::Telemetry;
 use crate::{AccessPolicy, IdempotencyKeys, Limits, Metrics, RouteClass, metrics};
 
@@ -36,6 +36,7 @@ pub struct App {
     metrics: Metrics,
     idempotency_keys: IdempotencyKeys,
     checks_statuses: bool,
+    route_hints: RouteHints,
 }
 
 impl App {
@@ -61,6 +62,7 @@ impl App {
             metrics: Metrics::default(),
             idempotency_keys: IdempotencyKeys::default(),
             checks_statuses: documented::is_requested(),
+            route_hints: |_| None,
         }
     }
 
@@ -139,6 +141,13 @@ impl App {
     pub fn pages(mut self, router: Router) -> Self {
         let class = self.classes[0].0;
         self.add(class, router);
+        self
+    }
+
+    /// Sets the hints, by path, for requests with an unknown route or method. They name the route that does the job.
+    #[must_use]
+    pub fn route_hints(mut self, hints: RouteHints) -> Self {
+        self.route_hints = hints;
         self
     }
 
@@ -234,6 +243,7 @@ impl App {
             idempotency_keys: self.idempotency_keys.for_router(),
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
+            route_hints: self.route_hints,
         };
         stack.wrap(router)
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::{ConnectInfo, DefaultBodyLimit, MatchedPath, Request, State};
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router, middleware};
@@ -42,6 +42,11 @@ pub fn body_limit(max_bytes: usize) -> Extension<BodyLimit> {
     Extension(BodyLimit(max_bytes))
 }
 
+/// Returns the hint for a path at which users expect a route that the service lacks.
+pub(crate) type RouteHints = fn(&str) -> Option<&'static str>;
+
+const SEE_DOCS: &str = "See /docs for the routes of this service.";
+
 /// The state of the outermost middleware.
 pub(crate) struct Stack {
     pub(crate) access: AccessPolicy,
@@ -53,14 +58,19 @@ pub(crate) struct Stack {
     pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) body_timeout: Duration,
     pub(crate) max_body_bytes: usize,
+    pub(crate) route_hints: RouteHints,
 }
 
 impl Stack {
     /// Wraps all routes and fallbacks.
     pub(crate) fn wrap(self, router: Router) -> Router {
+        let hints = self.route_hints;
+        let refuse = |error: fn() -> ApiError| {
+            move |uri: Uri| async move { error().with_hint(hints(uri.path()).unwrap_or(SEE_DOCS)) }
+        };
         router
-            .fallback(async || no_such_route())
-            .method_not_allowed_fallback(no_such_method)
+            .fallback(refuse(no_such_route))
+            .method_not_allowed_fallback(refuse(no_such_method))
             .layer(middleware::from_fn_with_state(
                 Arc::new(self),
                 handle_request,
@@ -82,11 +92,10 @@ impl Stack {
 /// Returns the error for an unknown path.
 #[must_use]
 pub fn no_such_route() -> ApiError {
-    ApiError::not_found("There is no such route.")
-        .with_hint("See /docs for the routes of this service.")
+    ApiError::not_found("There is no such route.").with_hint(SEE_DOCS)
 }
 
-async fn no_such_method() -> ApiError {
+fn no_such_method() -> ApiError {
     let detail = "The route does not support this method.";
     ApiError::new(
         StatusCode::METHOD_NOT_ALLOWED,

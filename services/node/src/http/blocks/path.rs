@@ -5,7 +5,7 @@ use axum::http::request::Parts;
 use synod_api::HashHex;
 use synod_service::{ApiError, Path};
 
-const HINT: &str = "GET /v1/blocks/at/HEIGHT returns the block at a height, and GET /v1/chain names the latest one in `tip`.";
+const HINT: &str = "GET /v1/blocks/at/HEIGHT returns the block at a height, and GET /v1/chain names the latest one in `best_block_hash`.";
 
 /// A block's hash. Other text, such as `1` or `latest`, is refused with a hint.
 pub(crate) struct BlockPath(pub(crate) HashHex);

@@ -105,6 +105,11 @@ pub(super) fn check_decided(state: &AppState, rejected: &Rejected) -> Result<(),
 /// Decodes a transaction from a request's body.
 pub(crate) fn decode(raw: &Bytes) -> Result<Transaction, ApiError> {
     Transaction::decode(raw).map_err(|error| {
-        BadTransaction::Malformed.error(format!("The body is not a transaction: {error}."))
+        let refusal =
+            BadTransaction::Malformed.error(format!("The body is not a transaction: {error}."));
+        match raw.trim_ascii_start().first() {
+            Some(b'{' | b'[' | b'"') => refusal.with_hint("Send the bare hex, not JSON."),
+            _ => refusal,
+        }
     })
 }
