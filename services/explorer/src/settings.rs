@@ -10,7 +10,7 @@ use serde::Deserialize;
 use synod_api::{AmountSat, ESPLORA_PORT, EXPLORER_PORT, NODE_PORT, NodeClient, WalletClient};
 use synod_service::auth::client_token;
 use synod_service::config::{HttpArguments, HttpSettings, Sources};
-use synod_service::{Shutdown, Token, bind};
+use synod_service::{Shutdown, Token, bind_option};
 use toml::{Table, Value};
 
 use crate::export::Export;
@@ -232,10 +232,10 @@ impl Arguments {
         settings.http.init_logging()?;
         synod_service::reload_on_sighup()?;
         let listeners = Listeners {
-            main: bind(settings.listen).await?,
-            esplora_root: Some(bind(settings.esplora_listen).await?),
+            main: bind_option("--listen", settings.listen).await?,
+            esplora_root: Some(bind_option("--esplora-listen", settings.esplora_listen).await?),
             electrum: match settings.electrum_listen {
-                Some(address) => Some(bind(address).await?),
+                Some(address) => Some(bind_option("--electrum-listen", address).await?),
                 None => None,
             },
         };

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser, Subcommand};
 use synod_service::atomic_file::data_directory;
-use synod_service::{DataDir, Shutdown, bind, docs, help, logging};
+use synod_service::{DataDir, Shutdown, bind_option, docs, help, logging};
 
 use crate::answer::{self, Answer, Failure};
 use crate::commands::{self, Service, channels, money, payments};
@@ -128,7 +128,7 @@ async fn serve(args: &RunArgs, data: Option<PathBuf>) -> anyhow::Result<()> {
     logging::init(settings.log_format, &settings.log)?;
     panic::end_process_on_panic(settings.witness_path());
     let data = DataDir::open(&settings.data)?;
-    let listener = bind(settings.listen).await?;
+    let listener = bind_option("--listen", settings.listen).await?;
     let address = listener.local_addr()?;
     std::fs::write(data.join(commands::URL_FILE), format!("http://{address}\n"))?;
     let shutdown = Shutdown::new();

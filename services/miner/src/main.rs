@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::CommandFactory as _;
 use synod_miner::config::Arguments;
-use synod_service::{DataDir, Shutdown, bind, help};
+use synod_service::{DataDir, Shutdown, bind_option, help};
 
 fn main() -> ExitCode {
     match run() {
@@ -22,7 +22,7 @@ async fn run() -> Result<()> {
     synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
     let config = settings.miner(&data)?;
-    let listener = bind(settings.listen).await?;
+    let listener = bind_option("--listen", settings.listen).await?;
     tracing::info!(listen = %listener.local_addr()?, node = config.node, "mining");
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;

@@ -196,7 +196,7 @@ async fn serve(mut config: NodeConfig) -> Result<()> {
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
     loop {
-        let listener = synod_service::bind(config.listen).await?;
+        let listener = synod_service::bind_option("--listen", config.listen).await?;
         let opened = crate::open(&config).await?;
         let listen = listener.local_addr()?;
         let stored = config.stored_network.as_ref();

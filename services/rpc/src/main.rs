@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::CommandFactory as _;
 use synod_rpc::Arguments;
-use synod_service::{DataDir, Shutdown, bind, help};
+use synod_service::{DataDir, Shutdown, bind_option, help};
 
 fn main() -> ExitCode {
     match run() {
@@ -23,7 +23,7 @@ async fn run() -> Result<()> {
     synod_service::reload_on_sighup()?;
     let data = DataDir::open(&settings.data)?;
     let config = settings.config(&data).await?;
-    let listener = bind(settings.listen).await?;
+    let listener = bind_option("--listen", settings.listen).await?;
     tracing::info!(listen = %listener.local_addr()?, node = settings.node, "serving JSON-RPC");
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;

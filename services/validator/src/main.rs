@@ -20,7 +20,7 @@ async fn run() -> Result<()> {
         help::hide_deployment_options(command).mut_subcommand("run", |run| {
             help::show_only(
                 run,
-                "config data node node-token-file passphrase-file payout",
+                "config data listen node node-token-file passphrase-file payout",
             )
         })
     };

@@ -1,8 +1,10 @@
 //! The short help of `-h`, and tips for commands that other tools have.
 
 use std::{
+    error::Error as _,
     ffi::OsString,
     io::{self, Write as _},
+    net::AddrParseError,
 };
 
 use clap::{
@@ -113,20 +115,30 @@ pub fn print(error: &Error, is_brief: bool) -> io::Result<()> {
     io::stdout().write_all(text.as_bytes())
 }
 
-/// Replaces clap's guess for an unknown command or argument by the tip for it, if there is one.
+/// Adds the tip for an unknown word, or for a missing argument as the usage line shows it. It replaces clap's guess.
 pub fn suggest(
     mut error: Error,
     words: &[OsString],
     tip: impl Fn(&str) -> Option<String>,
 ) -> Error {
-    let unknown = match error.kind() {
-        ErrorKind::InvalidSubcommand => error.get(ContextKind::InvalidSubcommand),
-        ErrorKind::UnknownArgument => error.get(ContextKind::InvalidArg),
+    let context = match error.kind() {
+        ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
+        _ => ContextKind::InvalidArg,
+    };
+    let found = match (error.kind(), error.get(context)) {
+        (
+            ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument,
+            Some(ContextValue::String(word)),
+        ) => tip(word).or_else(|| shell_tip(word, words)),
+        (ErrorKind::MissingRequiredArgument, Some(ContextValue::Strings(missing))) => {
+            missing.iter().find_map(|argument| tip(argument))
+        }
+        (ErrorKind::ValueValidation, Some(ContextValue::String(argument))) => {
+            address_tip(&error, argument)
+        }
         _ => None,
     };
-    if let Some(ContextValue::String(word)) = unknown
-        && let Some(tip) = tip(word).or_else(|| shell_tip(word, words))
-    {
+    if let Some(tip) = found {
         error.remove(ContextKind::SuggestedSubcommand);
         error.insert(
             ContextKind::Suggested,
@@ -134,6 +146,19 @@ pub fn suggest(
         );
     }
     error
+}
+
+/// Shows a valid socket address in place of a bare port or a host name.
+fn address_tip(error: &Error, argument: &str) -> Option<String> {
+    error.source()?.downcast_ref::<AddrParseError>()?;
+    let option = argument.split(' ').next()?;
+    let value = error.get(ContextKind::InvalidValue)?.to_string();
+    let port = value.rsplit(':').next();
+    let port = port.filter(|it| it.parse::<u16>().is_ok());
+    Some(format!(
+        "write an IP address and a port, as in {option} 127.0.0.1:{}",
+        port.unwrap_or("PORT")
+    ))
 }
 
 /// Explains a word that the user did not mean as an argument of its own.

@@ -85,7 +85,7 @@ pub use rate::{Rate, RateLimiter};
 pub use reload::{Reloadable, reload_on_sighup};
 pub use request_id::RequestId;
 pub use secret_file::{SecretFileError, create_secret, read_secret, warn_if_public};
-pub use server::{BindError, bind, serve};
+pub use server::{BindError, bind, bind_option, serve};
 pub use shutdown::Shutdown;
 pub use slots::Slots;
 pub use stack::{BodyLimit, body_limit, no_such_route};

@@ -44,6 +44,14 @@ pub enum BindError {
     /// Another process listens there.
     #[error("{0} is already in use by another process; choose another port")]
     InUse(SocketAddr),
+    /// Another process listens at the address that an option sets.
+    #[error("{address} is already in use by another process; choose another port with {option} {host}:PORT", host = host_of(address))]
+    OptionInUse {
+        /// The address.
+        address: SocketAddr,
+        /// The option, such as `--listen`.
+        option: &'static str,
+    },
     /// The operating system refuses for another reason.
     #[error("cannot listen on {address}: {error}")]
     Other {
@@ -65,6 +73,27 @@ pub async fn bind(address: SocketAddr) -> Result<TcpListener, BindError> {
             io::ErrorKind::AddrInUse => BindError::InUse(address),
             _ => BindError::Other { address, error },
         })
+}
+
+/// As [`bind`], for an address that a command-line option sets.
+///
+/// # Errors
+/// As [`bind`]; if the address is taken, the error names the option.
+pub async fn bind_option(
+    option: &'static str,
+    address: SocketAddr,
+) -> Result<TcpListener, BindError> {
+    bind(address).await.map_err(|error| match error {
+        BindError::InUse(address) => BindError::OptionInUse { address, option },
+        other => other,
+    })
+}
+
+fn host_of(address: &SocketAddr) -> String {
+    match address {
+        SocketAddr::V4(it) => it.ip().to_string(),
+        SocketAddr::V6(it) => format!("[{}]", it.ip()),
+    }
 }
 
 /// Serves a router until shutdown is requested and open requests have ended.

@@ -8,7 +8,7 @@ use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
 use synod_mempool::{FeeRate, Policy};
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
-use synod_service::{EventLog, ServiceFuture, Token, bind};
+use synod_service::{EventLog, ServiceFuture, Token, bind_option};
 use synod_sqlite::{Identity, Maintenance, Options, Reader, SqliteStorage, Store};
 use tokio::net::TcpListener;
 
@@ -78,7 +78,11 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         spec.consensus.engine.settings().check_new_chain()?;
     }
     let peer_listener = match config.peer_listen {
-        Some(address) => Some(bind(address).await.context("cannot listen for peers")?),
+        Some(address) => Some(
+            bind_option("--peer-listen", address)
+                .await
+                .context("cannot listen for peers")?,
+        ),
         None => None,
     };
     let (mut node, reader, maintenance) = open_with(config, &spec, unmapped()).await?;

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use anyhow::{Result, bail};
 use synod_api::Payout;
 use synod_service::auth::{TokenError, client_token};
-use synod_service::{DataDir, Shutdown, Token, bind, logging::LogFormat, wait_for_dependency};
+use synod_service::{
+    DataDir, Shutdown, Token, bind_option, logging::LogFormat, wait_for_dependency,
+};
 
 use super::settings::Settings;
 use super::{open_existing, open_signer, paths};
@@ -26,7 +28,7 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
         None => Some(Signer::Local(local(&settings, &data).await?)),
     };
     let token = Token::load_or_create(&data.join("token"))?;
-    let listener = bind(settings.listen).await?;
+    let listener = bind_option("--listen", settings.listen).await?;
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
     let read_tokens = || async { anyhow::Ok((remote(&settings)?, endpoints(&settings)?)) };

@@ -1,7 +1,7 @@
 //! `synod-validator signer`.
 
 use anyhow::Result;
-use synod_service::{DataDir, Shutdown, Token, bind};
+use synod_service::{DataDir, Shutdown, Token, bind_option};
 
 use super::settings::Settings;
 use crate::SignerConfig;
@@ -15,7 +15,7 @@ pub(super) async fn run(settings: Settings) -> Result<()> {
         token: Token::load_or_create(&data.join("token"))?,
         http: settings.http,
     };
-    let listener = bind(settings.listen).await?;
+    let listener = bind_option("--listen", settings.listen).await?;
     tracing::info!(listen = %listener.local_addr()?, "signing for validators");
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;

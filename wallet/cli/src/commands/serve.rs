@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use synod_service::{Shutdown, bind, config::HttpArguments};
+use synod_service::{Shutdown, bind_option, config::HttpArguments};
 use synod_wallet_hot::clock::Clock;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -103,7 +103,7 @@ pub(crate) async fn run(
     synod_service::reload_on_sighup().map_err(|e| broken(&e))?;
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals().map_err(|e| broken(&e))?;
-    let listener = bind(listen)
+    let listener = bind_option("--listen", listen)
         .await
         .map_err(|e| Failure::new(Exit::Usage, "listen", e))?;
     let wallets = service::open_wallets(&config)
