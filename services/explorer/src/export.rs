@@ -16,6 +16,7 @@ use synod_explorer_index::pool::PoolView;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Store;
 use synod_records::Payload;
+use synod_service::outln;
 
 use self::table_writer::partition_folder;
 use self::tables::Tables;
@@ -76,7 +77,7 @@ impl Export {
         for first in (first..=tip.height).step_by(PARTITION as usize) {
             let last = tip.height.min(first + PARTITION - 1);
             write_partition(&mut snapshot, &self.out, (first, last)).await?;
-            println!("blocks {first} to {last}");
+            outln!("blocks {first} to {last}");
         }
         drop(snapshot);
         store.close().await;

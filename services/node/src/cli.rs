@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use clap::CommandFactory as _;
 use synod_node_core::StorageError;
 use synod_service::config::{HttpSettings, Origin, Origins};
-use synod_service::{Limits, Shutdown, logging};
+use synod_service::{Limits, Shutdown, logging, outln};
 use synod_sqlite::{OpenError, StoreError};
 use toml::{Table, Value};
 
@@ -74,7 +74,7 @@ pub async fn run() -> Result<ExitCode> {
             directory,
             no_verify,
         } => backup(node, &directory, !no_verify).await?,
-        Command::Compact(node) => println!("{}", tools::compact::run(&node.load().await?).await?),
+        Command::Compact(node) => outln!("{}", tools::compact::run(&node.load().await?).await?),
         Command::Repair {
             node,
             source,
@@ -85,7 +85,7 @@ pub async fn run() -> Result<ExitCode> {
             network,
             file,
         } => create_network(node, &network, &file).await?,
-        Command::Amend(amendment) => println!("{}", tools::amend::run(&amendment)?),
+        Command::Amend(amendment) => outln!("{}", tools::amend::run(&amendment)?),
         Command::Recover {
             node,
             remove,
@@ -106,7 +106,7 @@ pub async fn run() -> Result<ExitCode> {
             recover(node, &changes, &file).await?;
         }
         Command::CheckFinality { node, file } => {
-            println!(
+            outln!(
                 "{}",
                 tools::check_finality::run(&without_data(node)?, &file)?
             );
@@ -119,14 +119,14 @@ pub async fn run() -> Result<ExitCode> {
             file,
         } => {
             let report = tools::check_record::run(&without_data(node)?, &owner, &file)?;
-            println!("{}", report.text);
+            outln!("{}", report.text);
             if report.is_inclusion_only(require_effect) {
                 return Ok(ExitCode::from(INCLUSION_ONLY));
             }
         }
         Command::Member(node) => {
             let (config, _) = node.load_with_origins(Table::new())?;
-            println!("{}", peers::own_member_key(&config.data)?.id());
+            outln!("{}", peers::own_member_key(&config.data)?.id());
         }
         Command::Config(node) => print_config(node)?,
     }
@@ -215,9 +215,9 @@ async fn serve(mut config: NodeConfig) -> Result<()> {
 async fn import(node: NodeArgs, file: &Path, json: bool) -> Result<()> {
     let Imported { report, faults } = tools::import::run(node.load().await?, file).await?;
     if json {
-        println!("{}", serde_json::to_string(&report)?);
+        outln!("{}", serde_json::to_string(&report)?);
     } else {
-        println!(
+        outln!(
             "{} blocks, {} transactions, {} inputs in {:.1} s ({:.0} inputs/s); height {}",
             report.blocks,
             report.transactions,
@@ -251,7 +251,7 @@ async fn repair(node: NodeArgs, source: &Path, reindexes: bool) -> Result<()> {
     } else {
         tools::repair::run(&config, source).await?
     };
-    println!("blocks repaired: {blocks}; the database is sound");
+    outln!("blocks repaired: {blocks}; the database is sound");
     Ok(())
 }
 
@@ -277,7 +277,7 @@ async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Re
     if network.is_mined() {
         settings::prepare(&config, &origins)?;
     }
-    println!(
+    outln!(
         "{}",
         tools::create_network::run(config, network, file).await?
     );
@@ -290,14 +290,14 @@ async fn recover(node: NodeArgs, changes: &Changes, file: &Path) -> Result<()> {
     if config.stored_network.is_some() {
         bail!("specify the chain spec that the node runs with: --network FILE");
     }
-    println!("{}", tools::recover::run(&config, changes, file).await?);
+    outln!("{}", tools::recover::run(&config, changes, file).await?);
     Ok(())
 }
 
 async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
     let level = tools::verify::Level::new(level).context("--level must be 1 to 4")?;
     let report = tools::verify::run(&node.load().await?, level, blocks).await?;
-    println!("{report}");
+    outln!("{report}");
     Ok(match report.is_sound() {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,
@@ -320,7 +320,7 @@ async fn snapshot(command: SnapshotCommand) -> Result<()> {
             let header = tools::snapshot::write(&node.load().await?, &file).await?;
             eprintln!("{} coins at height {}", header.coins, header.height);
             // What a chain spec needs to trust it.
-            print!("{}", header.to_trust().to_toml());
+            outln!("{}", header.to_trust().to_toml().trim_end());
         }
         SnapshotCommand::Load { node, file } => {
             let header = tools::snapshot::load(&node.load().await?, &file).await?;
@@ -345,7 +345,7 @@ fn print_config(node: NodeArgs) -> Result<()> {
     settings.insert("limits".to_owned(), limits.into());
     for (name, value) in settings {
         let value = synod_service::redact_passwords(&value.to_string());
-        println!("{name} = {value} # {}", origins.of(&name));
+        outln!("{name} = {value} # {}", origins.of(&name));
     }
     Ok(())
 }

@@ -1,10 +1,15 @@
-//! What all commands print in the same way: the JSON document of `--json`, the short help, and URLs without passwords.
+//! What all commands print in the same way: lines of output, the JSON document of `--json`, the short help, and URLs without passwords.
 //!
 //! It is a crate of its own because the cold wallet may not depend on `synod-api`.
 
 pub mod help;
 mod redact;
 mod wrap;
+
+use std::{
+    fmt::Arguments,
+    io::{self, ErrorKind, Write as _},
+};
 
 pub use redact::{redact_passwords, report_failure};
 use serde_json::{Value, json};
@@ -22,4 +27,22 @@ pub fn envelope(data: Option<&Value>, warnings: &[String], error: Option<&Value>
         "warnings": warnings,
         "error": error,
     })
+}
+
+/// As `println!`, but a closed pipe, as with `head`, is not a failure of the command.
+#[macro_export]
+macro_rules! outln {
+    ($($text:tt)+) => {
+        $crate::print_line(format_args!($($text)+))
+    };
+}
+
+/// Prints a line for [`outln!`]. If it cannot be written, as on a full disk, the process ends with exit code 1.
+pub fn print_line(line: Arguments<'_>) {
+    if let Err(error) = writeln!(io::stdout(), "{line}")
+        && error.kind() != ErrorKind::BrokenPipe
+    {
+        report_failure(format_args!("cannot write to standard output: {error}"));
+        std::process::exit(1);
+    }
 }

@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use synod_api::{HashHex, KeyHashHex};
 use synod_primitives::hex;
 use synod_seal::{OwnerHash, OwnerProof};
-use synod_service::DataDir;
+use synod_service::{DataDir, outln};
 
 use super::restore::RestoreKeys;
 use super::{DataArgs, FOUNDER_KEYS, KEYS, chain_id};
@@ -126,10 +126,10 @@ impl NewKey {
         }
         let path = KeyFile::create(&directory, &key, &passphrase)?;
         let shown = key.describe();
-        println!("key       {}", shown.key);
-        println!("delegate  {}", shown.delegate);
-        println!("anchor    {}", shown.anchor);
-        println!("file      {}", path.display());
+        outln!("key       {}", shown.key);
+        outln!("delegate  {}", shown.delegate);
+        outln!("anchor    {}", shown.anchor);
+        outln!("file      {}", path.display());
         Ok(())
     }
 }
@@ -158,7 +158,7 @@ impl ProveOwner {
             &chain_id,
             OwnerHash(self.owner.to_bytes()),
         ));
-        println!("proof     {}{}", file.header().key, hex::encode(signature));
+        outln!("proof     {}{}", file.header().key, hex::encode(signature));
         Ok(())
     }
 }
@@ -187,7 +187,7 @@ async fn activate(chain: &ChainArgs) -> Result<()> {
     fs::rename(data.join(FOUNDER_KEYS), data.join(KEYS))?;
     fs::File::open(data.path())?.sync_all()?;
     for file in files {
-        println!("{} signs for the chain {chain_id}", file.header().key);
+        outln!("{} signs for the chain {chain_id}", file.header().key);
     }
     Ok(())
 }
@@ -198,9 +198,10 @@ fn list(location: &DataArgs) -> Result<()> {
     for file in [read(KEYS)?, read(FOUNDER_KEYS)?].concat() {
         let header = file.header();
         let delegate = header.public().delegate_hash();
-        println!(
+        outln!(
             "{} delegate {delegate} anchor {}",
-            header.key, header.anchor
+            header.key,
+            header.anchor
         );
     }
     Ok(())

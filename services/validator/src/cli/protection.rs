@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use clap::{Args, Subcommand};
-use synod_service::DataDir;
 use synod_service::atomic_file::private;
+use synod_service::{DataDir, outln};
 
 use super::{DataArgs, chain_id};
 use crate::protection::{Interchange, MAX_INTERCHANGE_BYTES, Protection, ProtectionOptions};
@@ -48,8 +48,8 @@ async fn export(transfer: &InterchangeArgs) -> Result<()> {
     write_new(&transfer.file, text.as_bytes())
         .with_context(|| transfer.file.display().to_string())?;
     protection.close().await?;
-    println!("{} keys exported", document.data.len());
-    println!("Do not start this validator again with these keys once the other one signs.");
+    outln!("{} keys exported", document.data.len());
+    outln!("Do not start this validator again with these keys once the other one signs.");
     Ok(())
 }
 
@@ -69,9 +69,11 @@ async fn import(transfer: &InterchangeArgs) -> Result<()> {
     let report = protection.import(&document).await?;
     protection.close().await?;
     drop(data);
-    println!(
+    outln!(
         "{} keys added, {} raised, {} unchanged",
-        report.added, report.raised, report.unchanged
+        report.added,
+        report.raised,
+        report.unchanged
     );
     Ok(())
 }
@@ -93,7 +95,7 @@ async fn show(location: &DataArgs) -> Result<()> {
     let (_data, protection) = location.open().await?;
     for (key, marks) in protection.keys().await? {
         let number = |it: Option<u64>| it.map_or_else(|| "-".to_owned(), |it| it.to_string());
-        println!(
+        outln!(
             "{key} last slot {} · sealed height {} · last vote {} to {}",
             number(marks.sealed.map(|it| it.0)),
             marks.sealed_height,

@@ -13,8 +13,8 @@ use synod_api::node::{ChainStatus, KeyState, ValidatorBody, ValidatorPage, Valid
 use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
 use synod_seal::SealKey;
-use synod_service::DataDir;
 use synod_service::atomic_file::{self, Mode};
+use synod_service::{DataDir, outln};
 use tokio::time::sleep;
 
 use super::{DataArgs, FOUNDER_KEYS, KEYS};
@@ -91,15 +91,15 @@ impl RestoreKeys {
         );
         let slot = marks.sealed.map_or(cutoff.slot, |(slot, _)| slot);
         for key in keys {
-            println!("{key} is restored, and signs after slot {slot}");
+            outln!("{key} is restored, and signs after slot {slot}");
         }
-        println!(
+        outln!(
             "{}",
             self.next_step(network.has_heights, marks.sealed_height)
         );
         let blocks = marks.sealed_height.saturating_sub(tip);
         if network.has_heights && !self.before_recovery && blocks > FAR_BLOCKS {
-            println!(
+            outln!(
                 "That is {blocks} blocks away, and until then the network tolerates one failed delegate \
                  fewer. Bond a new key now, while blocks still become final."
             );

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
-use synod_service::{envelope, redact_passwords, report_failure};
+use synod_service::{envelope, outln, redact_passwords, report_failure};
 
 /// Why the exit code is not 0.
 pub(super) struct Failure {
@@ -53,7 +53,7 @@ impl Outcome {
             let failure = self.failure.as_ref();
             let error =
                 failure.map(|it| json!({"code": it.code, "message": it.message, "hint": null}));
-            println!(
+            outln!(
                 "{}",
                 envelope(self.data.as_ref(), &self.warnings, error.as_ref())
             );
@@ -65,7 +65,7 @@ impl Outcome {
 
     fn print_text(&self) {
         if !self.lines.is_empty() {
-            println!("{}", self.lines.join("\n"));
+            outln!("{}", self.lines.join("\n"));
         }
         for note in &self.notes {
             eprintln!("{note}");
