@@ -52,6 +52,7 @@ fn amount_error(error: AmountError) -> PaymentTextError {
         AmountError::Malformed(text)
         | AmountError::TooPrecise(text)
         | AmountError::RateTooPrecise(text)
+        | AmountError::RateMalformed(text)
         | AmountError::OutOfRange(text) => PaymentTextError::Amount(text.trim().to_owned()),
     }
 }

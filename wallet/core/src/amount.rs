@@ -28,6 +28,7 @@ pub fn parse_amount(text: &str) -> Result<Amount, AmountError> {
 pub fn parse_fee_rate(text: &str) -> Result<FeeRate, AmountError> {
     let sat_per_kvb = parse_decimal(text.trim(), 3, text).map_err(|error| match error {
         AmountError::TooPrecise(text) => AmountError::RateTooPrecise(text),
+        AmountError::Malformed(text) => AmountError::RateMalformed(text),
         error => error,
     })?;
     if sat_per_kvb == 0 || sat_per_kvb > SAT_PER_BTC * 1000 {

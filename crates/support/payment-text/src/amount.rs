@@ -28,13 +28,16 @@ pub enum AmountError {
         "the fee rate '{0}' has more than three decimal places: it is in sat/vB, and 0.0001 BTC/kvB is 10 sat/vB"
     )]
     RateTooPrecise(String),
+    /// A fee rate that is not a plain number.
+    #[error("'{0}' is not a fee rate: write the sat/vB without a unit, such as 2 or 1.5")]
+    RateMalformed(String),
 }
 
 impl AmountError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Malformed(_) => "amount-malformed",
+            Self::Malformed(_) | Self::RateMalformed(_) => "amount-malformed",
             Self::NoUnit(..) | Self::TooPrecise(_) | Self::RateTooPrecise(_) => {
                 "amount-too-precise"
             }

@@ -9,14 +9,14 @@ use jiff::{SignedDuration, SpanRelativeTo};
 /// Why a text is not an acceptable duration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DurationError {
-    /// It does not follow the grammar, is negative, or has a fraction of a millisecond.
-    #[error("expected a duration such as 500ms, 90s, 10m, 1h30m or 2d")]
+    /// It does not follow the grammar, is negative, or has a fraction of a millisecond. Every option accepts the examples.
+    #[error("expected a duration such as 30s or 2m (the units are ms, s, m, h and d)")]
     Invalid,
     /// It is shorter or longer than the option allows.
     #[error("expected a duration from {} to {}", format(*.0.start()), format(*.0.end()))]
     OutOfRange(RangeInclusive<Duration>),
     /// It has a fraction of a second.
-    #[error("expected a whole number of seconds, such as 90s or 10m")]
+    #[error("expected a whole number of seconds, such as 30s or 2m")]
     Fractional,
 }
 

@@ -134,7 +134,7 @@ pub enum BuildError {
     #[error("transaction {0} cannot be replaced by this wallet")]
     NotReplaceable(Txid),
     /// The new fee rate is not above the old one.
-    #[error("the fee must rise: at least {0} sat per 1000 virtual bytes")]
+    #[error("the fee rate must rise to at least {}", format_rate(*.0))]
     FeeTooLow(u64),
     /// On a network without fees, a replacement was requested without a fee rate. This one suffices, in sat/kvB.
     #[error(
@@ -233,7 +233,7 @@ pub enum BuildError {
     )]
     StakeWay(OutPoint),
     /// Less stake than the network counts.
-    #[error("the network's minimum for this kind of stake is {least_sat} sat")]
+    #[error("the network's minimum for this kind of stake is {} ({least_sat} sat)", crate::amount::format_btc(*least_sat))]
     StakeTooSmall {
         /// The least amount, in satoshis.
         least_sat: u64,
