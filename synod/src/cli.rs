@@ -112,7 +112,10 @@ fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
     } else {
         command()
     };
-    let tip = |name: &str| help::tip(name).filter(|_| words[1] == name);
+    let tip = |name: &str| match words.get(1)?.to_str()? {
+        "tx" => help::tx_tip(name),
+        first => help::tip(name).filter(|_| first == name),
+    };
     let matches = command
         .try_get_matches_from(help::with_defaults(words))
         .map_err(|error| suggest(error, words, tip))?;

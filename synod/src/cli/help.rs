@@ -46,7 +46,7 @@ pub(super) fn grouped(command: Command) -> Command {
     let template = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}\n\
          {header}Options:{header:#}\n{{options}}\n\n{header}Example:{header:#}\n{EXAMPLE}\n\n\
-         `synod help COMMAND` describes a command."
+         `synod help COMMAND` describes a command. The program `synod-wallet-cold` keeps keys offline."
     );
     command.help_template(template)
 }
@@ -86,11 +86,21 @@ pub(super) fn tip(name: &str) -> Option<String> {
         "validators" => "wallet stake validators",
         "delegate" => "wallet -w NAME stake delegate AMOUNT --delegate KEY",
         "reset" | "clean" => return Some("`synod down --delete` erases the network and its wallets; `synod up` then starts a new one".to_owned()),
+        "cold" => return Some("use the program `synod-wallet-cold`".to_owned()),
         "miner" | "explorer" | "validator" | "rpc" => return Some(format!("use the program `synod-{name}`")),
         _ if synod_node::cli::command().find_subcommand(name).is_some() && synod_wallet::cli::command().find_subcommand(name).is_none() => return Some(format!("use `synod-node {name}`")),
         _ => return synod_wallet::cli::command().find_subcommand(name).map(|_| format!("use the subcommand 'wallet {name}'")),
     };
     Some(format!("use the subcommand '{meant}'"))
+}
+
+/// Names the wallet's command for a guessed subcommand of `tx`.
+pub(super) fn tx_tip(name: &str) -> Option<String> {
+    match name {
+        "cancel" | "bump" => Some(format!("use `synod wallet {name} TXID`")),
+        "broadcast" => Some("use `synod wallet tx broadcast FILE`".to_owned()),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

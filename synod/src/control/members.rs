@@ -37,6 +37,7 @@ enum Change {
     /// Add a member; `synod-node member` prints its key.
     Add {
         /// Its key.
+        #[arg(value_parser = parse_key)]
         key: HashHex,
         #[command(flatten)]
         options: ChangeArgs,
@@ -44,6 +45,7 @@ enum Change {
     /// Remove a member.
     Remove {
         /// Its key.
+        #[arg(value_parser = parse_key)]
         key: HashHex,
         #[command(flatten)]
         options: ChangeArgs,
@@ -51,8 +53,10 @@ enum Change {
     /// Replace one member with another.
     Replace {
         /// The key of the member that leaves.
+        #[arg(value_parser = parse_key)]
         old: HashHex,
         /// The key of the member that joins.
+        #[arg(value_parser = parse_key)]
         new: HashHex,
         #[command(flatten)]
         options: ChangeArgs,
@@ -68,6 +72,17 @@ struct ChangeArgs {
     force: bool,
     #[command(flatten)]
     network: NetworkArgs,
+}
+
+/// Parses a member's key. For the name of a node, the error says where its key is.
+fn parse_key(text: &str) -> Result<HashHex, String> {
+    let number = text.strip_prefix("node-").map(str::parse::<u16>);
+    text.parse::<HashHex>().map_err(|error| match number {
+        Some(Ok(number)) => format!(
+            "expected the node's key; `synod-node member --data DIR/nodes/{number}` prints it, where DIR is the network's data directory"
+        ),
+        _ => error.to_string(),
+    })
 }
 
 /// Lists the members, or changes them.

@@ -201,7 +201,8 @@ impl Branch {
             self.replaced.push(other.header.hash);
         }
         let message = "the other branch grows faster than a new one can be made";
-        Err(Failure::new(Exit::Timeout, "outrun", message).hint("set the miner's policy to manual"))
+        Err(Failure::new(Exit::Timeout, "outrun", message)
+            .hint("pause the miner with its POST /v1/stop, and try again"))
     }
 
     /// Drafts a block in the place of another.

@@ -140,7 +140,7 @@ async fn move_forward(network: &Services, clock: DevClock, unix: u32) -> Result<
             UnixTime(clock.unix)
         );
         return Err(Failure::new(Exit::Refused, "too-early", message)
-            .hint("revert to a snapshot to go back"));
+            .hint("`synod snapshot revert NAME` goes back to a snapshot"));
     }
     check_chain(network, unix).await?;
     network.check_shared_clock("needs-clock").await?;

@@ -127,24 +127,34 @@ fn is_rare(command: &str, option: &str) -> bool {
     }
 }
 
-/// Returns the tip for an unknown word after a command, which is empty if the line has none.
+/// Returns the tip for an unknown word or a missing argument after a command, which is empty if the line has none.
 fn tip(command: &str, word: &str) -> Option<&'static str> {
-    Some(match word {
-        "-o" | "--output" if command == "export" => {
-            "say what to export, as in `export watch-only -o FILE`"
+    Some(match (command, word) {
+        (_, "cold" | "--cold") => "a cold wallet is the separate program `synod-wallet-cold`",
+        ("export", "-o" | "--output") => "say what to export, as in `export watch-only -o FILE`",
+        ("send", "-o" | "--output" | "--psbt") => {
+            "`psbt create RECIPIENT AMOUNT -o FILE` writes a payment to a file"
         }
-        _ if !command.is_empty() => return None,
-        "run" | "start" => "`serve` starts the wallet service",
-        "new" | "init" => "`create NAME` creates a wallet",
-        "recover" | "import" => {
+        ("" | "psbt", "broadcast") => "use `synod wallet tx broadcast FILE`",
+        ("tx", "cancel") => "use `synod wallet cancel TXID`",
+        ("tx", "bump") => "use `synod wallet bump TXID`",
+        ("stake", "claim") => "use `stake withdraw`",
+        ("stake", "rewards") => "use `stake status`",
+        ("stake", "vote") => "use `stake delegate AMOUNT --delegate KEY`",
+        ("stake", "undelegate" | "unstake") => "use `stake unbond --delegate KEY`",
+        ("stake", "--anchor <HEX>") => {
+            "`synod-validator key new` prints a key and its anchor; to back an existing validator, use `stake delegate`"
+        }
+        ("", "run" | "start") => "`synod wallet serve` starts the wallet service",
+        ("", "new" | "init") => "`create NAME` creates a wallet",
+        ("", "recover" | "import") => {
             "use `create NAME --recover` for seed words, `create NAME --watch-only FILE` for public keys, `restore FILE` for a backup"
         }
-        "use" | "select" | "switch" | "load" => {
+        ("", "use" | "select" | "switch" | "load") => {
             "`-w NAME` selects a wallet for one command, `export SYNOD_WALLET=NAME` for all"
         }
-        "sign" => "use `psbt sign FILE` or `message sign`",
-        "broadcast" => "use `synod wallet tx broadcast FILE`",
-        "delegate" | "validators" => {
+        ("", "sign") => "use `psbt sign FILE` or `message sign`",
+        ("", "delegate" | "validators") => {
             "use `synod wallet stake validators`, then `synod wallet stake delegate AMOUNT --delegate KEY`"
         }
         _ => return None,
