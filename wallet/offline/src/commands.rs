@@ -35,6 +35,10 @@ use crate::{
     password::PasswordArgs,
 };
 
+/// The way back to the coins of a wallet whose password is lost.
+const RECOVER_AGAIN: &str = "`synod-wallet create NAME --recover` recovers the coins from the seed words under a new name; \
+    to keep labels and payments too, see docs/wallet-keys.md#a-forgotten-password";
+
 /// What a command runs in: which wallets, which one, how to unlock it.
 #[derive(Debug, Clone)]
 pub struct Session {
@@ -119,6 +123,21 @@ impl Session {
         SharedWallet::of(self, self.public_wallet()?)?.check_enough()
     }
 
+    /// Refuses, before any prompt, a payment that cannot be signed here.
+    ///
+    /// # Errors
+    /// As [`Self::check_signers`], and for a watch-only wallet.
+    pub fn check_keys(&self) -> Result<(), Failure> {
+        let public = self.public_wallet()?;
+        if public.wallet_kind == WalletKind::WatchOnly
+            && public.descriptors.fewest_signatures().is_none()
+        {
+            let hint = "`synod-wallet(hot) psbt create --to ADDRESS:AMOUNT -o pay.psbt` creates a PSBT to sign where the keys are; if they are on this machine, select them with --dir and -w";
+            return Err(self.no_keys(&public, hint));
+        }
+        SharedWallet::of(self, public)?.check_enough()
+    }
+
     /// Opens the keys of the selected single-signature wallet.
     ///
     /// # Errors
@@ -138,17 +157,29 @@ impl Session {
         self.check_not_seeded()?;
         let (name, wallet_kind) = self.home.find(self.wallet.as_deref())?;
         if wallet_kind == WalletKind::WatchOnly {
-            let public = read_public_wallet(&self.home, name.clone(), wallet_kind)?;
-            if public.descriptors.multisig().is_some() {
-                return Err(DescriptorError::SeveralSigners.into());
-            }
-            let (name, dir) = (name.as_str(), self.home.dir().display());
-            let message = format!("wallet '{name}' is watch-only and has no keys in {dir}");
-            return Err(Failure::new(Exit::Refused, "watch-only", message)
-                .hint("`synod-wallet(hot) psbt create --to ADDRESS:AMOUNT -o pay.psbt` creates a PSBT to sign where the keys are; if they are on this machine, select them with --dir and -w"));
+            let public = read_public_wallet(&self.home, name, wallet_kind)?;
+            let hint = "run this where the keys are; if they are on this machine, select them with --dir and -w";
+            return Err(self.no_keys(&public, hint));
         }
-        self.password
-            .retrying(|| Ok(self.open(&name, &self.password.read()?)?))
+        self.password.retrying(|| {
+            let opened = self.open(&name, &self.password.read()?);
+            opened.map_err(|error| match error {
+                KeystoreError::BadPassword => {
+                    Failure::from(error).hint(format!("if you have forgotten it, {RECOVER_AGAIN}"))
+                }
+                other => other.into(),
+            })
+        })
+    }
+
+    /// Explains that a watch-only wallet cannot sign.
+    fn no_keys(&self, public: &PublicWallet, hint: &str) -> Failure {
+        if public.descriptors.multisig().is_some() {
+            return DescriptorError::SeveralSigners.into();
+        }
+        let (name, dir) = (public.name.as_str(), self.home.dir().display());
+        let message = format!("wallet '{name}' is watch-only and has no keys in {dir}");
+        Failure::new(Exit::Refused, "watch-only", message).hint(hint)
     }
 
     fn open(&self, name: &WalletName, password: &str) -> Result<Keystore, KeystoreError> {

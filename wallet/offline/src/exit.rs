@@ -267,7 +267,7 @@ impl From<BuildError> for Failure {
             ),
             BuildError::TooLarge { max_inputs, .. }
             | BuildError::PsbtTooLarge { max_inputs, .. } => failure.hint(format!(
-                "--max --max-inputs {max_inputs} sends that many coins at a time: to the recipient, or to an address of this wallet to consolidate them first"
+                "a payment with --max --max-inputs {max_inputs} sends that many coins at a time: to the recipient, or to an address of this wallet to consolidate them first"
             )),
             BuildError::LaterPayments { .. } => {
                 failure.hint("--cancel-later cancels them too; pay them again afterwards")

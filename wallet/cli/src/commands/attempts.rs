@@ -4,7 +4,10 @@ use synod_api::{
     HashHex,
     wallet::{FullWalletPayment, WalletPaymentState as State},
 };
-use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+use synod_wallet_core::{
+    bitcoin::{Txid, hashes::Hash as _},
+    psbt::Finding,
+};
 use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
     store::MAX_PAYMENTS_LISTED,
@@ -47,11 +50,11 @@ pub(super) async fn of(wallet: &HotWallet, txid: Txid) -> Result<Vec<FullWalletP
     Ok(wallet.list_payments(&filter, range, None).await?.items)
 }
 
-/// Finds a recent payment with the recipients and amounts of an order that is confirmed or on its way.
+/// Warns of a recent payment with the recipients and amounts of an order that is confirmed or on its way.
 pub(super) async fn same_payment(
     wallet: &HotWallet,
     order: &Order,
-) -> Result<Option<Txid>, HotError> {
+) -> Result<Option<Finding>, HotError> {
     let wanted = &order.request.purpose;
     let mut rows = wallet.payments(None, MAX_PAYMENTS_LISTED).await?;
     rows.retain(|row| wanted.pays_same(&row.request.purpose));
@@ -61,7 +64,11 @@ pub(super) async fn same_payment(
                 attempt.state,
                 State::Unsent | State::Pending | State::Confirmed
             ) {
-                return Ok(Some(to_txid(attempt.txid)));
+                let txid = to_txid(attempt.txid);
+                return Ok(Some(match attempt.height {
+                    Some(height) => Finding::SamePaymentConfirmed(txid, height),
+                    None => Finding::SamePaymentSigned(txid),
+                }));
             }
         }
     }

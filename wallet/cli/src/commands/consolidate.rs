@@ -135,7 +135,7 @@ fn summary(run: &ConsolidationRun<'_>) -> String {
 }
 
 async fn send(hot: &HotSession, run: &mut ConsolidationRun<'_>) -> Result<(), Failure> {
-    hot.session.check_signers().map_err(suggest_psbt)?;
+    hot.session.check_keys().map_err(suggest_psbt)?;
     if is_prompted(&hot.session, false) {
         confirm("Consolidate these coins?")?;
     }

@@ -11,7 +11,7 @@ use synod_wallet_core::{
     psbt::Finding,
     references::Reference,
     text::counted,
-    wallet::{Funding, Recipient},
+    wallet::{BuildError, Funding, Recipient},
 };
 use synod_wallet_hot::{
     hot::{HotWallet, Order, PayRequest},
@@ -120,6 +120,10 @@ impl PaymentArgs {
         }
         let recipients = payees.iter().map(|payee| recipient(payee, self.max));
         let recipients = recipients.collect::<Result<_, _>>()?;
+        if self.max && payees.len() > 1 {
+            let code = BuildError::Recipients.code();
+            return Err(Failure::new(Exit::Usage, code, "--max takes one recipient"));
+        }
         let from = match self.max_inputs {
             Some(count) => largest_coins(wallet, count.into()).await?,
             None => self.funding.from.clone(),
@@ -168,10 +172,7 @@ impl PaymentArgs {
         if self.payees.is_none() || order.request.key.is_some() {
             return Ok(None);
         }
-        let earlier = attempts::same_payment(wallet, order)
-            .await
-            .map_err(failure)?;
-        Ok(earlier.map(Finding::SamePaymentSigned))
+        attempts::same_payment(wallet, order).await.map_err(failure)
     }
 }
 

@@ -11,7 +11,7 @@ use synod_wallet_core::{
     stake::{Delegate, Registration},
 };
 use synod_wallet_hot::staking::{
-    self, Renewal, Selection, StakeRequest, Staking, parse_registration,
+    self, Renewal, Selection, StakeRequest, Staking, StakingError, parse_registration,
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -196,7 +196,10 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
             .await
             .map_err(|error| explorer_failure(&error))?;
         hot.find_ticker().await;
-        return Ok(status::validators(&validators));
+        let has_no_stake =
+            validators.is_empty() && matches!(hot.explorer.stake_terms().await, Ok(None));
+        let warning = has_no_stake.then(|| StakingError::NoStake.to_string());
+        return Ok(status::validators(&validators).warn_all(warning));
     }
     // Stake has one owner: a wallet with several signers is refused before any request or prompt.
     hot.session.public_wallet()?.descriptors.stake_owner()?;

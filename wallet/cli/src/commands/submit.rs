@@ -5,6 +5,7 @@ use serde_json::json;
 use synod_wallet_core::psbt::{Finding, Overrides, PsbtError, Review};
 use synod_wallet_hot::{
     hot::{HotWallet, Order, Paid, Prepared, Preview},
+    request::{Amendment, Purpose},
     responses::{payment_body, with_fields},
 };
 use synod_wallet_offline::{
@@ -122,7 +123,7 @@ impl Submission<'_> {
                 Prepared::Ready(ready) => *ready,
                 Prepared::Repeat(paid) => return Ok((*paid, Vec::new())),
             };
-            self.hot.session.check_signers()?;
+            self.hot.session.check_keys()?;
             ready.preview.review.findings.extend(warning.cloned());
             // Without a prompt nothing waits the second time, so the wallet stays locked against other payments.
             let (ready, keys) = if let (Some(keys), false) = (&unlocked, is_prompted) {
@@ -169,11 +170,20 @@ impl Submission<'_> {
         for warning in cancellations(preview) {
             eprintln!("warning: {warning}");
         }
+        let question = match self.order.request.purpose {
+            Purpose::Amendment {
+                amendment: Amendment::Cancel,
+                txid,
+                ..
+            } => format!("Cancel payment {txid} with this transaction?"),
+            _ => "Pay this?".to_owned(),
+        };
         check(
             self.hot,
             &preview.review,
             self.order.overrides,
             self.is_stdin_taken,
+            &question,
         )
     }
 }
@@ -225,12 +235,13 @@ pub(crate) fn check(
     review: &Review,
     overrides: Overrides,
     is_stdin_taken: bool,
+    question: &str,
 ) -> Result<(), Failure> {
     let refusals = review.refusals(overrides);
     if !refusals.is_empty() {
         return Err(PsbtError::Refused(refusals).into());
     }
-    ask(&hot.session, review, is_stdin_taken, "Pay this?")
+    ask(&hot.session, review, is_stdin_taken, question)
 }
 
 /// Reports a payment; one that is not known to have reached the network has its own exit code.

@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, future::pending};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use synod_api::wallet::{FullWalletPayment, WalletPaymentState};
+use synod_api::wallet::{FullWalletPayment, PaymentDirection, WalletPaymentState};
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::deserialize, hex::FromHex},
     dates::utc,
@@ -180,13 +180,29 @@ async fn give_up(hot: &HotSession, txid: &TxidPrefix) -> Result<Output, Failure>
     }
     let wallet = hot.wallet().await?;
     let txid = txid.in_wallet(&wallet).await?;
-    wallet
-        .deliveries()
-        .give_up(txid, hot.network())
-        .await
-        .map_err(failure)?;
+    if let Err(error) = wallet.deliveries().give_up(txid, hot.network()).await {
+        let refused = failure(error);
+        if matches!(refused.exit(), Exit::NotFound | Exit::Refused)
+            && can_be_cancelled(hot, &wallet, txid).await
+        {
+            return Err(refused.hint(format!(
+                "the network has this payment; `synod-wallet cancel {txid}` cancels it"
+            )));
+        }
+        return Err(refused);
+    }
     let text = "The payment was abandoned and its coins were released.";
     Ok(Output::new(json!({"dropped": txid}), text))
+}
+
+/// Returns whether a transaction is a payment of the wallet that waits in the mempool.
+async fn can_be_cancelled(hot: &HotSession, wallet: &HotWallet, txid: Txid) -> bool {
+    let Some(explorer) = hot.network() else {
+        return false;
+    };
+    let known = wallet.describe_payments(&[txid], None).await;
+    matches!(known.as_deref(), Ok([it]) if it.direction != PaymentDirection::Incoming)
+        && matches!(explorer.status(txid).await, Ok(Some(it)) if !it.confirmed)
 }
 
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {

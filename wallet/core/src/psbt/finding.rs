@@ -124,6 +124,9 @@ pub enum Finding {
         "transaction {0} makes the same payment from other coins and was signed before: both may be mined"
     )]
     SamePaymentSigned(Txid),
+    /// As [`Self::SamePaymentSigned`], and that transaction is in the block at this height.
+    #[error("the same payment was already paid in block {1}, by transaction {0}")]
+    SamePaymentConfirmed(Txid, u32),
     /// An input has a key of this wallet in a script that cannot be explained.
     #[error(
         "input {0} spends a contract whose script cannot be analyzed, or whose keys are not all known"
@@ -213,7 +216,7 @@ impl Finding {
             Self::FeeShareTooHigh(..) => "fee-share-too-high",
             Self::FeeShareNotable(..) => "fee-share-notable",
             Self::ConflictsWithSigned(_) => "conflicts-with-signed",
-            Self::SamePaymentSigned(_) => "same-payment-signed",
+            Self::SamePaymentSigned(_) | Self::SamePaymentConfirmed(..) => "same-payment-signed",
             Self::ContractUnreadable(_) => "contract-unreadable",
             Self::ContractClosed(_) => "contract-closed",
             Self::StakeTagMissing(_) => "stake-tag-missing",
@@ -241,6 +244,7 @@ impl Finding {
             | Self::ForeignInputs(_)
             | Self::FeeShareNotable(..)
             | Self::SamePaymentSigned(_)
+            | Self::SamePaymentConfirmed(..)
             | Self::RecordOperation(_)
             | Self::StakeAtRisk { .. }
             | Self::Vote { .. } => Severity::Warning,

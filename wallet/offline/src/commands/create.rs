@@ -187,7 +187,10 @@ impl Secrets {
     /// # Errors
     /// As [`run`].
     pub fn ask(session: &Session, args: &CreateArgs) -> Result<Self, Failure> {
-        let name = session.home.free_name(&args.name)?;
+        let name = session.home.free_name(&args.name).map_err(|failure| {
+            let is_recovery = args.recover && failure.code() == "wallet-exists";
+            failure.maybe_hint(is_recovery.then_some(super::RECOVER_AGAIN))
+        })?;
         if args.script_kind()?.is_some_and(ScriptKind::is_shared) {
             let message = "the types wsh and sh-wsh are for multisig wallets";
             return Err(Failure::new(Exit::Usage, "script-kind", message).hint(

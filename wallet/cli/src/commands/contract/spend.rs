@@ -153,6 +153,7 @@ async fn send(
         &review,
         args.submit.allow.overrides(),
         args.is_stdin_taken(),
+        "Pay this?",
     )?;
     let fee_sat = review.fee_sat;
     let keys = hot.session.account_keys()?;

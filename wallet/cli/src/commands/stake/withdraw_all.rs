@@ -21,7 +21,7 @@ use crate::{
     commands::{
         HotSession, failure,
         psbt::draft_output,
-        submit::{SubmitArgs, payment_output, release_on_failure},
+        submit::{SubmitArgs, payment_output, release_on_failure, suggest_psbt},
     },
     interrupt,
 };
@@ -40,6 +40,7 @@ pub(super) async fn run(
         .await
         .map_err(failure)?;
     let preview = wallet.preview_order(&order).await.map_err(failure)?;
+    hot.session.check_keys().map_err(suggest_psbt)?;
     let question = "Withdraw this, and the rest at the same fee rate?";
     ask(&hot.session, &preview.review, false, question)?;
     let keys = hot.session.wallet_keys()?;
