@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use synod_api::payment_text::Ticker;
-use synod_wallet::network::{default_explorers, explorer_variable};
+use synod_wallet::network::{UNSET_DATA, default_explorers, explorer_variable};
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
@@ -36,7 +36,9 @@ impl Explorer {
             }),
             Err(failure) => Err(match failure.own_hint() {
                 Some(hint) if failure.exit() == Exit::NotRunning && !args.has_data_option() => {
-                    let hint = format!("{hint}; {NAME_ONE}");
+                    // Only SYNOD_DATA selects a stopped network while the explorer's variable is set.
+                    let other = explorer_variable().map_or(NAME_ONE, |_| UNSET_DATA);
+                    let hint = format!("{hint}; {other}");
                     failure.hint(hint)
                 }
                 _ => failure,

@@ -19,8 +19,9 @@ use crate::commands::{
     manage, money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, treasury, tx,
 };
 use crate::{
+    failure::NO_EXPLORER,
     help, interrupt,
-    network::{Given, GivenParser, Network},
+    network::{Given, GivenParser, Network, UNSET_DATA},
 };
 
 #[derive(Debug, Parser)]
@@ -258,6 +259,19 @@ fn suggest_wallet(hot: &HotSession, failure: Failure) -> Failure {
     failure
 }
 
+/// Fits the hint for an explorer that does not respond to the command and to how its network was selected.
+fn suggest_explorer(hot: &HotSession, works_offline: bool, failure: Failure) -> Failure {
+    match failure.hint_text() {
+        Some(NO_EXPLORER) if hot.local.overrides_explorer_variable() => {
+            failure.hint(format!("start the network with `synod up`; {UNSET_DATA}"))
+        }
+        Some(NO_EXPLORER) if works_offline => {
+            failure.hint(format!("{NO_EXPLORER}; --offline uses stored data"))
+        }
+        _ => failure,
+    }
+}
+
 async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
     if let Command::Serve(args) = &mut cli.command {
         args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
@@ -290,7 +304,18 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
             eprintln!("warning: {}", invocation.complete_text(&warning));
         }
     }
+    let works_offline = matches!(
+        cli.command,
+        Command::Address { .. }
+            | Command::Balance(_)
+            | Command::History(_)
+            | Command::Utxo(_)
+            | Command::Label(_)
+            | Command::Send(_)
+            | Command::Psbt(_)
+    );
     let outcome = Box::pin(dispatch(hot.clone(), cli.command)).await;
+    let outcome = outcome.map_err(|failure| suggest_explorer(&hot, works_offline, failure));
     let mut output = outcome.map_err(|failure| suggest_wallet(&hot, failure))?;
     if let Some(what) = what {
         output = hot.announce(output, what);

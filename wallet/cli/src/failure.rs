@@ -14,6 +14,10 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 pub(crate) use self::operations::{proof_failure, undecided_write};
 
+/// The hint when nothing responds at the explorer's URL.
+pub(crate) const NO_EXPLORER: &str =
+    "start a network with `synod up`, or set the URL with --explorer or SYNOD_EXPLORER";
+
 /// An error of the wallet library. `From` cannot convert these, because neither type is defined here.
 pub trait IntoFailure {
     /// Adds the exit code and the hint.
@@ -108,9 +112,13 @@ fn held_failure(cause: &Failure, holds: &Holds) -> Failure {
 pub fn explorer_failure(error: &ExplorerError) -> Failure {
     let new = |exit| Failure::new(exit, error.code(), error);
     match error {
-        ExplorerError::Unreachable { .. } => new(Exit::Unreachable).hint(
-            "start a network with `synod up`, set the URL with --explorer or SYNOD_EXPLORER, or use stored data with --offline",
-        ),
+        ExplorerError::Unreachable { status, .. } => new(Exit::Unreachable).hint(match status {
+            None => NO_EXPLORER,
+            Some(401) => "it wants a login; put a valid user name and password into the URL of --explorer or SYNOD_EXPLORER",
+            Some(404) => "--explorer and SYNOD_EXPLORER take the URL of the Esplora API, which usually ends in /api",
+            Some(421) => "start the explorer, or `synod up`, with --allowed-host for the host of this URL",
+            Some(_) => "try again later, or set another URL with --explorer or SYNOD_EXPLORER",
+        }),
         ExplorerError::Offline => new(Exit::Unreachable),
         ExplorerError::Timeout(_) => new(Exit::Timeout),
         ExplorerError::Rejected(_) => new(Exit::Refused),

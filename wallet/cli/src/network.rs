@@ -46,6 +46,9 @@ pub const INSTANCE_FILE: &str = "network.instance";
 pub const SEEDED_FOLDER: &str = "wallet/seeded";
 /// The folder, or the link to one, that holds all files of an ephemeral network.
 pub const EPHEMERAL_FOLDER: &str = "ephemeral-network";
+/// The hint for a shell that has kept the variables of `synod env` after its network was stopped.
+pub const UNSET_DATA: &str =
+    "to use the explorer of SYNOD_EXPLORER instead, run `unset SYNOD_DATA`";
 /// The wallet directory of a network's wallet service.
 pub(crate) const SERVICE_WALLETS: &str = "wallet/wallets";
 /// The mode bits of the group and of other users.
@@ -186,6 +189,15 @@ impl Network {
             Some(ExpectedNetwork::Missing(reason)) => Err(no_network(reason)),
             _ => Ok(()),
         }
+    }
+
+    /// Returns whether this is a stopped network that `SYNOD_DATA` selects although `SYNOD_EXPLORER` is set.
+    pub(crate) fn overrides_explorer_variable(&self) -> bool {
+        let named = data_variable().and_then(|data| files_of(&data).canonicalize().ok());
+        let is_stopped = |files| self.files.as_deref() == Some(files) && !is_running(files);
+        self.expected.is_some()
+            && explorer_variable().is_some()
+            && named.as_deref().is_some_and(is_stopped)
     }
 
     /// Finds the nearest endpoints file, as `synod up --out` writes it.

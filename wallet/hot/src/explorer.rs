@@ -59,6 +59,8 @@ pub enum ExplorerError {
         url: String,
         /// What happened.
         reason: String,
+        /// The HTTP status, if it responded with an error.
+        status: Option<u16>,
     },
     /// The request timed out.
     #[error("the request to the explorer at {shown} timed out", shown = redact_passwords(.0))]

@@ -258,4 +258,13 @@ fn failure(error: &ClientError) -> Failure {
         error.code().unwrap_or("wallet-service"),
         format!("wallet service: {error}"),
     )
+    .maybe_hint(match (error.status(), error) {
+        (Some(401 | 403), _) => Some(
+            "pass a token that may do this with --token-file or SYNOD_TOKEN; the operator's is the service's wallet.token",
+        ),
+        (None, ClientError::Connect(_)) => Some(
+            "start it with `synod wallet serve` or `synod up`, or set its URL with --service",
+        ),
+        _ => None,
+    })
 }

@@ -37,10 +37,7 @@ impl IntoFailure for ReadError {
         let new = |exit| Failure::new(exit, self.code(), &self);
         match &self {
             Self::StoreName(_) => new(Exit::InvalidData),
-            // This replaces the general hint, because records cannot be read offline.
-            Self::Transport(e) => {
-                explorer_failure(e).hint("set the URL with --explorer or SYNOD_EXPLORER")
-            }
+            Self::Transport(e) => explorer_failure(e),
             Self::Problem(kind, problem) => {
                 let exit = match kind {
                     ProblemKind::NotFound => Exit::NotFound,
@@ -48,7 +45,12 @@ impl IntoFailure for ReadError {
                     ProblemKind::Unavailable => Exit::Unreachable,
                     ProblemKind::Refused => Exit::Refused,
                 };
-                new(exit).maybe_hint(problem.hint.as_deref())
+                // The explorer names query parameters, for which the commands have options.
+                let hint = problem.hint.as_ref().map(|hint| {
+                    hint.replace("`consistency=", "`--consistency ")
+                        .replace("`after=0`", "`--from-start`")
+                });
+                new(exit).maybe_hint(hint.as_deref())
             }
         }
     }

@@ -139,7 +139,11 @@ impl Http {
             }
             "the selected network is not running, and another one has its port".to_owned()
         };
-        Err(ExplorerError::Unreachable { url, reason })
+        Err(ExplorerError::Unreachable {
+            url,
+            reason,
+            status: None,
+        })
     }
 
     /// Correctness: redirects are followed here because reqwest repeats a POST as a GET after 301 and 302, and the success of
@@ -172,6 +176,7 @@ impl Http {
         Err(ExplorerError::Unreachable {
             url: self.url.clone(),
             reason: format!("more than {MAX_REDIRECTS} redirects"),
+            status: None,
         })
     }
 
@@ -248,6 +253,7 @@ fn status_error(url: &str, status: u16, body: &str) -> ExplorerError {
         _ => ExplorerError::Unreachable {
             url: url.to_owned(),
             reason: displayable(format!("status {status} {body}").trim_end()),
+            status: Some(status),
         },
     }
 }
@@ -258,6 +264,7 @@ pub(super) fn unreachable(url: &str, error: &(dyn Error + 'static)) -> ExplorerE
     ExplorerError::Unreachable {
         url: url.to_owned(),
         reason: displayable(&causes.last().unwrap_or(error).to_string()),
+        status: None,
     }
 }
 

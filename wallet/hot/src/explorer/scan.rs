@@ -171,6 +171,7 @@ impl<'a> Scan<'a> {
             return Err(ExplorerError::Unreachable {
                 url: self.explorer.http.url(),
                 reason: "its chain was reorganized during the scan; try again".to_owned(),
+                status: None,
             });
         }
         blocks.insert(self.tip.height, self.tip.hash);

@@ -33,7 +33,7 @@ pub(crate) async fn close(
         let detail = "The peer is not connected, so a cooperative close is not possible.";
         return Err(ChannelProblem::Offline
             .error(detail)
-            .with_hint("Wait for it, or use force-close."));
+            .with_hint("Wait for it, or use POST /v1/channels/{id}/force-close (close --force)."));
     }
     let closed = state.ask(move |node| node.close_channel(&channel.user_channel_id, peer));
     closed.await?.map_err(unexpected)?;
