@@ -190,9 +190,9 @@ class Network:
         }
         return read(Reached, self._control.request("POST", "wait", body, query="follow_bumps=true" if follow_bumps else ""))
 
-    def reorg(self, depth: int, drop: Iterable[str] = (), keep_mempool: bool = False) -> ReplacedBlocks:
+    def reorg(self, depth: int, drop: Union[str, Iterable[str]] = (), keep_mempool: bool = False) -> ReplacedBlocks:
         """Replaces the last blocks by a branch with more work."""
-        body = {"depth": depth, "drop": list(drop), "keep_mempool": keep_mempool}
+        body = {"depth": depth, "drop": [drop] if isinstance(drop, str) else list(drop), "keep_mempool": keep_mempool}
         return read(ReplacedBlocks, self._control.request("POST", "reorg", body))
 
     def double_spend(self, txid: str, to: Optional[str] = None) -> str:

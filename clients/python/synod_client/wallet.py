@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import http.client
 import urllib.parse
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, cast
@@ -55,6 +56,12 @@ class Wallet(WebhookService):
         super().__init__(f"{url}/v1/wallets/{segment(name)}", token)
         self.name = name
         self._service = Service(url, token)
+
+    def send(self, *arguments: Any, **options: Any) -> http.client.HTTPResponse:
+        """Sends an HTTP request, as `Service.send`. To send coins, use `pay`."""
+        if not isinstance(arguments[0] if arguments else options.get("connection"), http.client.HTTPConnection):
+            raise TypeError("send() sends an HTTP request; to send coins, use pay(address, amount_sat)")
+        return super().send(*arguments, **options)
 
     def new_address(self, label: str | None = None, *, min_index: int | None = None) -> str:
         """A new address; payments to it carry its label. `min_index` keeps it unique after a restore."""
