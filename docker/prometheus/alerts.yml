@@ -202,7 +202,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "signed payments of {{ $labels.instance }} are held or refused"
+          summary: "signed payments of {{ $labels.instance }} are blocked or refused"
           runbook: docs/troubleshooting.md#paymentsunsent
 
       - alert: PaymentsUnconfirmed

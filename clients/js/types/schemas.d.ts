@@ -35,13 +35,13 @@ export interface components {
         BalanceBody: {
             /** @description Confirmed and spendable. */
             confirmed_sat: components["schemas"]["AmountSat"];
-            /** @description Of the first two, what the owner has frozen and no payment holds. */
+            /** @description Of the first two, what the owner has frozen and no payment has reserved. */
             frozen_sat?: components["schemas"]["AmountSat"];
             /** @description The part of the first two that pending payments have reserved. */
             held_sat?: components["schemas"]["AmountSat"];
             /** @description Coinbase outputs that may not be spent yet. */
             immature_sat: components["schemas"]["AmountSat"];
-            /** @description What can be spent now: the first two without what is held or frozen. */
+            /** @description What can be spent now: the first two without what is reserved or frozen. */
             spendable_sat?: components["schemas"]["AmountSat"];
             /** @description The sum of the first four. */
             total_sat: components["schemas"]["AmountSat"];
@@ -166,7 +166,7 @@ export interface components {
             frozen: boolean;
             /**
              * Format: int64
-             * @description The number of the payment that holds it: a PSBT that is out to be signed, or one that was not sent yet.
+             * @description The number of the payment that has reserved it: a PSBT that is out to be signed, or one that was not sent yet.
              */
             held_by?: number | null;
             /**
@@ -887,7 +887,7 @@ export interface components {
             unclaimed_outputs?: components["schemas"]["UnclaimedOutput"][];
             /**
              * @description Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
-             *     are held. Absent if there are none.
+             *     are blocked. Absent if there are none.
              */
             unexplained_spends?: components["schemas"]["HashHex"][];
         };

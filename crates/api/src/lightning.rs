@@ -195,7 +195,7 @@ pub struct CreateInvoice {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 31_536_000)]
     pub expiry_s: Option<u32>,
-    /// SHA-256 of a secret that a third party may know: a payment is held until the secret is given to
+    /// SHA-256 of a secret that a third party may know: a payment stays pending until the secret is given to
     /// `POST /v1/invoices/{payment_hash}/settle`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_hash: Option<HashHex>,
@@ -212,7 +212,7 @@ pub struct LightningInvoice {
     pub expires: u64,
 }
 
-/// Settles a held payment: `POST /v1/invoices/{payment_hash}/settle`.
+/// Settles a hold invoice: `POST /v1/invoices/{payment_hash}/settle`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettleInvoice {

@@ -225,10 +225,10 @@ pub struct BalanceBody {
     /// The part of the first two that pending payments have reserved.
     #[serde(default)]
     pub held_sat: AmountSat,
-    /// Of the first two, what the owner has frozen and no payment holds.
+    /// Of the first two, what the owner has frozen and no payment has reserved.
     #[serde(default)]
     pub frozen_sat: AmountSat,
-    /// What can be spent now: the first two without what is held or frozen.
+    /// What can be spent now: the first two without what is reserved or frozen.
     #[serde(default)]
     pub spendable_sat: AmountSat,
     /// The sum of the first four.

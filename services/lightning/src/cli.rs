@@ -51,9 +51,9 @@ enum Command {
     Invoice(payments::InvoiceArgs),
     /// Pay an invoice
     Pay(payments::PayArgs),
-    /// Settle a held payment; the secret is read from standard input
+    /// Settle a hold invoice; the secret is read from standard input
     Settle(payments::HeldArgs),
-    /// Cancel a held payment
+    /// Cancel a hold invoice
     Cancel(payments::HeldArgs),
     /// List recent payments
     Payments,

@@ -57,7 +57,7 @@ async fn publish(
             publisher.metrics.count("closing_held_back");
             tracing::error!(
                 %funding,
-                "a channel has to be closed, and its state is held back: the other side has not confirmed it since the \
+                "a channel has to be closed, and its state is withheld: the other side has not confirmed it since the \
                  start, and an old one would lose all money of the channel. If the data directory was never restored \
                  from a copy, start once with --trust-state; otherwise wait for the other side to close it"
             );

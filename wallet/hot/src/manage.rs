@@ -28,7 +28,7 @@ pub async fn data_lost_with(
         let when = wallet.synced_at().await?;
         let when = when.map_or(String::new(), |at| format!(" at {}", utc(at)));
         lost.push(match wallet_kind {
-            WalletKind::Keys => format!("{amount}, which it held{when}"),
+            WalletKind::Keys => format!("{amount}, its balance{when}"),
             WalletKind::WatchOnly => {
                 format!("the view of {amount}; the coins remain spendable with their keys")
             }

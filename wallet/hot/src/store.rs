@@ -117,7 +117,7 @@ pub enum StoreError {
     )]
     InUse,
     /// A coin is held by another payment.
-    #[error("a coin is held by another payment")]
+    #[error("a coin is reserved by another payment")]
     Reserved,
     /// Another payment was made under the same request id.
     #[error("another payment was made under this request id")]

@@ -277,7 +277,7 @@ impl From<BuildError> for Failure {
             ),
             BuildError::UnknownCoin(_) => failure.hint("`synod-wallet utxo list` shows the coins"),
             BuildError::HeldCoin(_) => failure.hint(
-                "`synod-wallet utxo list` shows the payment that holds it; `synod-wallet utxo release PAYMENT` frees the coins of a PSBT, `synod-wallet tx drop TXID` those of an unsent payment",
+                "`synod-wallet utxo list` shows the payment that has reserved it; `synod-wallet utxo release PAYMENT` frees the coins of a PSBT, `synod-wallet tx drop TXID` those of an unsent payment",
             ),
             BuildError::NotSent(txid) => failure.hint(format!(
                 "`synod-wallet sync` sends it; `synod-wallet tx drop {txid}` abandons it",
@@ -286,7 +286,7 @@ impl From<BuildError> for Failure {
                 failure.hint("--fee-from-amount deducts the fee from the recipient's amount")
             }
             BuildError::NothingToRaise(_) => failure.hint(
-                "its coins may be spent, held or frozen: `synod-wallet utxo list` shows them; the fee of a payment that spends them can be raised",
+                "its coins may be spent, reserved or frozen: `synod-wallet utxo list` shows them; the fee of a payment that spends them can be raised",
             ),
             _ => failure,
         }

@@ -96,7 +96,7 @@ pub enum LightningEventKind {
         /// The amount.
         amount_msat: u64,
     },
-    /// A payment is held until its secret is given to `POST /v1/invoices/{payment_hash}/settle`.
+    /// A payment stays pending until its secret is given to `POST /v1/invoices/{payment_hash}/settle`.
     PaymentHeld {
         /// The payment.
         payment_hash: HashHex,

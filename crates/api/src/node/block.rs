@@ -86,7 +86,7 @@ pub enum SubmitStatus {
     Side,
     /// The node had it already.
     Duplicate,
-    /// Its parent is unknown; it is held in memory only.
+    /// Its parent is unknown; it is kept in memory only.
     Orphan,
 }
 

@@ -29,7 +29,7 @@ pub struct CoinBody {
     pub spendable: bool,
     /// True when its owner has frozen it: only payments that name it use it.
     pub frozen: bool,
-    /// The number of the payment that holds it: a PSBT that is out to be signed, or one that was not sent yet.
+    /// The number of the payment that has reserved it: a PSBT that is out to be signed, or one that was not sent yet.
     pub held_by: Option<i64>,
     /// Its label, else that of its address or transaction.
     #[serde(default)]

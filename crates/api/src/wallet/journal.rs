@@ -65,7 +65,7 @@ pub struct SharedWalletState {
     pub issued: IssuedAddresses,
     /// The account's labels by address, transaction id or coin.
     pub labels: BTreeMap<String, String>,
-    /// The account's coins that are frozen or held by a payment, as `TXID:VOUT`.
+    /// The account's coins that are frozen or reserved by a payment, as `TXID:VOUT`.
     pub locked: Vec<String>,
 }
 

@@ -258,7 +258,7 @@ pub struct PayoutQueue {
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub restored: bool,
     /// Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid
-    /// are held. Absent if there are none.
+    /// are blocked. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unexplained_spends: Vec<HashHex>,
     /// The first 1,000 outputs of those spends that no repeated request has claimed; absent if there are none.

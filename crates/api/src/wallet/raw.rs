@@ -86,7 +86,7 @@ pub struct WalletOutput {
     pub immature: bool,
     /// True when it is confirmed, or only this wallet could replace its transaction.
     pub trusted: bool,
-    /// True when it is frozen or held by a payment.
+    /// True when it is frozen or reserved by a payment.
     pub locked: bool,
     /// The label of its address.
     pub label: Option<String>,

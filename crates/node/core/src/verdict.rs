@@ -12,7 +12,7 @@ pub enum Placement {
     Side,
     /// It was known before.
     Duplicate,
-    /// Its parent is not known; it is held in memory only.
+    /// Its parent is not known; it is kept in memory only.
     Orphan,
 }
 

@@ -43,7 +43,7 @@ synod_service::problems! {
         Paid = 409 => "already-paid",
         /// There is no way to the receiver with enough money in its channels
         NoRoute = 409 => "no-route",
-        /// The secret is another one than the hash's, or no payment is held
+        /// The secret is another one than the hash's, or no payment is pending
         NotHeld = 409 => "not-held",
     }
 

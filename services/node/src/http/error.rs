@@ -50,7 +50,7 @@ pub fn rejected(rejected: &Rejected) -> ApiError {
 /// come.
 #[must_use]
 pub fn held(missing: &Rejected) -> ApiError {
-    let hint = "It is held in memory for up to 20 minutes and accepted when its parents come; it is lost when the node stops.";
+    let hint = "It is kept in memory for up to 20 minutes and accepted when its parents come; it is lost when the node stops.";
     rejected(missing).with("orphan", true).with_hint(hint)
 }
 

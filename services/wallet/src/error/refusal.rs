@@ -126,13 +126,13 @@ fn remedy(code: &str) -> Option<&'static str> {
         "wallet-not-found" => LIST_WALLETS,
         "coin-unknown" => "GET /v1/wallets/{name}/coins lists the wallet's coins.",
         "coin-held" => {
-            "A PSBT or an unsent payment, such as the previous record write, holds it; GET /v1/wallets/{name}/payments lists them. Retry once that is sent or abandoned."
+            "A PSBT or an unsent payment, such as the previous record write, has reserved it; GET /v1/wallets/{name}/payments lists them. Retry once that is sent or abandoned."
         }
         "address-not-found" => "GET /v1/wallets/{name}/addresses lists the wallet's addresses.",
         "tx-unknown" => "GET /v1/wallets/{name}/history lists the wallet's transactions.",
         "not-found" => "GET /v1/wallets/{name}/payments lists the wallet's payments.",
         "insufficient-funds" | "nothing-to-spend" => {
-            "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, held or frozen."
+            "GET /v1/wallets/{name}/balance shows what is unconfirmed, immature, reserved or frozen."
         }
         "fee-too-high" | "fee-rate-too-high" | "fee-share-too-high" => {
             "Set a lower `fee_rate_sat_vb` (for payouts, in the queue's settings), or pay more per transaction. Only the command line can override this check, with `--allow-high-fee`."

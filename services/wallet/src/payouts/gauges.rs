@@ -69,7 +69,7 @@ const MEASURES: [Measure; 12] = [
     ),
     (
         "synod_wallet_payments_unsent",
-        "Signed transactions that are held, refused, or cannot be submitted",
+        "Signed transactions that are blocked, refused, or cannot be submitted",
         |it| it.backlog.unsent,
     ),
     (

@@ -130,7 +130,7 @@ pub(crate) struct QueueArgs {
     /// Confirm that the payouts and cancellations since the backup were repeated; the queue then pays what is unpaid
     #[arg(long)]
     reconciled: bool,
-    /// Declare that an unexplained spend has paid no request, which releases those that it holds; can be repeated
+    /// Declare that an unexplained spend has paid no request, which releases those that it blocks; can be repeated
     #[arg(long, value_name = "TXID")]
     dismiss: Vec<TxidPrefix>,
 }

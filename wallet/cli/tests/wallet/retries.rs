@@ -140,7 +140,7 @@ fn a_failed_psbt_reserves_no_coins_and_insufficient_funds_reports_reservations()
     program.ok(&["psbt", "create", "--to", &to]);
     let (exit, refused) = program.run(program.command(&["send", "--to", &to]));
     assert_eq!(exit, 6);
-    assert!(text(&refused["error"]["message"]).contains("900000 sat are held"));
+    assert!(text(&refused["error"]["message"]).contains("900000 sat are reserved"));
     program.follow(&refused["error"]["hint"], "utxo release");
     program.ok(&["send", "--to", &to]);
 }

@@ -160,7 +160,7 @@ pub enum BuildError {
     #[error("{0} is not an unspent coin of this wallet")]
     UnknownCoin(OutPoint),
     /// A coin was named that another payment holds.
-    #[error("coin {0} is held by another payment")]
+    #[error("coin {0} is reserved by another payment")]
     HeldCoin(OutPoint),
     /// A coin was named that a block made too recently.
     #[error(

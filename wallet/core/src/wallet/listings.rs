@@ -26,9 +26,9 @@ pub struct Balance {
     /// Of the first two, what payments in the making hold: PSBTs that are out to be signed, and payments
     /// that have not reached the network.
     pub held_sat: u64,
-    /// Of the first two, what the owner has frozen and no payment holds.
+    /// Of the first two, what the owner has frozen and no payment has reserved.
     pub frozen_sat: u64,
-    /// What can be spent now: the first two without what is held or frozen.
+    /// What can be spent now: the first two without what is reserved or frozen.
     pub spendable_sat: u64,
     /// The sum of the first four.
     pub total_sat: u64,

@@ -25,7 +25,7 @@ pub struct RawCoin {
     pub is_immature: bool,
     /// Whether it is confirmed, or only this wallet could replace its transaction.
     pub is_trusted: bool,
-    /// Whether it is frozen or held by a payment.
+    /// Whether it is frozen or reserved by a payment.
     pub is_locked: bool,
 }
 
@@ -86,7 +86,7 @@ impl Wallet {
         coins
     }
 
-    /// Returns the unspent outputs that are frozen or held by a payment. The change of a payment that is being sent is neither.
+    /// Returns the unspent outputs that are frozen or reserved by a payment. The change of a payment that is being sent is neither.
     pub fn locked_coins(&self) -> Vec<OutPoint> {
         self.view()
             .coins

@@ -10,7 +10,7 @@ use synod_service::{ApiError, Path};
 use crate::http::problems::{InvoiceProblem, unexpected};
 use crate::state::State;
 
-/// Cancel a held payment
+/// Cancel a hold invoice
 ///
 /// The payer is refunded at once. The invoice can no longer be paid.
 #[utoipa::path(

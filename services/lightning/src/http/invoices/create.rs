@@ -22,7 +22,7 @@ const MAX_EXPIRY_S: u32 = 31_536_000;
 
 /// Create an invoice
 ///
-/// Returns the text that the payer needs. With `payment_hash` a payment is held until its secret is known.
+/// Returns the text that the payer needs. With `payment_hash` a payment stays pending until its secret is known.
 #[utoipa::path(
     post,
     path = "/v1/invoices",

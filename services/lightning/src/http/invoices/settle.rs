@@ -13,7 +13,7 @@ use synod_service::{ApiError, Json, Path};
 use crate::http::problems::{InvoiceProblem, unexpected};
 use crate::state::State;
 
-/// Settle a held payment
+/// Settle a hold invoice
 ///
 /// Revealing the secret settles the payment along its whole route.
 #[utoipa::path(
@@ -42,7 +42,7 @@ pub(crate) async fn settle(
             InvoiceProblem::NotHeld.error("The secret's SHA-256 does not match the payment hash.")
         }
         NodeError::InvalidPaymentHash | NodeError::InvalidAmount => {
-            InvoiceProblem::NotHeld.error("No payment with this hash is held.")
+            InvoiceProblem::NotHeld.error("No payment with this hash is pending.")
         }
         other => unexpected(other),
     })?;

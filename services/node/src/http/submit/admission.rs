@@ -20,7 +20,7 @@ use crate::state::AppState;
     summary = "Test or submit transactions, with a fee limit",
     description = "Submits a child with its unconfirmed parents, like Bitcoin Core's \
                    `submitpackage`. With `dry_run`, tests any transactions that depend on each \
-                   other, like `testmempoolaccept`. No transaction is held as an orphan.",
+                   other, like `testmempoolaccept`. No transaction is kept as an orphan.",
     request_body = Admit,
     responses((status = 200, description = "The results", body = Admitted), BadPackage)
 )]

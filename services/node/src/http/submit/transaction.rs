@@ -20,7 +20,7 @@ use crate::state::AppState;
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct SubmitQuery {
-    /// Whether a transaction with missing parents is held until they arrive; true by default.
+    /// Whether a transaction with missing parents is kept until they arrive; true by default.
     hold_orphan: Option<bool>,
 }
 
@@ -30,7 +30,7 @@ pub(crate) struct SubmitQuery {
     summary = "Submit a transaction",
     description = "Submits a transaction, raw or in hex, to the mempool. The same transaction may \
                    be submitted again. A rejection has Bitcoin Core's reject string. A \
-                   transaction whose parents are missing gets 422 with `orphan: true`: it is held \
+                   transaction whose parents are missing gets 422 with `orphan: true`: it is kept \
                    in memory for up to 20 minutes, outside the mempool, and accepted by itself \
                    when its parents come. With `hold_orphan=false` it is only rejected.",
     params(SubmitQuery),

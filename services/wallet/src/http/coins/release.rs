@@ -17,7 +17,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name.")),
     responses(
-        (status = 204, description = "No PSBT of a consolidation holds coins."),
+        (status = 204, description = "No PSBT of a consolidation has reserved coins."),
         WalletProblem,
     ),
 )]

@@ -25,7 +25,7 @@ pub(crate) struct ConfigureQuery {
     restored: Option<bool>,
     /// Confirms that the payouts and cancellations since the backup were repeated. The queue then pays what is unpaid.
     reconciled: Option<bool>,
-    /// Declares that this one of the `unexplained_spends` has paid no request, which releases those that it holds.
+    /// Declares that this one of the `unexplained_spends` has paid no request, which releases those that it blocks.
     dismiss: Option<HashHex>,
 }
 

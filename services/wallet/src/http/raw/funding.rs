@@ -94,7 +94,7 @@ pub(super) async fn send(
 
 /// Add inputs and change to a raw transaction
 ///
-/// For test wallets only (`not-a-test-wallet`). The selected coins are not held.
+/// For test wallets only (`not-a-test-wallet`). The selected coins are not reserved.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/transactions/fund",

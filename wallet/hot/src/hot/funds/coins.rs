@@ -57,7 +57,7 @@ impl fmt::Display for Holds {
             .map(|txid| format!("unsent payment {txid}"));
         let holders = Vec::from_iter(drafts.chain(unsent)).join(", ");
         let held = (self.held_sat > 0)
-            .then(|| format!("{} are held ({holders})", format_amount(self.held_sat)));
+            .then(|| format!("{} are reserved ({holders})", format_amount(self.held_sat)));
         let frozen =
             (self.frozen_sat > 0).then(|| format!("{} are frozen", format_amount(self.frozen_sat)));
         f.write_str(&Vec::from_iter(held.into_iter().chain(frozen)).join("; "))

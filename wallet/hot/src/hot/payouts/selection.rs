@@ -80,7 +80,7 @@ impl Reason {
                 "the wallet's spendable coins do not cover it and its fee; fund the wallet, or cancel it"
             }
             Self::Unavailable => {
-                "it needs coins that are unconfirmed, immature, frozen, or held by a PSBT or an unsent payment; the balance shows which"
+                "it needs coins that are unconfirmed, immature, frozen, or reserved by a PSBT or an unsent payment; the balance shows which"
             }
             Self::DustChange => {
                 "it would leave change below the dust limit, which is not given away as a fee; fund the wallet, or cancel it and queue another amount"

@@ -104,7 +104,7 @@ impl HotWallet {
         match self.find_earlier(locked.wallet(), request).await {
             Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => Ok(()),
             Ok(_) | Err(HotError::RequestFailed(_)) => Err(HotError::NotFound(format!(
-                "unclaimed transaction {txid} for a held or ended payment with this key"
+                "unclaimed transaction {txid} for a blocked or ended payment with this key"
             ))),
             Err(error) => Err(error),
         }
@@ -372,7 +372,7 @@ fn with_payer(error: HotError, payer: Option<Txid>) -> HotError {
 
 /// Returns the reason that is shown while an unexplained spend holds a request.
 pub(in crate::hot) fn held_by(spend: Txid) -> String {
-    format!("held, because {}", HotError::MaybePaid(spend))
+    format!("blocked, because {}", HotError::MaybePaid(spend))
 }
 
 fn is_bumped(wallet: &Wallet, transaction: &Transaction) -> bool {
