@@ -350,3 +350,16 @@ fn qr_codes_fit_the_terminal_with_their_caption() {
         );
     }
 }
+
+#[test]
+fn the_prompt_of_a_cancellation_names_the_payment() {
+    let program = HotProgram::funded(&[900_000]);
+    let txid = text(&program.ok(&["send", ELSEWHERE, "50000sat"])["txid"]);
+    let line = format!("$WALLET cancel {txid} --password-file password");
+    let mut terminal = Terminal::start(&program, &line);
+    let shown = terminal.read_until("[y/N] ");
+    assert!(shown.contains(&format!("Cancel payment {txid}")), "{shown}");
+    terminal.reply("y");
+    assert_eq!(terminal.exit_code(), Some(0));
+    assert_eq!(posted(&program).len(), 2);
+}

@@ -172,6 +172,8 @@ fn a_partial_unbonding_leaves_the_minimum_and_can_be_bumped() {
     assert_eq!(program.fails(&unbond("2000001"), 2), "stake-amount");
     let (_, refused) = program.run(program.command(&unbond("1999000")));
     assert_eq!(refused["error"]["code"], "stake-too-small");
+    let message = refused["error"]["message"].to_string();
+    assert!(message.contains("0.01000000 BTC"), "{message}");
     let sent = program.ok(&unbond("500000"));
     program.ok(&[
         "bump",
