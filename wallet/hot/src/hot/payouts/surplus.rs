@@ -143,8 +143,20 @@ impl Payouts<'_> {
             return Ok(None);
         }
         // A queue that is being paid is read without a request to the explorer.
-        let explorer =
-            explorer.filter(|_| queue.set_aside > 0 || groups.iter().any(PayoutGroup::has_failed));
+        let is_stalled = queue.set_aside > 0 || groups.iter().any(PayoutGroup::has_failed);
+        if !is_stalled && self.missing(queue, &groups, None).await?.is_none() {
+            return Ok(None);
+        }
+        self.missing(queue, &groups, explorer).await
+    }
+
+    /// Returns the shortfall at the explorer's fee rate, or without an explorer at the lowest one.
+    async fn missing(
+        self,
+        queue: &PayoutQueue,
+        groups: &[PayoutGroup],
+        explorer: Option<&Explorer>,
+    ) -> Result<Option<AmountSat>, HotError> {
         let fee_rate = self
             .fee_rate(queue.settings, explorer)
             .await
@@ -153,7 +165,7 @@ impl Payouts<'_> {
             .hot
             .read_recent(|it| it.effective_balance(fee_rate))
             .await??;
-        let missing = owed(&groups, queue.settings.batch_size, fee_rate)
+        let missing = owed(groups, queue.settings.batch_size, fee_rate)
             .to_sat()
             .saturating_sub(available.to_sat());
         Ok((missing > 0).then(|| AmountSat::new(missing).unwrap_or(AmountSat::MAX)))
