@@ -201,25 +201,30 @@ def test_an_existing_network_drops_its_fees_and_keeps_its_chain_id(tmp_path):
 
 def test_a_payment_that_other_members_refused_reaches_them_later(tmp_path):
     """A negative fee delta stands in for the minimum that a flood raises."""
-    with Network.up(tmp_path, "--test", "--engine", "raft", "--no-fees") as network:
+    # Not --test: a block on request shares all mempools first.
+    with Network.up(tmp_path, "--ephemeral", "--engine", "raft", "--no-fees") as network:
         shop, service = network.create_wallet("shop", COIN), network.endpoints["wallet"]
         draft = shop.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": COIN // 2}]})
         signed = shop.call("POST", "/psbts/sign", {"psbt": draft["psbt"]})["psbt"]
-        txid, (first, *others) = draft["txid"], network.endpoints["nodes"]
+        payment = Service(service["url"], service["token"]).call("POST", "/v1/psbts/finalize", {"psbt": signed})
 
-        def add_to_fee(nodes, sat):
-            for node in nodes:
-                assert post(f"{node['url']}/v1/mempool/{txid}/priority", {"fee_delta_sat": sat}, headers=bearer(node["token"])).status < 300
+        def is_leader(node):
+            return any(it["is_self"] and it["role"] == "leader" for it in get(f"{node['url']}/v1/members").json["members"])
 
-        def others_have_one_payment():
-            return all(get(f"{node['url']}/v1/mempool").json["transactions"] == 1 for node in others)
+        follower, *others = sorted(network.endpoints["nodes"], key=is_leader)
 
-        add_to_fee(others, -1)
-        Service(service["url"], service["token"]).call("POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True})
-        # The first node may be the leader.
-        add_to_fee([first], -1)
-        network.faucet(SOMEBODY, COIN)
-        wait_for("the later payment", others_have_one_payment)
-        add_to_fee(others, 1)
-        network.mine()
-        wait_for("the refused payment", others_have_one_payment)
+        def add_to_fee(sat):
+            for node in others:
+                url = f"{node['url']}/v1/mempool/{payment['txid']}/priority"
+                assert post(url, {"fee_delta_sat": sat}, headers=bearer(node["token"])).status < 300
+
+        def make_a_block():
+            network.wait(txid=network.faucet(SOMEBODY, COIN), confirmations=1)
+
+        add_to_fee(-1)
+        assert post(f"{follower['url']}/v1/transactions", payment["hex"], headers={"Content-Type": "text/plain"}).status == 200
+        make_a_block()
+        assert [get(f"{node['url']}/v1/mempool").json["transactions"] for node in (follower, *others)] == [1, 0, 0]
+        add_to_fee(1)
+        make_a_block()
+        network.wait(txid=payment["txid"], confirmations=1, timeout_s=PATIENCE_S)

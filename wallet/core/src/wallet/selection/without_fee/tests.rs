@@ -15,6 +15,7 @@ fn payment(sat: u64, funding: Funding) -> Payment {
         recipients: vec![Recipient {
             address: foreign_address(9),
             amount: Some(Amount::from_sat(sat)),
+            reference: None,
         }],
         fee_rate: FeeRate::ZERO,
         reserved: Vec::new(),
