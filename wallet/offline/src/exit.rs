@@ -174,16 +174,24 @@ impl std::error::Error for Failure {}
 
 impl From<KeystoreError> for Failure {
     fn from(error: KeystoreError) -> Self {
+        use KeystoreError as E;
+        use PrivateFileError as File;
         let exit = match &error {
-            KeystoreError::File(PrivateFileError::NotFound(_)) => Exit::NotFound,
-            KeystoreError::File(PrivateFileError::TooLarge(_)) => Exit::InvalidData,
-            KeystoreError::File(
-                PrivateFileError::Io { .. } | PrivateFileError::NoRandomness(_),
-            )
-            | KeystoreError::Kdf(KdfError::Failed) => Exit::Internal,
-            KeystoreError::File(_) | KeystoreError::Full(_) => Exit::Refused,
-            KeystoreError::BadPassword | KeystoreError::EmptyPassword => Exit::Locked,
-            _ => Exit::InvalidData,
+            E::File(File::NotFound(_)) => Exit::NotFound,
+            E::File(File::Io { .. } | File::NoRandomness(_)) | E::Kdf(KdfError::Failed) => {
+                Exit::Internal
+            }
+            E::File(File::Exists(_) | File::NotRegular(_) | File::Permissions(_)) | E::Full(_) => {
+                Exit::Refused
+            }
+            E::BadPassword | E::EmptyPassword => Exit::Locked,
+            E::File(File::TooLarge(_))
+            | E::Kdf(KdfError::OutOfRange(_))
+            | E::Malformed(_)
+            | E::UnknownVersion(_)
+            | E::WrongNetwork(_)
+            | E::Mnemonic(_)
+            | E::Descriptor(_) => Exit::InvalidData,
         };
         Self::new(exit, error.code(), error)
     }
@@ -197,11 +205,19 @@ impl From<PrivateFileError> for Failure {
 
 impl From<PsbtError> for Failure {
     fn from(error: PsbtError) -> Self {
+        use PsbtError as E;
         let exit = match &error {
-            PsbtError::Refused(_) => Exit::Refused,
-            PsbtError::Incomplete(_) => Exit::Incomplete,
-            PsbtError::Signing { .. } => Exit::Internal,
-            _ => Exit::InvalidData,
+            E::Refused(_) => Exit::Refused,
+            E::Incomplete(_) => Exit::Incomplete,
+            E::Signing { .. } => Exit::Internal,
+            E::TooLarge
+            | E::NoMagic
+            | E::Encoding(_)
+            | E::Malformed(_)
+            | E::UnknownVersion(_)
+            | E::Codes(_)
+            | E::DifferentTransactions
+            | E::RecoveryKey(_) => Exit::InvalidData,
         };
         let failure = Self::new(exit, error.code(), &error);
         let findings = match &error {
@@ -234,10 +250,19 @@ impl From<CodeError> for Failure {
 
 impl From<MessageError> for Failure {
     fn from(error: MessageError) -> Self {
+        use MessageError as E;
         let exit = match &error {
-            MessageError::Signing(_) => Exit::Internal,
-            MessageError::NoCoins => Exit::InsufficientFunds,
-            _ => Exit::InvalidData,
+            E::Signing(_) => Exit::Internal,
+            E::NoCoins => Exit::InsufficientFunds,
+            E::TooLong
+            | E::Malformed(_)
+            | E::Invalid
+            | E::Inconclusive(_)
+            | E::LegacyAddress
+            | E::IsProof
+            | E::IsPrivateProof
+            | E::NoProof
+            | E::TooManyCoins => Exit::InvalidData,
         };
         Self::new(exit, error.code(), &error).maybe_hint(error.hint())
     }
@@ -245,22 +270,7 @@ impl From<MessageError> for Failure {
 
 impl From<BuildError> for Failure {
     fn from(error: BuildError) -> Self {
-        let exit = match &error {
-            BuildError::InsufficientFunds { .. }
-            | BuildError::StakeBelowFee
-            | BuildError::NothingToSpend
-            | BuildError::Immature { .. }
-            | BuildError::Unconfirmed { .. } => Exit::InsufficientFunds,
-            BuildError::UnknownTransaction(_)
-            | BuildError::Replaced(..)
-            | BuildError::UnknownCoin(_) => Exit::NotFound,
-            BuildError::Recipients | BuildError::NamedCoins | BuildError::AmbiguousReference(_) => {
-                Exit::Usage
-            }
-            BuildError::Other(_) => Exit::InvalidData,
-            _ => Exit::Refused,
-        };
-        let failure = Self::new(exit, error.code(), &error);
+        let failure = Self::new(build_exit(&error), error.code(), &error);
         match error {
             BuildError::Unconfirmed { .. } => failure.hint(
                 "wait for the next block, or spend unconfirmed coins with --unconfirmed where the command has that option",
@@ -290,6 +300,43 @@ impl From<BuildError> for Failure {
             ),
             _ => failure,
         }
+    }
+}
+
+fn build_exit(error: &BuildError) -> Exit {
+    use BuildError as E;
+    match error {
+        E::InsufficientFunds { .. }
+        | E::StakeBelowFee
+        | E::NothingToSpend
+        | E::Immature { .. }
+        | E::Unconfirmed { .. } => Exit::InsufficientFunds,
+        E::UnknownTransaction(_) | E::Replaced(..) | E::UnknownCoin(_) => Exit::NotFound,
+        E::Recipients | E::NamedCoins | E::AmbiguousReference(_) => Exit::Usage,
+        E::Other(_) => Exit::InvalidData,
+        E::TooLarge { .. }
+        | E::PsbtTooLarge { .. }
+        | E::Dust(_)
+        | E::DustChange { .. }
+        | E::ReferencesTooLarge { .. }
+        | E::Confirmed(_)
+        | E::NotReplaceable(_)
+        | E::FeeTooLow(_)
+        | E::FeeNeeded(_)
+        | E::LaterPayments { .. }
+        | E::HeldCoin(_)
+        | E::ImmatureCoin { .. }
+        | E::NoRecoveryPath { .. }
+        | E::Timelocked { .. }
+        | E::NotSent(_)
+        | E::NoChange(_)
+        | E::NothingToRaise(_)
+        | E::RateReached { .. }
+        | E::StakeCoins
+        | E::ForeignStake(_)
+        | E::StakeWay(_)
+        | E::StakeTooSmall { .. }
+        | E::StakeFee { .. } => Exit::Refused,
     }
 }
 
@@ -339,17 +386,38 @@ impl From<DescriptorError> for Failure {
 
 impl From<ContractError> for Failure {
     fn from(error: ContractError) -> Self {
+        use ContractError as E;
         let exit = match &error {
-            ContractError::UnknownBranch { .. } => Exit::NotFound,
-            ContractError::FeeAboveCoins { .. } => Exit::InsufficientFunds,
-            ContractError::Random => Exit::Internal,
-            ContractError::KeyMissing(_)
-            | ContractError::KeyUnused(_)
-            | ContractError::ValueMissing(_)
-            | ContractError::ValueUnused(_)
-            | ContractError::Delay(_)
-            | ContractError::Name(_) => Exit::Usage,
-            _ => Exit::InvalidData,
+            E::UnknownBranch { .. } => Exit::NotFound,
+            E::FeeAboveCoins { .. } => Exit::InsufficientFunds,
+            E::Random => Exit::Internal,
+            E::KeyMissing(_)
+            | E::KeyUnused(_)
+            | E::ValueMissing(_)
+            | E::ValueUnused(_)
+            | E::Delay(_)
+            | E::Name(_) => Exit::Usage,
+            E::Malformed(_)
+            | E::TooLong
+            | E::Kind
+            | E::Unsafe
+            | E::Malleable
+            | E::TooLarge
+            | E::RepeatedKey
+            | E::SameKey(..)
+            | E::MixedLocks
+            | E::TooManyKeys
+            | E::TooManyBranches
+            | E::Key(_)
+            | E::PrivateKey
+            | E::Mistyped(_)
+            | E::Hash
+            | E::Secret
+            | E::FileHeader
+            | E::File(_)
+            | E::FileTooLong
+            | E::FileNewer(_)
+            | E::Coins => Exit::InvalidData,
         };
         Self::new(exit, error.code(), &error).maybe_hint(error.hint())
     }
