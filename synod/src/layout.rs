@@ -11,6 +11,8 @@ pub(crate) use synod_wallet::network::{
 
 /// The file of the chain spec in the data directory.
 pub(crate) const SPEC_FILE: &str = synod_wallet::network::SPEC_FILE;
+/// The folder of the nodes' data directories.
+pub(crate) const NODES: &str = "nodes";
 /// The token of the control plane.
 pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
 /// The wallet that the faucet pays from and the first blocks pay to.

@@ -9,11 +9,13 @@ use reqwest::Method;
 use serde_json::json;
 use synod_api::node::{ApprovedChange, ChangeMembers, MemberRole, MemberStatus};
 use synod_api::{HashHex, NodeClient};
+use synod_node::peers::own_member_key;
 use tokio::time::sleep;
 
 use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, quorum, step};
 use crate::failure::{Exit, Failure};
+use crate::layout::NODES;
 use crate::output::CommandOutput;
 
 /// The timeout for a change to be decided.
@@ -36,28 +38,28 @@ pub struct MembersArgs {
 enum Change {
     /// Add a member; `synod-node member` prints its key.
     Add {
-        /// Its key.
-        #[arg(value_parser = parse_key)]
-        key: HashHex,
+        /// Its key, or the name of a node of this network, such as node-5.
+        #[arg(value_parser = parse_member)]
+        key: Member,
         #[command(flatten)]
         options: ChangeArgs,
     },
     /// Remove a member.
     Remove {
-        /// Its key.
-        #[arg(value_parser = parse_key)]
-        key: HashHex,
+        /// Its key, or the name of a node of this network, such as node-5.
+        #[arg(value_parser = parse_member)]
+        key: Member,
         #[command(flatten)]
         options: ChangeArgs,
     },
     /// Replace one member with another.
     Replace {
-        /// The key of the member that leaves.
-        #[arg(value_parser = parse_key)]
-        old: HashHex,
-        /// The key of the member that joins.
-        #[arg(value_parser = parse_key)]
-        new: HashHex,
+        /// The key or node name of the member that leaves.
+        #[arg(value_parser = parse_member)]
+        old: Member,
+        /// The key or node name of the member that joins.
+        #[arg(value_parser = parse_member)]
+        new: Member,
         #[command(flatten)]
         options: ChangeArgs,
     },
@@ -74,15 +76,40 @@ struct ChangeArgs {
     network: NetworkArgs,
 }
 
-/// Parses a member's key. For the name of a node, the error says where its key is.
-fn parse_key(text: &str) -> Result<HashHex, String> {
-    let number = text.strip_prefix("node-").map(str::parse::<u16>);
-    text.parse::<HashHex>().map_err(|error| match number {
-        Some(Ok(number)) => format!(
-            "expected the node's key; `synod-node member --data DIR/nodes/{number}` prints it, where DIR is the network's data directory"
-        ),
-        _ => error.to_string(),
-    })
+/// A member as the command line names it.
+#[derive(Clone, Copy)]
+enum Member {
+    Key(HashHex),
+    /// The number of a node of this network: 5 for `node-5`.
+    Node(u16),
+}
+
+fn parse_member(text: &str) -> Result<Member, String> {
+    match text.strip_prefix("node-").map(str::parse::<u16>) {
+        Some(Ok(number)) => Ok(Member::Node(number)),
+        _ => HashHex::parse(text)
+            .map(Member::Key)
+            .map_err(|error| format!("{error}; a node's name, such as node-5, is accepted too")),
+    }
+}
+
+/// Returns a member's key. That of a node is in its data directory, so the node need not run.
+async fn key_of(member: Member, args: &NetworkArgs) -> Result<HashHex, Failure> {
+    let number = match member {
+        Member::Key(key) => return Ok(key),
+        Member::Node(number) => number,
+    };
+    let services = RunningNetwork::find(args).await?.services;
+    // Correctness: `own_member_key` creates a missing key, so the network must have members, and this node.
+    members(services.first_node()?).await?;
+    let name = format!("node-{number}");
+    if !services.all_nodes.iter().any(|node| node.name == name) {
+        let message = format!("there is no node {name}");
+        return Err(Failure::new(Exit::Usage, "usage", message)
+            .hint("`synod node list` shows all, and `synod node add` starts another"));
+    }
+    let directory = services.data.join(NODES).join(number.to_string());
+    Ok(HashHex::from_bytes(own_member_key(&directory)?.id().0))
 }
 
 /// Lists the members, or changes them.
@@ -97,7 +124,16 @@ pub async fn run(args: &MembersArgs) -> Result<CommandOutput, Failure> {
         Some(Change::Replace { old, new, options }) => (options, Some(*new), Some(*old)),
     };
     let path = format!("members/changes?force={}", options.force);
-    let change = ChangeMembers { joins, leaves };
+    let mut change = ChangeMembers {
+        joins: None,
+        leaves: None,
+    };
+    if let Some(member) = joins {
+        change.joins = Some(key_of(member, &options.network).await?);
+    }
+    if let Some(member) = leaves {
+        change.leaves = Some(key_of(member, &options.network).await?);
+    }
     let approved: ApprovedChange =
         step::request(&options.network, Method::POST, &path, &change).await?;
     Ok(to_output(&approved.status).warn(approved.warnings))

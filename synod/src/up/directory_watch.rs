@@ -16,11 +16,10 @@ use anyhow::{Context as _, Result};
 
 use super::delete::LOCK_FILE;
 use super::ephemeral::{NetworkFiles, remove_marked};
-use super::network::NODES;
 use super::screen::data_option;
 use crate::control::status::MOVED;
 use crate::failure::{Exit, Failure};
-use crate::layout::files_of;
+use crate::layout::{NODES, files_of};
 
 /// How often the lock file is checked.
 const POLL: Duration = Duration::from_millis(50);

@@ -21,11 +21,9 @@ use super::screen::start_afresh;
 use super::sealing::{self, Choices, Sealing};
 use super::{ownership, secrets};
 use crate::control::time::{check_time, reason_for_running_clock};
-use crate::layout::{SPEC_FILE, count_folders};
+use crate::layout::{NODES, SPEC_FILE, count_folders};
 use crate::unix_time::UnixTime;
 
-/// The folder of the nodes' data directories.
-pub(super) const NODES: &str = "nodes";
 /// The time that networks made with `--seed` start at: 2026-01-01.
 const SEEDED_TIME: u32 = 1_767_225_600;
 

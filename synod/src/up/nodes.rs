@@ -15,11 +15,12 @@ use super::bootstrap;
 use super::clock::{fix_clock, pace_slots};
 use super::group::Group;
 use super::memory::Start;
-use super::network::{NODES, Network};
+use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_port::NodePort;
 use super::node_task::NodeTask;
 use super::{instance, ownership, token};
+use crate::layout::NODES;
 
 /// The value of `--trust-checkpoint` with which a node trusts its own tip.
 const TRUST_TIP: &str = "tip";

@@ -15,13 +15,13 @@ use synod_service::atomic_file::{self, Mode};
 
 use super::clock::CLOCK_FILE;
 use super::instance::INSTANCE_FILE;
-use super::network::NODES;
 use super::remembered::OPTIONS_FILE;
 use super::service_files::{directories, entries, reserved_entries};
 use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
 use super::validators::PASSPHRASE_FILE;
 use crate::layout::{
-    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, SEED_FILE, SPEC_FILE, count_folders, holds_service_data,
+    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, NODES, SEED_FILE, SPEC_FILE, count_folders,
+    holds_service_data,
 };
 use crate::log_file::{LOG_FILE, LoggedService, OLD_LOG_FILE};
 use crate::process::SOCKET_FILE;

@@ -9,10 +9,9 @@ use synod_miner::config::SAVED_SETTINGS_FILE;
 use synod_service::atomic_file::data_directory;
 use synod_wallet_service::TOKEN_FILE;
 
-use super::network::NODES;
 use super::validators::{PASSPHRASE_FILE, VALIDATORS};
 use super::{lightning, miners};
-use crate::layout::{holds_service_data, is_service_number};
+use crate::layout::{NODES, holds_service_data, is_service_number};
 
 /// The suffixes of a file's sidecar files.
 const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];

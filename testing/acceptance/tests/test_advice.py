@@ -200,13 +200,21 @@ def test_a_closed_pipe_ends_a_command_quietly(tmp_path, command):
     assert (process.communicate(timeout=PATIENCE_S)[1], process.returncode) == ("", 0)
 
 
-def test_an_added_node_becomes_a_member_and_a_stopped_network_names_its_variable(tmp_path):
+def test_an_added_node_becomes_a_member_by_its_name(tmp_path):
     user = Newcomer(tmp_path)
     try:
-        user.run("up --detach --test --no-ephemeral --engine raft --nodes 2")
-        user.run("node add")
-        key = user.run(advised(user.run("members add node-3", code=2), "synod-node member", DIR=".synod"))
-        assert key in user.run(f"members add {key}")
+        user.run("up --detach --test --engine raft --nodes 2")
+        user.run(advised(user.run("members add node-3", code=2), "node add"))
+        key = user.run("synod-node member --data .synod/ephemeral-network/nodes/3")
+        assert key in user.run("members add node-3")
+    finally:
+        user.run("down", code=None)
+
+
+def test_a_stopped_network_names_its_variable(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        user.run("up --detach --test --no-ephemeral --engine raft --nodes 1")
         user.variables |= user.data("env")
     finally:
         user.run("down", code=None)
