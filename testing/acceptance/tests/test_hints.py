@@ -177,6 +177,8 @@ def test_every_name_in_a_message_exists():
     assert sum("`synod" in text for _, text in every) > 100
     found = [(path, name, text) for path, text in every for name in faults(path, text)]
     assert [(path, name, text) for path, name, text in found if name not in EXCEPTIONS.get(path, ())] == []
+    unused = {(path, name) for path, names in EXCEPTIONS.items() for name in names} - {(path, name) for path, name, _ in found}
+    assert unused == set()
 
 
 @pytest.mark.parametrize(("path", "text", "fault"), [
