@@ -114,7 +114,8 @@ fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
     };
     let tip = |name: &str| match words.get(1)?.to_str()? {
         "tx" => help::tx_tip(name),
-        first => help::tip(name).filter(|_| first == name),
+        first if first == name => help::tip(name),
+        first => help::value_tip(first, name),
     };
     let matches = command
         .try_get_matches_from(help::with_defaults(words))

@@ -213,6 +213,21 @@ impl Arguments {
         flags
     }
 
+    /// Refuses a listen address such as `9332` or `localhost:9332`, and shows the valid form.
+    fn check_addresses(&self) -> anyhow::Result<()> {
+        for (option, text) in [
+            ("--listen", &self.listen),
+            ("--esplora-listen", &self.esplora_listen),
+            ("--electrum-listen", &self.electrum_listen),
+        ] {
+            anyhow::ensure!(
+                text.iter().all(|it| it.parse::<SocketAddr>().is_ok()),
+                "invalid socket address; write an IP address and a port, as in {option} 127.0.0.1:PORT"
+            );
+        }
+        Ok(())
+    }
+
     /// Runs the explorer until a signal asks it to stop.
     ///
     /// # Errors
@@ -222,6 +237,7 @@ impl Arguments {
         if let Some(Command::Export(export)) = self.command {
             return export.run().await;
         }
+        self.check_addresses()?;
         let sources = Sources {
             file: self.config.as_deref(),
             environment: None,

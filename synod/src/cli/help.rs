@@ -98,7 +98,21 @@ pub(super) fn tip(name: &str) -> Option<String> {
 pub(super) fn tx_tip(name: &str) -> Option<String> {
     match name {
         "cancel" | "bump" => Some(format!("use `synod wallet {name} TXID`")),
-        "broadcast" => Some("use `synod wallet tx broadcast FILE`".to_owned()),
+        "broadcast" | "send" => Some("use `synod wallet tx broadcast FILE`".to_owned()),
+        "list" => Some("use `synod wallet -w NAME tx list`".to_owned()),
+        "wait" => Some("use `synod wait --tx TXID`".to_owned()),
+        _ => None,
+    }
+}
+
+/// Names the option for a value that was given without it, as in `mine 101 ADDRESS`.
+pub(super) fn value_tip(command: &str, word: &str) -> Option<String> {
+    let is_value = word.starts_with(|it: char| it.is_ascii_alphanumeric());
+    match command {
+        "mine" if is_value => {
+            Some("`--to ADDRESS` pays the blocks to an address or wallet".to_owned())
+        }
+        "reorg" if word.parse::<u32>().is_ok() => Some(format!("write `--depth {word}`")),
         _ => None,
     }
 }

@@ -67,15 +67,36 @@ def test_a_guessed_command_names_one_that_exists(user):
         ("tx broadcast pay.psbt", "wallet tx broadcast"),
         ("tx cancel abcdef12", "wallet cancel"),
         ("wallet tx bump abcdef12", "wallet bump"),
+        ("wallet psbt send pay.psbt", "tx broadcast"),
+        ("tx list", "tx list"),
+        ("tx wait abcdef12", "wait --tx"),
         ("wallet stake claim", "stake withdraw"),
         ("wallet stake rewards", "stake status"),
         ("wallet stake vote", "stake delegate"),
         ("wallet stake undelegate", "stake unbond"),
-        ("wallet stake bond 10btc", "synod-validator key new"),
+        ("wallet stake unbond", "stake unbond --delegate"),
     ]:
         command = advised(user.run(line, code=2), meant, TXID="abcdef12")
         assert "Usage:" in user.run(f"{'wallet ' * command.startswith('stake')}{command} --help"), line
     assert "synod-wallet-cold" in user.run("--help")
+
+
+def test_a_bond_without_a_key_leads_to_a_key(user):
+    command = advised(user.run("wallet stake bond 10btc", code=2), "synod-validator key new", URL=user.urls["SYNOD_URL_NODE"])
+    (user.folder / "pass").chmod(0o600)
+    assert "anchor" in user.run(f"{command} --passphrase-file pass")
+
+
+def test_a_value_without_its_option_leads_to_the_option(user):
+    user.run("mine 1 " + advised(user.run("mine 1 bob", code=2), "--to", ADDRESS=SOMEBODY))
+    user.run("reorg " + advised(user.run("reorg 1", code=2), "--depth"))
+    assert "remove the comment" in user.run("mine 1 # one block", code=2)
+
+
+def test_the_cold_wallet_sends_a_payment_to_the_hot_one(user):
+    for line in "send bob 1btc", "balance", "psbt create bob 1btc":
+        refused = user.run(f"synod-wallet-cold {line}", code=2)
+        assert "`synod wallet` on its watch-only wallet" in refused and "seed" not in refused
 
 
 def test_a_watch_only_wallet_refuses_before_the_review_and_leads_to_a_psbt(user):
@@ -143,7 +164,8 @@ def test_an_option_accepts_the_examples_of_its_error(user, line, pattern):
 def test_a_network_without_stake_says_so(user):
     listed = json.loads(user.run("wallet stake validators --json"))
     assert listed["data"] == {"validators": []} and "neither pos nor dpos" in listed["warnings"][0]
-    assert "--engine pos" in user.run("wallet -w alice stake status", code=5)
+    # This network may have the default ports.
+    assert "--ports auto" in advised(user.run("wallet -w alice stake status", code=5), "--engine pos")
 
 
 def test_the_hint_for_an_explorer_fits_its_response_and_the_command(user):
@@ -160,7 +182,8 @@ def test_refusals_of_other_services_name_options(user):
     (user.folder / "token").write_text("wrong\n")
     assert "--token-file" in error_of(user, "wallet -w alice treasury tokens --token-file token")["hint"]
     user.run("mine")
-    user.run("wallet -w alice record create notes --wait pending")
+    create = advised(user.run("wallet -w alice record put notes key value", code=3), "record create", STORE="notes")
+    user.run(f"{create} --wait pending")
     option = advised(error_of(user, "wallet record list notes --consistency confirmed")["hint"], "consistency")
     user.run(f"wallet record list notes {option}")
     user.run("mine")
@@ -189,6 +212,12 @@ def test_a_node_names_the_form_and_the_option_of_its_address(tmp_path):
         finally:
             node.terminate()
     assert "--listen" in user.run("synod-validator run -h")
+
+
+@pytest.mark.parametrize("option", ["--listen", "--esplora-listen", "--electrum-listen"])
+def test_the_explorer_names_the_form_of_its_addresses(user, option):
+    line = f"synod-explorer --node {user.urls['SYNOD_URL_NODE']} {option} localhost:{free_port()}"
+    assert f"as in {option} 127.0.0.1:PORT" in user.run(line, code=1)
 
 
 @pytest.mark.parametrize("command", ["config", "member"])

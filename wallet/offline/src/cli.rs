@@ -135,7 +135,9 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
         ("send", "-o" | "--output" | "--psbt") => {
             "`psbt create RECIPIENT AMOUNT -o FILE` writes a payment to a file"
         }
-        ("" | "psbt", "broadcast") => "use `synod wallet tx broadcast FILE`",
+        ("" | "psbt", "broadcast") | ("psbt" | "tx", "send") => {
+            "use `synod wallet tx broadcast FILE`"
+        }
         ("tx", "cancel") => "use `synod wallet cancel TXID`",
         ("tx", "bump") => "use `synod wallet bump TXID`",
         ("stake", "claim") => "use `stake withdraw`",
@@ -143,7 +145,14 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
         ("stake", "vote") => "use `stake delegate AMOUNT --delegate KEY`",
         ("stake", "undelegate" | "unstake") => "use `stake unbond --delegate KEY`",
         ("stake", "--anchor <HEX>") => {
-            "`synod-validator key new` prints a key and its anchor; to back an existing validator, use `stake delegate`"
+            "`synod-validator key new --node URL` prints a key and its anchor (use --founder instead before the network exists); to back an existing validator, use `stake delegate`"
+        }
+        ("stake", "<OUTPUTS>...") => {
+            "`stake status` lists the outputs; `stake unbond --delegate KEY` and `stake redelegate --from KEY` select all stake with one key"
+        }
+        // Only the cold wallet lacks these commands.
+        ("", "send" | "balance" | "history" | "sync") | ("psbt", "create") => {
+            "a cold wallet only signs, with `psbt sign FILE`; run this with `synod wallet` on its watch-only wallet"
         }
         ("", "run" | "start") => "`synod wallet serve` starts the wallet service",
         ("", "new" | "init") => "`create NAME` creates a wallet",

@@ -20,7 +20,7 @@ impl IntoFailure for StakingError {
             Self::Wallet(e) => failure(e),
             Self::Descriptor(e) => e.into(),
             Self::Malformed(_) | Self::Amount { .. } => new(Exit::Usage),
-            Self::NoStake => new(Exit::Refused).hint("`synod up --engine pos --data DIR` starts a network with stake"),
+            Self::NoStake => new(Exit::Refused).hint("`synod up --engine pos --data DIR --ports auto` starts a network with stake"),
             Self::Locked(..) | Self::NotRegistration(_) | Self::VoteWithBond(_) => new(Exit::Refused),
             Self::NothingFree => new(Exit::NotFound).hint("`synod-wallet stake status` shows when unbonding ends"),
             Self::NotBonded(_) | Self::UnknownOutput(_) | Self::NoRegistration | Self::SeveralRegistrations => new(Exit::NotFound).hint("`synod-wallet stake status` lists the stake"),
@@ -65,7 +65,9 @@ impl IntoFailure for RecordError {
             Self::Read(e) => failure(e),
             Self::Address(e) => e.into(),
             Self::Limit(_) => new(Exit::InvalidData),
-            Self::NoStore(_) => new(Exit::NotFound),
+            Self::NoStore(_) => {
+                new(Exit::NotFound).hint("`synod-wallet record create STORE` creates it")
+            }
             Self::NoFinality
             | Self::StoreExists(_)
             | Self::NotOwner(_)
