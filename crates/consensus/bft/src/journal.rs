@@ -9,7 +9,8 @@
 //!   proposal), block hash and signature.
 //! * The lock: the height, the round, the number of prevotes, each prevote's key and signature, and
 //!   the block.
-//! * The height of a lost vote, if one was detected.
+//! * The height of a *lost vote*, if one was detected: a vote with this member's signature that the
+//!   journal lacks, as after a restore from a backup.
 
 use std::collections::BTreeMap;
 
@@ -130,7 +131,8 @@ impl Journal {
         self.statements.keys().map(|(round, _)| *round).max()
     }
 
-    /// Returns the block hash and signature of this member's statement of a round and kind.
+    /// Returns the block hash and signature of the prevote, precommit or proposal (`kind`) that
+    /// this member has made in a round.
     pub(crate) fn statement(&self, round: u32, kind: u8) -> Option<(BlockHash, Signature)> {
         self.statements.get(&(round, kind)).copied()
     }

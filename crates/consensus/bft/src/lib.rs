@@ -20,7 +20,8 @@
 //! A quorum of precommits for a block decides it, and their signatures are its certificate.
 //! Otherwise the next round begins, with the next proposer. A locked member prevotes for another
 //! block only if that block has a polka from the round of the lock or a later one. This keeps later
-//! rounds from deciding a different block.
+//! rounds from deciding a different block. A member also skips to a later round once more than a
+//! third of the members have voted in it.
 //!
 //! The state machine is Malachite's driver. This crate adds signatures, timers, block building and
 //! validation, retransmission and a write-ahead log. The rest of the engine is in
@@ -35,8 +36,8 @@
 //!   proposal or vote.
 //! * The paper assumes gossip that eventually delivers every message to all. Here a member
 //!   retransmits every second: its own votes and proposal, the votes that took it to the current
-//!   round, and the latest polka. A member that is at an earlier height is sent that height's
-//!   certificate.
+//!   round, and the latest polka. A proposal above 1 MB is retransmitted less often. A member that
+//!   is at an earlier height is sent that height's certificate.
 //! * Validity depends on the local clock: a member prevotes nil on a new block whose time is more
 //!   than 10 seconds ahead, unless the median time past requires that time.
 //! * Timeouts grow with each round, but only up to 30 seconds plus the configured round trip.

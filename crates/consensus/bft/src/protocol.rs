@@ -30,7 +30,8 @@ use crate::timeouts::Timeouts;
 const REPEAT_MS: u64 = 1_000;
 /// How long a proposer waits for its own block before it requests another.
 const BUILD_MS: u64 = 1_000;
-/// How many messages of each member are kept until this member can vote at their height.
+/// How many messages of each member are buffered if they arrive early: for the next height, or
+/// before this member may vote.
 const MAX_EARLY_MESSAGES: usize = 8;
 /// For how many distinct future rounds, beyond the next one, each member's votes are accepted.
 const MAX_ROUNDS_AHEAD: usize = 32;

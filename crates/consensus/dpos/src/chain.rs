@@ -157,8 +157,8 @@ impl ActiveChain {
         self.schedule.as_ref()?.since.get(delegate).copied()
     }
 
-    /// Returns how many blocks have been finalized since a seated delegate last sealed a block or
-    /// got its seat, whichever is later.
+    /// Returns how long a seated delegate has been inactive: the number of final blocks above its
+    /// last block, or above the height at which it got its seat if that is later.
     pub(crate) fn silent_blocks(&self, delegate: &DelegateHash) -> Option<u32> {
         let seated = self.seated_since(delegate)?;
         let active = self.votes.last_sealed(delegate).unwrap_or_default();
@@ -250,8 +250,9 @@ impl ActiveChain {
     /// Returns the minimum `previously_sealed` and `prevoted` that a seal at this height must
     /// declare. It is zero unless a recovery from lost blocks has set a `signed_height`.
     ///
-    /// Correctness: no quorum has cast the prevotes that this floor declares. They finalize
-    /// nothing, because a block never votes for heights up to its `previously_sealed`.
+    /// Correctness: a seal can thus declare a `prevoted` height that no quorum has prevoted for.
+    /// That finalizes nothing, because a block never votes for heights up to its
+    /// `previously_sealed`.
     pub(crate) fn min_declared_height(&self, height: Height) -> Height {
         let earlier = self.recoveries.iter().filter(|it| it.height < height);
         earlier

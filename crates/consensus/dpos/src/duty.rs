@@ -28,7 +28,8 @@ const HISTORY_SIZE: usize = 32 + 8 + 3 * 4;
 pub(crate) struct KeyHistory {
     /// The last slot for which a block was requested.
     pub(crate) slot: Slot,
-    /// The greatest height of a block that was requested or released.
+    /// The greatest height of a block that was requested from the signer or released to the
+    /// network.
     pub(crate) height: Height,
     /// The greatest prevoted height that a released block has declared.
     pub(crate) prevoted: Height,

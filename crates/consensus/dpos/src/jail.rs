@@ -90,7 +90,8 @@ pub(crate) struct Jail {
 }
 
 impl Jail {
-    /// Appends the pending rounds and the attendance records; with `has_laps`, also the laps.
+    /// Serializes the rounds that await finality, and each delegate's sealed and missed slots.
+    /// `has_laps` is set under `orderly_turnover`, and adds the absence counters of [`laps`].
     pub(crate) fn encode(&self, has_laps: bool, out: &mut Vec<u8>) {
         put_count(out, self.pending.len());
         for ended_round in &self.pending {
@@ -147,9 +148,10 @@ impl Jail {
         self.pending.push_back(Arc::new(ended_round));
     }
 
-    /// Under `orderly_turnover`, adds a round's turns to the open lap. If that completes the lap,
-    /// jails the delegates that have missed too many laps in a row. The turns of a steady lap are
-    /// also queued, to be counted once final.
+    /// Under `orderly_turnover`, adds a round's sealed and missed slots to the current lap (see
+    /// [`laps`]). If that completes the lap, jails the delegates that have missed too many laps in
+    /// a row. If a quorum missed no slot in the lap, its slots are also queued, to count toward
+    /// each delegate's miss rate once they are final.
     pub(crate) fn add_to_lap(
         &mut self,
         rule: &JailRule,
@@ -186,7 +188,8 @@ impl Jail {
         match lap.pace {
             Pace::Steady(turns) => self.add_round(EndedRound { turns, ..*ended }),
             Pace::Disturbed => {}
-            // The steady laps of a slow period are a biased sample, in which chance alone can make an outlier.
+            // The network is slow, so discard the recorded miss rates. The few laps that count in
+            // such a period are a biased sample, which could jail a delegate by chance.
             Pace::Slow => {
                 self.pending.clear();
                 self.records.values_mut().for_each(|it| it.window.clear());

@@ -7,8 +7,9 @@
 //!
 //! # Protocol
 //!
-//! Time is divided into slots, and slots into rounds. A delegate signs its block with a *seal* in
-//! the coinbase transaction. The chain starts with *bootstrap* blocks, which a key in the chain
+//! Time is divided into slots, and slots into rounds. A delegate with a *seat* in a round leads
+//! some of its slots, which are that delegate's *turns*. A delegate signs its block with a *seal*
+//! in the coinbase transaction. The chain starts with *bootstrap* blocks, which a key in the chain
 //! spec seals and which create the first bonds.
 //!
 //! 1. Election: the seats of round r go to the candidates with the most stake voting for them at
@@ -17,7 +18,8 @@
 //! 2. Order: each block *reveals* the next preimage of a hash chain whose *anchor* its delegate has
 //!    registered. The reveals up to the end of round r - 2 seed the shuffle of round r ([`Round`]).
 //!    Withholding a block biases the seed by one bit, and costs that block. The slot of an offline
-//!    delegate stays empty.
+//!    delegate stays empty. If an amendment has added more seats than a round has slots, the
+//!    shuffle uses no reveals, so the order is predictable (ADR 36).
 //! 3. Voting: a seal declares the greatest height that its delegate has sealed on any branch
 //!    (`previously_sealed`), and the greatest height with a quorum of prevotes (`prevoted`). The
 //!    block implies a prevote for each height above `previously_sealed`, and precommits for heights
@@ -30,6 +32,10 @@
 //!
 //! A delegate whose seals contradict each other is slashed and never elected again. One that misses
 //! too many slots is jailed for some rounds, and must renew its registration (ADR 39).
+//!
+//! Some rules depend on the rules version and on amendments. Each is a named *term* of the chain
+//! spec, such as `orderly_turnover` (ADR 36). Under the term `has_caretakers`, if all seated
+//! delegates are offline or slashed, former delegates keep producing blocks as *caretakers*.
 //!
 //! # Differences from LIP-0014
 //!

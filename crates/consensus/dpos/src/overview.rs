@@ -15,8 +15,8 @@ use crate::round::{Round, quorum};
 
 /// A voter counts as offline once it has missed this many slots in a row.
 const OFFLINE_TURNS: usize = 3;
-/// The cycles allowed, after the misses that jail a delegate, for it to lose its seat. A cycle has
-/// one slot per delegate.
+/// How many cycles jailing may take after a delegate has missed enough slots, before the status
+/// reports the delegate as inactive but not jailed. A cycle has one slot per delegate.
 const JAIL_DELAY_CYCLES: u32 = 6;
 
 /// Values that are computed once for all validator summaries.

@@ -29,7 +29,7 @@ pub struct Round {
     number: Epoch,
     first_slot: Slot,
     seats: Arc<[ElectedDelegate]>,
-    /// For each turn an index into the seats.
+    /// The leader of each slot of the round, as an index into `seats`.
     order: Vec<u8>,
 }
 

@@ -89,7 +89,7 @@ impl Votes {
         }
     }
 
-    /// Appends all but the terms, which follow from the settings.
+    /// Serializes all fields except `terms`, which comes from the chain spec.
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         for number in [self.base, self.prevoted, self.last_final] {
             out.extend_from_slice(&number.to_le_bytes());

@@ -90,9 +90,9 @@ pub struct RegistrationBond {
     pub owner: OwnerHash,
     /// The bonded amount.
     pub amount: Amount,
-    /// The height of its block.
+    /// The height of the block that contains the output.
     pub height: Height,
-    /// The commission that it declares, 0 to 100.
+    /// The percentage of its delegators' rewards that the validator keeps, 0 to 100.
     pub commission_percent: u8,
 }
 
@@ -126,7 +126,8 @@ pub struct Finality {
     pub finalized_epoch: Option<Epoch>,
     /// The highest justified checkpoint of the active chain.
     pub justified: Option<LocatedCheckpoint>,
-    /// A later epoch that validators vote from, although this node lacks the votes that justify it.
+    /// An epoch after `justified` that validators already use as the source of their votes,
+    /// although this node lacks the votes that justify it.
     pub unjustified_source: Option<Epoch>,
     /// A local key that cannot seal the next block without contradicting its blocks on another
     /// branch, and the greatest height that those blocks declare.
@@ -141,7 +142,8 @@ pub struct Finality {
     pub links: Vec<LinkVotes>,
     /// The sets that finality needs a quorum of; several during a handover, and none under the permissioned engines.
     pub voters: Vec<VoterSet>,
-    /// The delegates that keep their seats although they do not seal.
+    /// The `dpos` delegates that have stopped producing blocks but are not jailed, and so keep
+    /// their seats.
     pub unjailed: Vec<DelegateHash>,
     /// The keys that have unbonded, but still have slots and delegators.
     pub leaving: Vec<DelegateHash>,
@@ -156,14 +158,14 @@ pub struct LocatedCheckpoint {
     pub height: Option<Height>,
 }
 
-/// The votes for a link.
+/// The votes for a Casper FFG link from a source checkpoint to a target checkpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkVotes {
     /// The link.
     pub link: VoteLink,
-    /// The height of its source.
+    /// The height of the link's source checkpoint, if that block is known.
     pub source_height: Option<Height>,
-    /// The height of its target.
+    /// The height of the link's target checkpoint, if that block is known.
     pub target_height: Option<Height>,
     /// The number of validators that have voted for the link.
     pub votes: u32,

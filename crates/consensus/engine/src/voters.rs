@@ -6,7 +6,7 @@ use synod_seal::DelegateHash;
 
 use crate::validators::Finality;
 
-/// Keys of which a quorum has to vote.
+/// A validator set in which finality needs the votes of a quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoterSet {
     /// The least weight that is more than two thirds of the set's.
@@ -22,9 +22,10 @@ pub struct Voter {
     pub delegate: DelegateHash,
     /// The key's stake in satoshis under `pos`, and 1 under `dpos`.
     pub weight: u128,
-    /// Whether it has voted at one of its last turns.
+    /// Whether the key has voted recently: in one of the last epochs under `pos`, or by a block in
+    /// one of its last three slots under `dpos`.
     pub is_online: bool,
-    /// Whether it is online, and under `dpos` has missed none of those turns.
+    /// Whether the key is online, and under `dpos` has missed none of its last three slots.
     pub is_punctual: bool,
 }
 
@@ -63,8 +64,9 @@ impl Finality {
         self.voters.iter().map(VoterSet::spare).min()?
     }
 
-    /// Returns the voters that a stalled finality waits for: the offline ones of the sets that have no quorum without
-    /// them, or else the unpunctual ones, whose misses withhold votes.
+    /// Returns the voters that a stalled finality waits for: the offline ones, from each set that
+    /// has no quorum without them. If there are none, returns likewise those that have missed
+    /// recent slots, since each missed block is a missing vote.
     #[must_use]
     pub fn missing_voters(&self) -> BTreeSet<DelegateHash> {
         let offline = self.needed_beside(|voter| voter.is_online);

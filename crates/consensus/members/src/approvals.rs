@@ -32,7 +32,8 @@ const HOLD_MS: u64 = 1_000;
 pub struct Approvals {
     by_member: BTreeMap<SealKey, (MemberChange, Signature)>,
     held_until: BTreeMap<SealKey, Millis>,
-    /// The number of the change for which this member's operator has withdrawn an approval.
+    /// The sequence number of the membership change whose approval this member's operator has
+    /// withdrawn.
     pub(crate) withdrawn: Option<u32>,
 }
 

@@ -24,7 +24,8 @@ use crate::context::Context;
 use crate::member_set::{FaultModel, MemberSet};
 use crate::protocol::{Leadership, Protocol};
 
-/// The key of the record that holds the number of membership changes and the log's state.
+/// The key of the record that holds the log's state, preceded by the number of membership changes,
+/// which identifies the log's member set.
 const LOG_RECORD: RecordKey = RecordKey(1);
 /// The shortest time between two ticks of a log.
 const MIN_TICK_MS: u64 = 50;
@@ -155,14 +156,15 @@ pub struct LeaderLog<L> {
     /// When this member requested a block that is not decided yet.
     building_since: Option<Millis>,
     last_tick: Millis,
-    /// When the last block was decided or connected, or `repeat` last retried.
+    /// The start of the retry timeout ([`REPEAT_MS`]): the last decision, connected block or retry.
     last_since: Millis,
     next_wake: Option<Millis>,
     /// When an empty log may be opened, unless another block arrives first.
     open_at: Option<Millis>,
     /// Whether this member has cast votes that its data lacks, and so must not vote.
     has_lost_memory: bool,
-    /// The attempts to resume leadership that are left, and when the next one is due.
+    /// How many more times a restarted leader tries to be re-elected without waiting for the
+    /// election timeout, and when the next attempt is due.
     resume: (u8, Millis),
 }
 

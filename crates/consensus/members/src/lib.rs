@@ -23,7 +23,8 @@
 //! the new member set decides from the next block on. If the network has lost its quorum, a
 //! recovery in the chain spec replaces the members (`recovery`).
 //!
-//! Depends on primitives, chainspec, seal and engine; knows nothing of coins, scripts or storage.
+//! Depends on primitives, sigcheck, chainspec, seal and engine; knows nothing of coins, scripts or
+//! storage.
 
 mod approvals;
 mod barrier;

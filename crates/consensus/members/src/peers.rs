@@ -118,8 +118,9 @@ impl Peers {
             .max(self.min_round_trip_ms)
     }
 
-    /// Returns the latest time that enough other members' clocks have reached to form a quorum with
-    /// this member; `None` if too few are known, or none is needed.
+    /// Returns the latest time that the clocks of at least `quorum - 1` other members have reached,
+    /// going by their last messages. `None` if too few clocks are known, or this member alone is a
+    /// quorum.
     pub(crate) fn quorum_clock(&self, members: &MemberSet) -> Option<Millis> {
         let heard = members.keys().iter().filter_map(|key| self.heard.get(key));
         let mut clocks: Vec<Millis> = heard.map(|it| it.clock).collect();

@@ -23,8 +23,8 @@
 //!   undecided therefore starts a new ballot, which synchronizes the logs again.
 //! * The library sends heartbeats between all pairs of members. Here a follower polls only the
 //!   leader, as long as that reports a quorum.
-//! * A restarted leader starts a new ballot as soon as a quorum confirms that it has no successor,
-//!   without waiting for an election.
+//! * A restarted leader starts a new ballot without waiting for an election, once all members have
+//!   responded to a ping and a quorum confirms that it has no successor.
 //! * Entries are not opaque. A member validates an undecided block before it accepts the entry, and
 //!   ignores the sender for a while if the block is invalid.
 //! * The leader proposes one block at a time, and only when its whole log is decided. Followers do

@@ -181,8 +181,8 @@ impl ProofOfStake {
         outputs
     }
 
-    /// Takes the validator snapshots for which the tip is the snapshot block. That is only known
-    /// once the slot of the next block, `next`, is.
+    /// Takes the validator snapshot of each epoch whose snapshot block is the tip. `next` is the
+    /// slot of the tip's child, which shows whether the tip is the last block of its epoch.
     fn take_snapshots_before(&mut self, next: Slot) {
         let at = self.active.state.tip.hash;
         let before = self.active.state.slot;
@@ -293,7 +293,8 @@ impl ProofOfStake {
         if !self.is_connected(&finality.block) {
             return;
         }
-        // Correctness: after empty epochs, a restored state can have the final block with an earlier epoch.
+        // Correctness: after empty epochs, one block is the checkpoint of several epochs, and a
+        // restored state may list it as justified only for an earlier one.
         self.checkpoints.justified.insert(finality.checkpoint());
         if finality.block == self.tree.root {
             return;

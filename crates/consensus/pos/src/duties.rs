@@ -104,8 +104,8 @@ impl ProofOfStake {
     /// block the key until that time. If such a request was signed, the validator's slashing
     /// protection still refuses earlier slots.
     fn forget_future_requests(&mut self, key: SealKey, slot: Slot) {
-        // If the current slot precedes the tip's, the clock is slow now and the history may be
-        // right.
+        // If the current slot precedes the tip's, the clock is slow now. Requests that seem to be
+        // in the future may then be correct, so keep them.
         let is_plausible = self.active.state.slot <= slot;
         let Some(last) = self
             .duties

@@ -145,7 +145,8 @@ impl ProofOfStake {
     }
 
     /// Updates the justified and finalized checkpoints from the pooled votes, and asks the node to
-    /// connect side branches that have gained a presumed checkpoint.
+    /// connect side branches on which a further checkpoint now appears justified (see
+    /// [`Quorum::Presumed`]).
     pub(crate) fn evaluate(&mut self) -> Vec<Output> {
         let before = std::mem::take(&mut self.checkpoints.presumed);
         self.checkpoints.presumed = self.checkpoints.justified.clone();

@@ -14,7 +14,8 @@
 //! 1. Validators: those of epoch `e` are the keys with the largest bonds at the last block of epoch
 //!    `e - 2`, the *snapshot block*.
 //! 2. Proposing: each slot has one leader, drawn with a weight of bonded amount times capped coin
-//!    age. If the leader is offline, the slot stays empty.
+//!    age. If the leader is offline, the slot stays empty. If none of the validators has proposed
+//!    recently, the recent proposers also lead slots as *caretakers*, without a vote.
 //! 3. Randomness: a validator commits to a hash chain by registering its *anchor*. Each of its
 //!    blocks *reveals* the next preimage, which is hashed into the *mix*. The mix at the snapshot
 //!    block seeds the epoch's lottery.
@@ -28,6 +29,9 @@
 //!
 //! Two votes for one target epoch, a vote that surrounds another, and two blocks for one slot are
 //! slashable.
+//!
+//! Some rules, such as that on caretakers, depend on the rules version and on amendments. Each is a
+//! named *term* of the chain spec (ADR 36).
 //!
 //! Votes are weighted by the snapshot of the target's epoch on the target's branch. If the node has
 //! never connected that branch, the snapshot may be unknown. The checkpoint can then be *presumed*

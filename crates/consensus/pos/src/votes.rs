@@ -41,8 +41,9 @@ impl Votes {
         let other = self.contradicted(&vote);
         let epoch = vote.link.target.epoch;
         if !self.epochs.contains_key(&epoch) && self.epochs.len() >= MAX_VOTE_EPOCHS {
-            // Correctness: finality resumes after a long stall with the newest votes, and a node that was cut off
-            // catches up with the oldest. So a recent epoch evicts the oldest one, and an old epoch the median.
+            // Correctness: finality resumes after a long stall with the newest votes, and a node
+            // that was cut off catches up with the oldest. So a new epoch above the pool's median
+            // evicts the oldest epoch, and one below it evicts the median.
             let median = self.epochs.keys().nth(MAX_VOTE_EPOCHS / 2).copied();
             if let Some(median) = median.filter(|median| epoch < *median) {
                 self.epochs.remove(&median);

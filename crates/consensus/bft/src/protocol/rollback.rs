@@ -6,8 +6,9 @@
 //! and asks the others for its last vote after each start. It does not vote until a quorum has
 //! responded.
 //!
-//! A member that has lost one vote may have lost later ones that no reachable member has seen. It therefore
-//! abstains until a block is decided that was built after its start: it cannot have voted above that block.
+//! A member that has lost one vote may have lost later ones that no reachable member has seen. It
+//! therefore abstains until a block is decided that was built after its start, going by the block's
+//! timestamp: it cannot have voted above that block.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +34,8 @@ const MAX_REQUEST_INTERVAL_MS: u64 = 1_000;
 /// counts as having responded with no vote, because members of release 0.2 ignore the request.
 const RESPONSE_TIMEOUT_MS: u64 = 5_000;
 
-/// The progress of this member's rollback check, and the other members' last votes for theirs.
+/// The progress of this member's rollback check. Also holds the last vote received from each other
+/// member, which that member requests for its own check.
 #[derive(Default)]
 pub(super) struct RollbackCheck {
     /// The monotonic and the wall clock time at which this node first acted as a member in this

@@ -12,8 +12,9 @@ use crate::electorate::Electorate;
 use crate::jail::{EndedRound, Jail};
 use crate::round::{ElectedDelegate, Round, quorum, seed};
 
-/// The maximum number of caretakers. Together with two full delegate sets, the seats of a round can
-/// still be indexed by one byte.
+/// The maximum number of caretakers: former delegates that keep producing blocks while no elected
+/// one can. Together with two full delegate sets, the seats of a round can still be indexed by one
+/// byte.
 const MAX_CARETAKERS: usize = 32;
 
 impl ActiveChain {
@@ -101,8 +102,10 @@ impl ActiveChain {
         Some((Arc::new(schedule), Arc::new(jail)))
     }
 
-    /// Returns the jail updated with the sealed and missed slots of the tip's round and of the
-    /// empty rounds that count.
+    /// Returns the jail updated with the sealed and missed slots of the tip's round. If the
+    /// following round has no block, its slots count as missed too: always under
+    /// `orderly_turnover`, and otherwise only if seats rotate and it is the only empty round before
+    /// `next`.
     fn count_turns(&self, schedule: &RoundSchedule, next: Epoch) -> Jail {
         let ended = schedule.current;
         let terms = self.terms();
@@ -148,8 +151,9 @@ impl ActiveChain {
         jail: &Jail,
         before: &Arc<[ElectedDelegate]>,
     ) -> Vec<ElectedDelegate> {
-        // Security: an empty electorate hands over without a vote. If its successors depended on who seals, each side of a
-        // partition would choose its own.
+        // Security: an empty electorate is replaced without a vote, so its successors are chosen by
+        // stake alone. If the choice depended on who produces blocks, each side of a partition
+        // would choose its own.
         if self.terms().orderly_turnover && !electorate.is_empty() {
             let election = Election {
                 chain: self,

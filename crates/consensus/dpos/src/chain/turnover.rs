@@ -8,10 +8,12 @@ use crate::electorate::Electorate;
 use crate::jail::Jail;
 use crate::round::ElectedDelegate;
 
-/// Consensus: a delegate is absent once it has missed this many laps in a row.
+/// Consensus: a delegate is *absent* once it has missed all its slots in this many laps in a row. A
+/// lap is a period, normally one round, in which a quorum produced blocks (`jail::laps`).
 const ABSENT_LAPS: u32 = 2;
-/// Consensus: how long a sealing newcomer waits for other newcomers before it can join the
-/// electorate. The unit is cycles of `cycle_slots` blocks.
+/// Consensus: the longest time that a newly seated delegate which produces blocks waits for the
+/// other new ones, so that they can join the electorate together. The unit is cycles of
+/// `cycle_slots` blocks.
 const MAX_WAIT_CYCLES: u32 = 3;
 /// Consensus: the maximum number of absent candidates that get slots without counting toward the
 /// seat limit. Together with two full delegate sets and the caretakers, the seats of a round can
@@ -60,11 +62,14 @@ impl Election<'_> {
         seats
     }
 
-    /// Returns the next electorate: the top candidates that are already voters or are sealing.
-    /// Voters that have unbonded fill the vacancies as long as another candidate may still qualify.
+    /// Returns the next electorate (the delegates whose blocks count as finality votes): the top
+    /// candidates that are in the current electorate, or have produced a block since getting a seat
+    /// and are online. If they are too few, members that have unbonded stay, as long as some
+    /// candidate has yet to meet that condition.
     ///
-    /// Newcomers wait until each of them has either sealed or proven absent (`are_all_tried`), so
-    /// that one handover admits them together.
+    /// So that one handover admits all new delegates, none joins until each of them has either
+    /// produced a block or missed [`ABSENT_LAPS`] laps (`are_all_tried`), or until it has waited
+    /// for [`MAX_WAIT_CYCLES`].
     fn voters(&self, electorate: &Electorate, are_all_tried: bool) -> Vec<ElectedDelegate> {
         let may_vote = |seat: &ElectedDelegate| {
             let key = &seat.delegate;

@@ -1,5 +1,7 @@
-//! Laps: the periods by which the jail counts absence (ADR 39). A lap ends with the first round by
-//! which a quorum of the electorate has sealed in it.
+//! Laps: the periods by which the jail counts absence (ADR 39). A lap is a run of consecutive
+//! rounds. It ends with the round in which the delegates that have produced a block in the lap
+//! become a quorum of the electorate. A delegate *misses* a lap if it led slots in it, but produced
+//! no block.
 //!
 //! A lap is normally one round. It takes several if a round is too short for a quorum or the
 //! network is slow, and an outage of any length lies within one lap. So a delegate can only miss
@@ -21,7 +23,7 @@ struct Attendance {
     sealed: u32,
     /// The number of slots that the delegate has left empty in the open lap.
     missed: u32,
-    /// The number of laps since the delegate's last block in which it led a slot.
+    /// The number of laps that the delegate has missed since its last block.
     missed_laps: u32,
 }
 
@@ -47,11 +49,12 @@ pub(super) enum Pace {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Laps {
     delegates: BTreeMap<DelegateHash, Attendance>,
-    /// Whether, after some round of the open lap, the voters without a miss were fewer than a
-    /// quorum.
+    /// Whether, after some round of the open lap, the members of the electorate that had missed no
+    /// slot in the lap were fewer than a quorum.
     ///
-    /// Correctness: a recovery or a slashing can later shrink the electorate until those voters are
-    /// a quorum. The flag keeps the outage from counting against the others then.
+    /// Correctness: a recovery or a slashing can later shrink the electorate until those members
+    /// are a quorum. Without this flag, the slots missed in the outage would then count toward
+    /// jailing the others.
     is_disturbed: bool,
     /// Whether fewer than a quorum sealed without a miss in the previous lap.
     was_disturbed: bool,

@@ -18,7 +18,8 @@ pub(super) struct Count {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct HeightVotes {
-    /// The current set, and the incoming one of a handover.
+    /// The vote counts of the current delegate set and, while the set is being replaced (a
+    /// handover), of the incoming one.
     pub(super) counts: [Count; 2],
     /// `None` under rules version 1, where every vote counts for the first set.
     electorate: Option<Arc<Electorate>>,
