@@ -18,7 +18,8 @@ const MIN_PAUSE: Duration = Duration::from_millis(5);
 /// The longest delay between two polls.
 const MAX_PAUSE: Duration = Duration::from_millis(200);
 
-/// A mined block that the awaited services must receive.
+/// A mined block that the nodes and explorers of `--wait-for` should have before `POST /v1/mine`
+/// responds.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AwaitedBlock {
     /// The id of the block's chain, if known.
@@ -70,7 +71,8 @@ impl AwaitedService {
         })
     }
 
-    /// Checks whether the service has a block.
+    /// Checks whether the service has a block. A node counts as having it if its tip is that block
+    /// or higher.
     async fn check(&self, wanted: &AwaitedBlock) -> Result<(), NotSynced> {
         if self.is_node.get() == Some(&false) {
             return self.check_explorer(wanted).await;

@@ -1,8 +1,8 @@
 //! The miner service: searches nonces for a node's templates.
 //!
-//! It long-polls one node for templates, hashes on its own threads, and submits what it finds;
-//! the node builds the block. Port 9331 by default. Files in the data directory:
-//! `token`, and `choices.json` with the settings made over REST.
+//! It long-polls one node for templates, hashes on its own threads, and submits what it finds; the
+//! node builds the block. Port 9331 by default. Files in the data directory: `lock`, `token`, and
+//! `choices.json` with the settings made over REST.
 //!
 //! [`run`] starts these tasks: the template follower (`follow`), the mining loop (`miner`), the
 //! REST server (`http`), the status line, and one per node that posts accepted blocks to it

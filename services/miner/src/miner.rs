@@ -25,14 +25,15 @@ use crate::work::{Difficulty, Work};
 
 /// The interval at which the hash rate is sampled.
 const SAMPLE: Duration = Duration::from_millis(500);
-/// The maximum number of attempts to submit a block after transient errors.
+/// The maximum number of attempts to submit a block. Only transient errors are retried.
 const ATTEMPTS: u32 = 4;
 /// The wait after the first attempt; it doubles.
 const ATTEMPT_WAIT: Duration = Duration::from_millis(200);
 /// The grace period for a submission at shutdown.
 const SHUTDOWN_SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A throttled miner that may exceed its CPU share does so when a block would otherwise take more
-/// than this many block times.
+/// The longest expected time per block, in multiples of the block time, that the CPU limit may
+/// cause. Beyond it the miner exceeds the limit, if `keeps_block_time` is set or the difficulty is
+/// capped or constant.
 const MAX_BLOCK_TIMES: u32 = 2;
 /// The pause after the node rejects a block, so that a persistent fault does not flood it with
 /// invalid blocks.
@@ -191,8 +192,9 @@ impl Miner {
         if self.state.cpu_share == 100 || !self.waiting.is_empty() {
             return CpuShare::Full;
         }
-        // Only under `auto` is the block time a goal for the search. Under `interval` it sets when
-        // the search starts, so the default is used.
+        // The configured block time limits the duration of a search only under `auto`. Under
+        // `interval` it is the wait before the search, so the other policies use the default as the
+        // limit.
         let block_time = match controls.policy {
             MiningPolicy::Auto => controls.block_time,
             _ => BLOCK_TIME,

@@ -29,7 +29,8 @@ pub(crate) enum Decision {
 pub(crate) struct PolicyInput {
     /// The policy.
     pub(crate) policy: MiningPolicy,
-    /// The time between two blocks under `interval`.
+    /// The time between two blocks under `interval`, and under `auto` where the difficulty is
+    /// capped or constant.
     pub(crate) block_time: Duration,
     /// A random factor on the block time, drawn for each tip. Used by `auto` if the difficulty is
     /// capped.
@@ -51,9 +52,10 @@ pub(crate) fn follows_mempool(policy: MiningPolicy) -> bool {
 
 /// Decides whether to search a template now.
 ///
-/// Requested blocks are always mined. Otherwise no block is mined whose time would be ahead of the
-/// node's clock, so that a burst of transactions cannot drive header times into the future. With real
-/// proof of work, blocks never come that fast.
+/// Requested blocks are always mined. Otherwise the miner waits while a block's time would be ahead
+/// of the node's clock, so that a burst of transactions cannot drive header times into the future.
+/// This does not apply to a new chain's [`FIRST_BLOCKS`], or under `auto` where the difficulty
+/// adjusts, since blocks never come that fast there.
 #[must_use]
 pub(crate) fn decide(work: &Work, situation: &PolicyInput) -> Decision {
     if let Some(since) = situation.requested {

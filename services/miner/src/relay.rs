@@ -1,8 +1,9 @@
 //! Posts the blocks that the miner's node has accepted to its other nodes.
 //!
-//! A node that is partitioned from the network may still have a peer, so the miner does not fail
-//! over. Relaying gets its blocks to the rest of the network anyway. Each node has its own task,
-//! which queues only the newest block, so a slow node delays nothing.
+//! The miner's node can be partitioned from most of the network and still have a peer. It then
+//! looks healthy, so the miner does not fail over. Relaying gets its blocks to the rest of the
+//! network anyway. Each node has its own task, which queues only the newest block, so a slow node
+//! delays nothing.
 
 use synod_api::node::SubmitStatus;
 use synod_api::{ClientError, HashHex, NodeClient};

@@ -21,7 +21,8 @@ pub(crate) struct SearchState {
     /// The id of the template that the threads are searching, and their CPU share.
     pub(crate) assigned: Option<(String, CpuShare)>,
     pub(crate) is_submitting: bool,
-    /// The parent of our last accepted block, and when it was accepted; templates on it are outdated.
+    /// The parent of our last accepted block, and when that block was accepted. Templates that
+    /// build on this parent are outdated.
     pub(crate) solved: Option<(HashHex, Instant)>,
     /// The id of an outdated template, and when it became outdated. The id is valid again if a
     /// later request returns it, as happens while the node's clock is stopped.
@@ -44,7 +45,8 @@ impl SearchState {
         }
     }
 
-    /// Returns whether a template may be searched; if not, when to check again.
+    /// Checks that a template is not outdated, and that no pause after a rejected block is in
+    /// effect. The error is the time to check again, or `None` to wait for a new template.
     pub(crate) fn admit(
         &mut self,
         work: &Work,

@@ -129,7 +129,8 @@ impl SearchThreads {
     /// Advances the extra nonce, even if it is configured as fixed, so that a rejected block is not
     /// found again.
     pub(crate) fn skip_extra_nonce(&self) {
-        // A large step, because the miners of `synod up` use consecutive fixed extra nonces.
+        // The miners of `synod up` have consecutive fixed extra nonces. Adding 1 would give this
+        // miner another's extra nonce, so add 2^16.
         self.shared
             .extra_nonce
             .fetch_add(1 << 16, Ordering::Relaxed);

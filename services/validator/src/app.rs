@@ -42,7 +42,7 @@ pub struct ValidatorConfig {
     /// The address that receives block rewards. Without one, no blocks are sealed.
     pub payout: Option<Payout>,
     /// The number of slots to watch for doppelgangers before the first signature. `None` means two
-    /// epochs, or two turns of a `dpos` key.
+    /// epochs or rounds, or fewer once a `dpos` key has skipped two of its own slots.
     pub watch_slots: Option<u64>,
     /// Whether the slashing protection may lack signatures from before this start. If so, finding
     /// such a signature on the chain does not indicate a doppelganger.

@@ -90,7 +90,8 @@ impl SealingKey {
         self.chain.reveal_for(proposed, &self.secrets[..32])
     }
 
-    /// Returns how many reveals follow this one, once that is less than a quarter of the chain.
+    /// Returns how many elements of the hash chain remain after `reveal`; `None` while a quarter or
+    /// more remain.
     #[must_use]
     pub fn few_reveals_after(&self, reveal: &[u8; 32]) -> Option<u32> {
         let chain = std::iter::successors(self.secrets.last_chunk().copied(), |it: &[u8; 32]| {

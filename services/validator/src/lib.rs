@@ -3,8 +3,10 @@
 //! It requests the duties of its keys from its nodes ([`run`]), checks each against a protection
 //! database ([`protection`]), signs it, and posts the block or vote to all nodes. The keys are in
 //! this process or in a remote signer ([`run_signer`]), which then has the database. The default
-//! port is 9334. Files in the data directory: `lock`, `token`, `protection.sqlite`, `keys/*.key`.
-//! Next to it is `<data>.high-water`, which detects a rollback of the database.
+//! port is 9334. Files in the data directory: `lock`, `token`, `protection.sqlite`, `keys/*.key`,
+//! `founder-keys/` for keys that have no chain yet, `unsent/` for blocks that no node has accepted
+//! yet, and `restoring` during a restore. Next to that directory is `<data>.high-water`, which
+//! detects a rollback of the database.
 //!
 //! Tasks of [`run`]: one fetches and performs duties while it monitors nodes and keys, one serves
 //! REST, one shows the status line. At shutdown a signature may be stored but not yet sent; after a

@@ -20,7 +20,8 @@ pub(crate) struct Cutoff {
 }
 
 impl Cutoff {
-    /// Returns the cutoff as of the current slot.
+    /// Returns the cutoff of a machine that was shut down by `current_slot`: that slot plus
+    /// [`CLOCK_MARGIN_SLOTS`].
     pub(crate) fn after(current_slot: u64, epoch_slots: u64) -> Self {
         let slot = current_slot.saturating_add(CLOCK_MARGIN_SLOTS);
         Self {

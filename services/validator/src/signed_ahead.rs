@@ -23,15 +23,17 @@ pub(crate) struct SignedAhead {
     /// Each key's last signed slot and target epoch. An entry is kept after the wait ends, because
     /// duties for exactly that slot and epoch are still refused.
     marks: BTreeMap<HashHex, (Option<u64>, Option<u64>)>,
-    /// The remaining wait in seconds, for each key that is still ahead.
+    /// For each key that has signed for a slot or epoch that is still in the future, the seconds
+    /// until it can sign again.
     waits: BTreeMap<HashHex, u64>,
 }
 
 impl SignedAhead {
-    /// Compares the keys' last signatures with a time that was read after them.
+    /// Finds the keys whose last signature is for a future slot or epoch. `now` must have been read
+    /// after `keys`, or a new signature could seem to be in the future.
     pub(crate) fn update(&mut self, keys: &[ValidatorKey], now: SlotTime) {
-        // `key restore` sets watermarks up to this cutoff, so only later ones indicate a fast
-        // clock.
+        // `key restore` sets watermarks slightly ahead of the clock, up to this slot and epoch.
+        // Only later ones indicate a fast clock.
         let normal = Cutoff::after(now.slot, now.epoch_slots);
         self.waits.clear();
         for key in keys {

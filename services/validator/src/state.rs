@@ -50,11 +50,12 @@ impl Progress {
         ))
     }
 
-    /// Describes what keeps keys from signing. A key that has signed for the future can wait for
-    /// hours, so its message must not hide that of a key that needs operator action.
+    /// Describes what keeps keys from signing. A key that has signed for a future slot can be
+    /// blocked for hours, so a problem that needs operator action is reported along with that one.
     pub(crate) fn key_problem(&self) -> Option<String> {
         let mut states = self.key_states();
-        // Do not advise renewing a jailed key that still has to wait: it would be jailed again.
+        // Do not advise renewing a jailed key that has signed for a future slot: it would miss its
+        // slots and be jailed again.
         states.retain(|key, it| *it != KeyState::Jailed || !self.signed_ahead.is_waiting(key));
         match (self.signed_ahead.problem(), key_states::problem(&states)) {
             (Some(wait), Some(other)) => Some(format!("{wait}. Also, {other}")),

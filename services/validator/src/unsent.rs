@@ -84,7 +84,9 @@ impl UnsentBlocks {
         }
     }
 
-    /// Posts each key's last signed block if its slot is over, and forgets the others.
+    /// Handles the stored duties that the node no longer lists in `open`. If one is its key's last
+    /// signed block, posts that block again. A duty is then deleted, unless a transient error calls
+    /// for a retry.
     pub(crate) async fn resend(
         &mut self,
         node: &NodeClient,

@@ -80,7 +80,8 @@ pub(crate) enum WatchError {
 pub(crate) enum Unrecorded {
     #[default]
     Nothing,
-    /// Any signature up to the cutoff that is computed from a node's first response.
+    /// Any signature from before this start. Becomes `Until` once a node has reported the current
+    /// slot.
     UntilStart,
     Until(Cutoff),
 }
@@ -153,7 +154,8 @@ impl DoppelgangerWatch {
         wanted.saturating_sub(slots)
     }
 
-    /// Counts the turns that the node announces for our keys.
+    /// Counts the block duties that our keys skip during the watch, which can shorten it (see
+    /// `turns`).
     pub(crate) fn count_turns(&mut self, keys: &[ValidatorKey], duties: &Duties) {
         for key in keys {
             let signed = key.last_slot.max(self.cutoff().map(|it| it.slot));

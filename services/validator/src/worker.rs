@@ -292,7 +292,9 @@ impl Worker {
         progress.last_error = Some(reason);
     }
 
-    /// Decides whether anything may be signed now.
+    /// Returns whether signing is allowed now: the clock agrees with the node's, the doppelganger
+    /// watch of at least one key has ended, and the validator is not paused. Also updates the
+    /// status.
     fn may_sign(&mut self, response: &DutyResponse) -> bool {
         let duties = &response.duties;
         let clock = self

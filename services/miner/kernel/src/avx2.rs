@@ -25,7 +25,7 @@ pub(super) fn search(job: &Job, first: u32, count: u32) -> Option<u32> {
         return portable::search(job, first, count);
     }
     let groups = count / LANES;
-    // SAFETY: the line above has detected AVX2 support; the function has no other
+    // SAFETY: `is_available` above has detected AVX2 support; the function has no other
     // precondition.
     #[expect(
         unsafe_code,

@@ -39,8 +39,8 @@ pub(super) fn search(job: &Job, first: u32, count: u32) -> Option<u32> {
         return portable::search(job, first, count);
     }
     let pairs = count / STREAMS as u32;
-    // SAFETY: the line above has detected every CPU feature that the function is
-    // compiled with; it has no other precondition.
+    // SAFETY: `is_available` above has detected every CPU feature that the function is compiled
+    // with; it has no other precondition.
     #[expect(
         unsafe_code,
         reason = "calls a function that is compiled for more than the baseline"

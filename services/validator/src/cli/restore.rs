@@ -282,7 +282,8 @@ impl Network {
         Ok(cutoff)
     }
 
-    /// Waits until a block after the cutoff is final, and returns its height. Fails if the keys sign meanwhile.
+    /// Waits until a block after the cutoff (the last slot that the old machine can have signed) is
+    /// final, and returns its height. Fails if the keys sign meanwhile.
     async fn final_height_after(&self, cutoff: Cutoff, keys: &[ValidatorKey]) -> Result<u32> {
         let mut watch = DoppelgangerWatch::new(Unrecorded::Until(cutoff));
         let mut wait = FinalityWait::new(cutoff);

@@ -82,7 +82,8 @@ pub(super) async fn local(
     open_signer(data, protection, settings.passphrase_file.as_deref()).await
 }
 
-/// A node or signer creates its token when it first starts, which may be after the validator.
+/// Returns whether a token file does not exist yet. A node or signer creates its token when it
+/// first starts, which may be after the validator.
 fn is_token_missing(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref::<TokenError>(), Some(TokenError::Io { error, .. }) if error.kind() == ErrorKind::NotFound)
 }

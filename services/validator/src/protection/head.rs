@@ -31,7 +31,8 @@ impl Head {
         }
     }
 
-    /// The head after a change.
+    /// Returns the head after a database change: the counter is incremented, and `change` is added
+    /// to the running hash.
     pub(super) fn after(&self, change: &[&[u8]]) -> Self {
         let mut parts: Vec<&[u8]> = vec![&self.history];
         parts.extend(change);

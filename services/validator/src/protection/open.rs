@@ -183,11 +183,12 @@ async fn create(db: &mut SqliteConnection, chain_id: [u8; 32]) -> Result<Head, P
     Ok(head)
 }
 
-/// Continues after a loss, with the higher of each watermark from the database and the high-water
-/// file.
+/// Continues although the database may lack past signatures, because it or the high-water file is
+/// missing, damaged or an old copy. Each key gets the higher of its watermarks in the two files.
+/// `restored` also raises the watermarks of all keys to a minimum.
 ///
-/// Correctness: one transaction both accepts the loss and raises the restored keys' watermarks, so
-/// a crash cannot leave an old copy accepted with its old watermarks.
+/// Correctness: one transaction both advances the change counter and raises the watermarks, so a
+/// crash cannot leave an old copy that looks current but has its old watermarks.
 async fn accept_loss(
     mut state: State,
     recorded: Option<HighWater>,
@@ -227,8 +228,8 @@ async fn accept_loss(
     Ok(state)
 }
 
-/// Raises a key's watermarks to `marks`. The history behind them is unknown, so the low watermarks
-/// are raised to match.
+/// Raises a key's watermarks to `marks`. The signatures up to there are not in the database, so the
+/// low watermarks are raised to the last signed slot and target epoch.
 async fn raise(
     db: &mut SqliteConnection,
     key: &[u8; 32],

@@ -50,7 +50,8 @@ pub(crate) struct Signed {
     pub(crate) signature: Signature,
 }
 
-/// The watermarks of one key.
+/// The watermarks of one key: the highest slots, heights and epochs that it has signed. A new
+/// message must not fall below them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Marks {
     /// The low watermark of seals: the history up to this slot is pruned or unknown.
@@ -110,7 +111,8 @@ pub enum Refusal {
     PreviouslySealedTooLow {
         /// The seal's `previously_sealed`.
         stated: u32,
-        /// The minimum that the seal must declare.
+        /// The lowest allowed `previously_sealed`: the greatest height that the key has sealed or
+        /// declared before.
         known: u32,
     },
     /// The seal declares a lower prevoted height than an earlier seal.
@@ -174,12 +176,12 @@ pub enum Refusal {
         /// The latest target that the key has voted for.
         last: u64,
     },
-    /// The key has already voted from a later source.
+    /// The key has already signed a vote with a later source epoch.
     #[error("the vote starts from epoch {source_epoch}, an earlier one from {last}")]
     SourcePassed {
         /// The requested source.
         source_epoch: u64,
-        /// The latest source that the key has voted from.
+        /// The latest source epoch among the key's votes.
         last: u64,
     },
     /// The target is not above the low watermark, where the history is unknown.

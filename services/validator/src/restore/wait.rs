@@ -1,4 +1,5 @@
-//! How long a restore waits for a final block after its cutoff.
+//! How long a restore waits for a final block after its *cutoff*, the last slot that the lost
+//! machine can have signed.
 //!
 //! Finality takes a few *cycles*, in which each validator signs once. Under `pos` a cycle is an epoch. Under `dpos` it has a
 //! slot for each delegate, which can be far more than a round has: rounds keep their length when seats are added.
@@ -54,7 +55,8 @@ impl FinalityWait {
         }
     }
 
-    /// Returns the outcome; `None` while the wait goes on.
+    /// Checks the latest state of the chain. Returns whether a block after the cutoff is final or
+    /// the wait has failed; `None` to keep waiting.
     pub(crate) fn observe(&mut self, now: Observation) -> Option<Outcome> {
         let cycle_slots = now.delegates.unwrap_or(now.epoch_slots);
         self.cycle_slots = self.cycle_slots.max(cycle_slots);

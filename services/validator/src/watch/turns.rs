@@ -1,4 +1,5 @@
-//! Shortens a `dpos` key's doppelganger watch to two of its own turns.
+//! Shortens a `dpos` key's doppelganger watch to two *turns*: slots that the key leads, but skips
+//! in order to see whether another process signs a block in them.
 //!
 //! With fewer delegates than seats, a delegate has many turns per round, and staying silent for two
 //! rounds would jail it. A doppelganger can only appear in the key's own slots, so watching the
@@ -21,13 +22,14 @@ const LAST_TURN_SLOTS: u64 = 3;
 pub(super) struct WatchedTurns {
     count: u8,
     last_slot: Option<u64>,
-    /// The total watched time when the last counted turn was announced.
+    /// How long the doppelganger watch had run when the node announced the last skipped slot.
     last_ms: u64,
 }
 
 impl WatchedTurns {
-    /// Counts a duty as a watched turn. Slots up to `signed` do not count, because a doppelganger's
-    /// seal there would be taken for our own.
+    /// Counts a `dpos` block duty that the key skips while it watches for a doppelganger. `signed`
+    /// is the last slot that this signer may have signed. Slots up to it do not count, because a
+    /// doppelganger's block there would be taken for our own.
     pub(super) fn count(&mut self, duty: &SealDuty, signed: Option<u64>, watched_ms: u64) {
         if self.count < WATCHED_TURNS
             && Some(duty.slot) > self.last_slot.max(signed)
@@ -39,7 +41,8 @@ impl WatchedTurns {
         }
     }
 
-    /// Returns the slots still to be watched; `None` before the last turn.
+    /// Returns the slots still to be watched; `None` until the key has skipped [`WATCHED_TURNS`] of
+    /// its slots.
     pub(super) fn slots_left(self, watched_ms: u64, slot_ms: u64) -> Option<u64> {
         let slots = watched_ms.saturating_sub(self.last_ms) / slot_ms.max(1);
         (self.count == WATCHED_TURNS).then(|| LAST_TURN_SLOTS.saturating_sub(slots))
