@@ -71,7 +71,7 @@ struct DposFile {
     jail_window_slots: u32,
     /// The misses within that window that jail a delegate.
     jail_misses: u32,
-    /// The rounds that a jailed delegate stays out.
+    /// The minimum jail term, in rounds.
     jail_rounds: u32,
     /// Count misses only in rounds in which more than two thirds of the delegates sealed, so that a long outage or
     /// partition does not jail the majority. Off when absent; `synod up` sets it for new networks.

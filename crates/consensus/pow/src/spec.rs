@@ -73,7 +73,7 @@ struct PowFile {
     retarget: bool,
     /// The blocks between two changes of the target, at least 2.
     interval: u32,
-    /// The seconds that should lie between two blocks.
+    /// The target time between two blocks, in seconds.
     spacing_s: u32,
     /// Whether the first block of a period may be at most 600 s older than its parent (BIP94).
     timewarp_rule: bool,

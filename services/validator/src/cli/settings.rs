@@ -15,9 +15,9 @@ use super::DEFAULT_DATA;
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Settings {
-    /// Where REST listens.
+    /// The address to listen on.
     pub(super) listen: SocketAddr,
-    /// The roots of the nodes' routes, the preferred one first.
+    /// The nodes' base URLs, the preferred one first.
     pub(super) nodes: Vec<String>,
     /// Files with the nodes' operator tokens: one for each node, or one for all.
     pub(super) node_token_files: Vec<PathBuf>,
@@ -27,7 +27,7 @@ pub(super) struct Settings {
     pub(super) payout: Option<String>,
     /// Another address and the height from which it is paid, written `HEIGHT=ADDRESS`.
     pub(super) payout_from: Option<LaterPayout>,
-    /// Slots to watch for doppelgangers before the first signature; none for two epochs, or two turns of a dpos key.
+    /// Slots to watch for doppelgangers before the first signature. By default two epochs or rounds, or until a dpos key has skipped two of its slots.
     pub(super) watch_slots: Option<u64>,
     /// A file with the passphrase of the keys.
     pub(super) passphrase_file: Option<PathBuf>,
@@ -37,9 +37,9 @@ pub(super) struct Settings {
     pub(super) remote_signer_token_file: Option<PathBuf>,
     /// The data directory.
     pub(super) data: PathBuf,
-    /// The high-water file of the protection database; none for `<data>.high-water`.
+    /// The high-water file of the protection database; by default `<data>.high-water`.
     pub(super) high_water: Option<PathBuf>,
-    /// Goes on without a whole protection database.
+    /// Signs even if the protection database is lost or an old copy, which risks slashing.
     pub(super) dangerously_accept_protection_loss: bool,
     /// The settings that all services have.
     #[serde(skip)]

@@ -6,7 +6,7 @@ use synod_service::Json;
 
 use crate::state::State;
 
-/// Sign again
+/// Resume signing
 ///
 /// Resumes signing; the clock check and doppelganger detection still apply.
 #[utoipa::path(

@@ -6,9 +6,9 @@ use synod_service::Json;
 
 use crate::state::State;
 
-/// Sign nothing any more
+/// Pause signing
 ///
-/// Pauses until `POST /v1/start`; a signature on its way still leaves.
+/// Pauses until `POST /v1/start`. A signature in progress is still sent.
 #[utoipa::path(
     post,
     path = "/v1/stop",
