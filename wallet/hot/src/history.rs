@@ -5,12 +5,16 @@ pub mod csv;
 pub(crate) mod labels;
 pub mod statement;
 
-use std::ops::RangeInclusive;
+use std::{collections::HashMap, ops::RangeInclusive};
 
 use clap::ValueEnum;
 use serde::Deserialize;
-use synod_wallet_core::dates::parse_utc;
+use synod_api::wallet::OutputReference;
+use synod_wallet_core::{bitcoin::Txid, dates::parse_utc};
 use utoipa::ToSchema;
+
+/// The references of some transactions' recipients. A transaction without any has no entry.
+pub type HistoryReferences = HashMap<Txid, Vec<OutputReference>>;
 
 /// Which transactions come first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Deserialize, ToSchema)]

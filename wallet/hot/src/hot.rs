@@ -43,7 +43,6 @@ pub use self::{
     listing::{
         pages::{ListPage, PageRange},
         payment_filter::PaymentFilter,
-        references::HistoryReferences,
     },
     operations::{
         consolidation::ConsolidationRun,

@@ -21,8 +21,8 @@ use synod_wallet_core::{
     wallet::{HistoryEntry, TransactionState},
 };
 use synod_wallet_hot::{
-    history::{Order, Selection, csv, parse_date},
-    hot::{HistoryReferences, HotError, HotWallet, Labels, RecentWallet},
+    history::{HistoryReferences, Order, Selection, csv, parse_date},
+    hot::{HotError, HotWallet, Labels, RecentWallet},
     responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{

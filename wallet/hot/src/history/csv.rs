@@ -7,8 +7,8 @@
 use serde_json::json;
 use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
 
-use super::{books::Statement, labels::Labels, statement::StatementRow};
-use crate::{hot::HistoryReferences, store::accounts::name};
+use super::{HistoryReferences, books::Statement, labels::Labels, statement::StatementRow};
+use crate::store::accounts::name;
 
 const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label";
 const RECIPIENT_HEADER: &str =

@@ -3,16 +3,12 @@
 use std::collections::HashMap;
 
 use synod_api::wallet::OutputReference;
-use synod_wallet_core::{
-    bitcoin::{Transaction, Txid},
-    references,
-    wallet::HistoryEntry,
+use synod_wallet_core::{bitcoin::Transaction, references, wallet::HistoryEntry};
+
+use crate::{
+    history::HistoryReferences,
+    hot::{HotError, HotWallet},
 };
-
-use crate::hot::{HotError, HotWallet};
-
-/// The references of some transactions' recipients. A transaction without any has no entry.
-pub type HistoryReferences = HashMap<Txid, Vec<OutputReference>>;
 
 impl HotWallet {
     /// Returns the references of what the wallet has received or paid in some transactions.
