@@ -10,7 +10,7 @@ from decimal import Decimal
 
 import pytest
 from bitcoinrpc.authproxy import JSONRPCException
-from network import PATIENCE_S, SOMEBODY, Services, bearer, get, post, program, wait_for
+from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, post, program, wait_for
 from synod_client import Network, Wallet
 from synod_client.service import Service
 from test_coin import FEES, Founder
@@ -33,6 +33,12 @@ def network(tmp_path_factory):
 
 def fee_of(network, txid):
     return network.explorer.transaction(txid)["fee"]
+
+
+def offline_fee(network, name):
+    network.wallet(name).balance()
+    person = Person(network.folder, Services(network.endpoints)).with_wallets_of(network, name)
+    return person.json("--offline", "send", "--to", f"{SOMEBODY}:100000", "--dry-run")["fee_sat"]
 
 
 @pytest.mark.parametrize("engine", ["bft", "raft", "paxos"])
@@ -104,6 +110,10 @@ def test_dust_is_neither_made_nor_given_away(network):
     network.mine()
     assert fee_of(network, wallet.flush_payouts()["payment"]["txid"]) == 0
     assert wallet.balance()["spendable_sat"] == 1293
+
+
+def test_a_wallet_of_the_network_pays_no_fee_offline(network):
+    assert offline_fee(network, "bumper") == 0
 
 
 def test_a_replacement_needs_a_rate_and_the_refusal_names_one(network):
@@ -197,6 +207,17 @@ def test_an_existing_network_drops_its_fees_and_keeps_its_chain_id(tmp_path):
             has_key = "min_fee_sat_kvb = 0" in (tmp_path / "data/network.toml").read_text()
             seen.append((network.endpoints["chain_id"], has_key, fee_of(network, network.faucet(SOMEBODY, COIN)) == 0))
     assert seen == [(seen[0][0], is_free, is_free) for is_free in (False, True, True)]
+
+
+def test_wallets_meet_a_minimum_above_the_default(tmp_path):
+    with Network.up(tmp_path, "--test", "--engine", "raft", "--nodes", "1", "--wallet=shop=1btc") as network:
+        network.folder, spec = tmp_path, tmp_path / "data/network.toml"
+        spec.write_text("min_fee_sat_kvb = 5000\n" + spec.read_text())
+        for state in "stopped", "running":
+            network.set_node("node-1", state)
+        wait_for("the new minimum", lambda: network.explorer.fee_estimates()[6] >= 5)
+        assert offline_fee(network, "shop") >= 5 * 141
+        assert 5 * 141 <= fee_of(network, network.wallet("shop").pay(SOMEBODY, 100_000)) < 6 * 141
 
 
 def test_a_payment_that_other_members_refused_reaches_them_later(tmp_path):

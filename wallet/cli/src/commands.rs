@@ -51,7 +51,7 @@ use synod_wallet_offline::{
 
 use crate::{
     failure::{explorer_failure, failure},
-    network::{Network, ticker_of},
+    network::{Network, min_fee_of, ticker_of},
 };
 
 /// What a hot command runs in.
@@ -180,14 +180,14 @@ impl HotSession {
             .await
         };
         let wallet = opened.map_err(failure)?;
-        Ticker::select(wallet.ticker().or_else(|| {
-            ticker_of(
-                self.local
-                    .files
-                    .as_deref()
-                    .filter(|_| self.is_network_wallet())?,
-            )
-        }));
+        // Such a wallet stores nothing that the explorer reports about its network.
+        let files = self.local.files.as_deref();
+        let files = files.filter(|_| self.is_network_wallet());
+        Ticker::select(wallet.ticker().or_else(|| ticker_of(files?)));
+        if let Some(files) = files.filter(|_| self.offline) {
+            let sat_kvb = min_fee_of(files);
+            wallet.set_min_fee(sat_kvb).await.map_err(failure)?;
+        }
         Ok(wallet)
     }
 

@@ -89,9 +89,17 @@ pub fn files_of(data: &Path) -> PathBuf {
 
 /// Returns the name of the coin of the network whose files are in a folder.
 pub fn ticker_of(files: &Path) -> Option<Ticker> {
-    let spec: toml::Table =
-        toml::from_str(&fs::read_to_string(files.join(SPEC_FILE)).ok()?).ok()?;
-    spec.get("ticker")?.as_str()?.parse().ok()
+    spec_of(files)?.get("ticker")?.as_str()?.parse().ok()
+}
+
+/// Returns the minimum fee rate of that network in sat/kvB, if its chain spec sets one.
+pub(crate) fn min_fee_of(files: &Path) -> Option<u32> {
+    let sat_kvb = spec_of(files)?.get("min_fee_sat_kvb")?.as_integer()?;
+    sat_kvb.try_into().ok()
+}
+
+fn spec_of(files: &Path) -> Option<toml::Table> {
+    toml::from_str(&fs::read_to_string(files.join(SPEC_FILE)).ok()?).ok()
 }
 
 /// The selected network.

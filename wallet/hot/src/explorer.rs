@@ -319,7 +319,7 @@ fn script_path(script: &Script) -> String {
 }
 
 /// Turns an estimate in sat/vB into a fee rate, rounded up to at least 1 sat/vB. Only a network without fees estimates zero.
-pub(crate) fn fee_rate_of(sat_per_vb: f64) -> FeeRate {
+fn fee_rate_of(sat_per_vb: f64) -> FeeRate {
     if sat_per_vb == 0.0 {
         return FeeRate::ZERO;
     }

@@ -115,7 +115,17 @@ fn recommended(projected: FeeRate, minimum: FeeRate, policy: &Policy) -> FeeRate
         return FeeRate::ZERO;
     }
     let lowest = lowest_estimate(minimum, policy);
-    projected.max(lowest).max(policy.block_min_fee)
+    projected.max(lowest).max(with_margin(policy.block_min_fee))
+}
+
+/// Adds 2 % to a minimum above the default. Nodes round a size up to whole vbytes, and wallets do not: at 5 sat/vB, a wallet
+/// pays 703 sat for 140.5 vB, where a node requires 705.
+fn with_margin(minimum: FeeRate) -> FeeRate {
+    if minimum > Policy::default().block_min_fee {
+        minimum.saturating_add(FeeRate::from_sat_per_kvb(minimum.sat_per_kvb() / 50))
+    } else {
+        minimum
+    }
 }
 
 /// Returns the lowest rate to recommend. A minimum that evictions have raised gets a margin: a payment at exactly
@@ -151,7 +161,8 @@ mod tests {
             (0, 0, 3_000, 1_000, 0),
             (0, 1_000, 0, 0, 1_000),
             (1_000, 1_000, 3_000, 1_000, 3_000),
-            (5_000, 5_000, 5_000, 5_000, 5_000),
+            (1_000, 1_000, 1_000, 1_000, 1_000),
+            (5_000, 5_000, 5_000, 5_000, 5_100),
         ] {
             let policy = Policy {
                 min_relay_fee: rate(relay),

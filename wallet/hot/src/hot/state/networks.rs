@@ -56,9 +56,19 @@ impl HotWallet {
             return Ok(explorer.fee_rate().await?);
         }
         Ok(match self.store.min_fee().await? {
-            Some(sat_kvb) => crate::explorer::fee_rate_of(f64::from(sat_kvb) / 1000.0),
-            None => FeeRate::BROADCAST_MIN,
+            Some(0) => FeeRate::ZERO,
+            None | Some(1..=1000) => FeeRate::BROADCAST_MIN,
+            // The margin is that of the estimates, because nodes round the size up.
+            Some(sat_kvb) => FeeRate::from_sat_per_kwu((u64::from(sat_kvb) * 102).div_ceil(400)),
         })
+    }
+
+    /// Stores the network's minimum fee rate in sat/kvB, for a wallet that was opened without an explorer.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn set_min_fee(&self, sat_kvb: Option<u32>) -> Result<(), HotError> {
+        Ok(self.store.set_min_fee(sat_kvb).await?)
     }
 
     /// Returns the coinbase outputs that are first balances, and stores what the explorer reports for use without it.
