@@ -112,6 +112,13 @@ def test_dust_is_neither_made_nor_given_away(network):
     assert wallet.balance()["spendable_sat"] == 1293
 
 
+def test_a_statement_has_a_row_for_no_fee_only_where_it_has_no_other(network):
+    wallet = network.create_wallet("books", COIN)
+    txids = [wallet.pay(address, 1000) for address in (SOMEBODY, wallet.new_address())]
+    rows = wallet.call("GET", "/history/statement")["rows"]
+    assert [[row["kind"] for row in rows if row["txid"] == txid] for txid in txids] == [["payment"], ["fee"]]
+
+
 def test_a_wallet_of_the_network_pays_no_fee_offline(network):
     assert offline_fee(network, "bumper") == 0
 

@@ -253,7 +253,9 @@ impl Movement<'_> {
         } else {
             Kind::Fee
         };
-        rows.push(blank.change(kind, stake_fee - fee, -stake_fee));
+        if fee != 0 || rows.is_empty() {
+            rows.push(blank.change(kind, stake_fee - fee, -stake_fee));
+        }
         rows
     }
 
