@@ -256,3 +256,15 @@ def test_a_payment_that_other_members_refused_reaches_them_later(tmp_path):
         add_to_fee(1)
         make_a_block()
         network.wait(txid=payment["txid"], confirmations=1, timeout_s=PATIENCE_S)
+
+
+def test_free_blocks_add_no_worthless_coins_once_the_emission_has_ended(tmp_path):
+    with contextlib.ExitStack() as running:
+        founder = Founder(tmp_path, running)
+        # 1 sat in each block below height 256.
+        founder.create("raft", "--no-fees", "--fee-address", FEES, "--emission", "512sat", "--halving", "256h")
+        founder.start()
+        founder.mine(255 - founder.node.chain()["height"])
+        coins = founder.node.state()["coins"]
+        founder.mine(2)
+        assert founder.node.state()["coins"] == coins

@@ -94,9 +94,10 @@ impl Node {
                 .map_or_else(Vec::new, |stake| stake.bootstrap_outputs(height)),
         };
         let fixed_outputs = [&fixed_outputs[..], rules.balances_at(height)].concat();
-        // Without emission, every idle block would add a worthless coin.
+        // Without emission, every idle block would add a worthless coin. Without fees, so would every block once it has ended.
         let is_spent = reward == fixed_outputs.iter().map(|it| it.value).sum();
-        let payout = if is_spent && rules.subsidy_initial.sat() == 0 {
+        let has_no_fees = read(&self.mempool).policy().has_no_fees();
+        let payout = if is_spent && (rules.subsidy_initial.sat() == 0 || has_no_fees) {
             Script::new(vec![OP_RETURN])
         } else {
             payout
