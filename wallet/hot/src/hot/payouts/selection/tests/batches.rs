@@ -72,6 +72,14 @@ fn cases(setups: Vec<Setup>, queues: &[Queue]) -> Vec<Case> {
     cases.collect()
 }
 
+fn with_references(cases: Vec<Case>) -> Vec<Case> {
+    let referenced = cases.into_iter().map(|case| Case {
+        reference: "INV-1002",
+        ..case
+    });
+    referenced.collect()
+}
+
 #[test]
 fn wallets_with_few_coins_pay_what_they_can_and_explain_the_rest() {
     use Sum::{All, Own, Sat, Share};
@@ -117,12 +125,8 @@ fn wallets_with_few_coins_pay_what_they_can_and_explain_the_rest() {
         (1000, &[(40, Sat(60_000))]),
     ];
     let all = || cases(setups(&KINDS, &coins, &extras, &fees), &queues);
-    let referenced = all().into_iter().map(|case| Case {
-        reference: "INV-1002",
-        ..case
-    });
     let mut cases = sample(all(), 120);
-    cases.extend(sample(referenced.collect(), 40));
+    cases.extend(sample(with_references(all()), 40));
     let expected = [
         "paid",
         "raised",
@@ -164,7 +168,9 @@ fn wallets_without_fees_pay_what_they_can_and_give_nothing_away() {
         (1000, &[(40, Sat(9000))]),
     ];
     let fees = [(0, None), (0, Some(50))];
-    let cases = sample(cases(setups(&KINDS, &coins, &extras, &fees), &queues), 60);
+    let all = || cases(setups(&KINDS, &coins, &extras, &fees), &queues);
+    let mut cases = sample(all(), 60);
+    cases.extend(sample(with_references(all()), 20));
     let expected = ["paid", "Turn", "Unfunded", "Unconfirmed", "DustChange"];
     Tally::run(&cases, &expected, check);
 }
