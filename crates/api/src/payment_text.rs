@@ -53,6 +53,7 @@ fn amount_error(error: AmountError) -> PaymentTextError {
         | AmountError::TooPrecise(text)
         | AmountError::RateTooPrecise(text)
         | AmountError::RateMalformed(text)
+        | AmountError::RateZero(text)
         | AmountError::OutOfRange(text) => PaymentTextError::Amount(text.trim().to_owned()),
     }
 }

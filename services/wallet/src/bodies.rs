@@ -169,7 +169,11 @@ pub fn fee_rate(rate: f64) -> Result<FeeRate, ApiError> {
     let refused = || {
         PaymentProblem::BadFeeRate
             .error("The fee rate must be 0.001 to 100000000 sat/vB.")
-            .with_hint("0.0001 BTC/kvB is 10 sat/vB.")
+            .with_hint(if rate == 0.0 {
+                "Leave it out to pay the network's rate, which is 0 on a network without fees."
+            } else {
+                "0.0001 BTC/kvB is 10 sat/vB."
+            })
     };
     if !rate.is_finite() || rate <= 0.0 {
         return Err(refused());

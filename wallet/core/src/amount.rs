@@ -31,7 +31,10 @@ pub fn parse_fee_rate(text: &str) -> Result<FeeRate, AmountError> {
         AmountError::Malformed(text) => AmountError::RateMalformed(text),
         error => error,
     })?;
-    if sat_per_kvb == 0 || sat_per_kvb > SAT_PER_BTC * 1000 {
+    if sat_per_kvb == 0 {
+        return Err(AmountError::RateZero(text.to_owned()));
+    }
+    if sat_per_kvb > SAT_PER_BTC * 1000 {
         return Err(AmountError::OutOfRange(text.to_owned()));
     }
     Ok(FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4)))
@@ -135,7 +138,9 @@ mod tests {
             parse_fee_rate("1.001").map(FeeRate::to_sat_per_kwu),
             Ok(251)
         );
-        assert!(parse_fee_rate("0").is_err());
+        let zero = parse_fee_rate("0").unwrap_err();
+        assert_eq!(zero.code(), "amount-out-of-range");
+        assert!(zero.to_string().contains("leave it out"));
         assert!(parse_fee_rate("1.0001").is_err());
     }
 

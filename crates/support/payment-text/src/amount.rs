@@ -31,6 +31,11 @@ pub enum AmountError {
     /// A fee rate that is not a plain number.
     #[error("'{0}' is not a fee rate: write the sat/vB without a unit, such as 2 or 1.5")]
     RateMalformed(String),
+    /// A fee rate of zero.
+    #[error(
+        "'{0}' is too low for a fee rate: leave it out to pay the network's rate, which is 0 on a network without fees"
+    )]
+    RateZero(String),
 }
 
 impl AmountError {
@@ -41,7 +46,7 @@ impl AmountError {
             Self::NoUnit(..) | Self::TooPrecise(_) | Self::RateTooPrecise(_) => {
                 "amount-too-precise"
             }
-            Self::OutOfRange(_) => "amount-out-of-range",
+            Self::OutOfRange(_) | Self::RateZero(_) => "amount-out-of-range",
         }
     }
 }

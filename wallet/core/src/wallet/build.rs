@@ -92,9 +92,8 @@ pub enum BuildError {
     Dust(usize),
     /// On a network without fees, the coins exceed the amounts by less than an output can have.
     #[error(
-        "the change of {change_sat} sat would be below the dust limit of {limit_sat} sat, and is not given away as a fee; pay \
-         {change_sat} sat more, or at least {} sat less",
-        limit_sat - change_sat
+        "the change of {change_sat} sat would be below the dust limit of {limit_sat} sat, and is not given away as a fee; add \
+         a coin to the wallet, or pay those {change_sat} sat too"
     )]
     DustChange {
         /// What would be left, in satoshis.

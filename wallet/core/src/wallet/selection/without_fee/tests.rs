@@ -127,7 +127,7 @@ fn named_coins_that_leave_dust_are_refused_although_others_would_help() {
     let error = wallet
         .build_payment(&payment(900, funding))
         .expect_err("dust");
-    let advice = "pay 100 sat more, or at least 194 sat less";
+    let advice = "add a coin to the wallet, or pay those 100 sat too";
     assert!(error.to_string().ends_with(advice), "{error}");
 }
 
