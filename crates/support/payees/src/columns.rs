@@ -7,6 +7,7 @@ use super::{
     amount::{self, Notation, Unit, is_number},
     has_address,
     units::{self, Encoding},
+    verbatim,
     vocabulary::{self, is_address_title, is_amount_title, is_other_unit, is_unit_title, words},
 };
 
@@ -22,8 +23,8 @@ pub(super) struct Columns {
     address: usize,
     pub(super) amount: usize,
     label: Option<usize>,
-    /// The column that the caller has asked for by its title.
-    named: Option<usize>,
+    /// The column that the caller has asked for by its title, and how the file was decoded.
+    named: Option<(usize, Encoding)>,
     /// The unit that the header names.
     unit: Option<Unit>,
     /// A column with the unit of each row.
@@ -109,7 +110,7 @@ impl Columns {
     }
 
     /// Selects the further column that has a title.
-    pub(super) fn name(&mut self, title: &str) -> Result<(), String> {
+    pub(super) fn name(&mut self, title: &str, encoding: Encoding) -> Result<(), String> {
         let (wanted, titles) = (title.to_lowercase(), self.titles.iter().flatten());
         let mut found = titles
             .enumerate()
@@ -119,7 +120,7 @@ impl Columns {
                 "the header row must have exactly one column '{title}'"
             ));
         };
-        self.named = Some(column);
+        self.named = Some((column, encoding));
         Ok(())
     }
 
@@ -224,7 +225,10 @@ impl Columns {
             amount_sat: sat,
             has_unit,
             label: self.label.map_or("", |at| row.cell(at)).to_owned(),
-            named_cell: self.named.map_or("", |at| row.cell(at)).to_owned(),
+            named_cell: match self.named {
+                Some((at, encoding)) => verbatim::read(row.record.get(at).unwrap_or(""), encoding)?,
+                None => String::new(),
+            },
         })
     }
 

@@ -5,6 +5,7 @@
 mod amount;
 mod columns;
 mod units;
+mod verbatim;
 mod vocabulary;
 
 use self::{
@@ -48,7 +49,7 @@ pub struct Payee<A> {
     pub has_unit: bool,
     /// Untrusted text; may be empty.
     pub label: String,
-    /// The cell in the column that the caller has named; empty without one.
+    /// The exact text in the column that the caller has named; empty without one.
     pub named_cell: String,
 }
 
@@ -56,6 +57,8 @@ pub struct Payee<A> {
 struct Row {
     line: u64,
     cells: Vec<String>,
+    /// The cells as the file has them.
+    record: csv::StringRecord,
     /// The number of cells, including the empty ones at the end.
     width: usize,
     /// The first cell that is a valid address.
@@ -77,7 +80,7 @@ pub fn parse<A>(
 /// As [`parse`], and also reads the column with a title, in any letter case.
 ///
 /// # Errors
-/// Also if no column has that title, or several.
+/// Also if no column has that title, or several, or if a spreadsheet may have changed one of its cells.
 pub fn parse_with_column<A>(
     bytes: &[u8],
     content: Content,
@@ -103,7 +106,9 @@ pub fn parse_with_column<A>(
     let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
     let (mut columns, data) = table(&rows, &comments, encoding, content)?;
     if let Some(title) = title {
-        columns.name(title).map_err(|reason| (1, reason))?;
+        columns
+            .name(title, encoding)
+            .map_err(|reason| (1, reason))?;
     }
     if data.is_empty() {
         return Err((
@@ -197,6 +202,7 @@ fn rows<A>(text: &str, delimiter: u8, parse_address: ParseAddress<A>) -> Vec<Row
             address: cells.iter().position(|cell| parse_address(cell).is_ok()),
             cells,
             width: record.len(),
+            record,
         })
     });
     rows.collect()

@@ -318,6 +318,31 @@ mod tests {
     }
 
     #[test]
+    fn a_reference_is_read_unchanged_or_refused() {
+        for (cell, expected) in [
+            (&br#""Order ""Blue""""#[..], Some("Order \"Blue\"")),
+            (b"pipe 3\"", Some("pipe 3\"")),
+            (b"=5", Some("=5")),
+            (b"=\"007\"", Some("007")),
+            (b" \"007\" ", Some("007")),
+            (b"'007", Some("007")),
+            (b"#12", Some("#12")),
+            (b"12E45", Some("12E45")),
+            ("Zo\u{eb}".as_bytes(), Some("Zo\u{eb}")),
+            (b"\xd1\xf7\xb8\xf2 17", None),
+            (b"1.23457E+11", None),
+            (b"\"1,23457E+11\"", None),
+            (b"#N/A", None),
+            (b"#REF!", None),
+        ] {
+            let file = [b"address,amount_sat,no\n", A.as_bytes(), b",5000,", cell].concat();
+            let read = parse_file(&file, Some("no")).map(|(it, _)| it[0].reference.clone());
+            let expected = expected.map(|it| it.parse::<Reference>().ok());
+            assert_eq!(read.map_err(|it| it.0), expected.ok_or(2), "{cell:?}");
+        }
+    }
+
+    #[test]
     fn labels_in_windows_1252_keep_their_characters() {
         let payees = parse(&[A.as_bytes(), b";4500;Zo\xeb O\x92Neil \x96 \x8aime"].concat());
         assert_eq!(

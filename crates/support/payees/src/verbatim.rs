@@ -1,0 +1,33 @@
+//! Cells whose text must reach the payee unchanged, such as invoice numbers.
+
+use super::units::Encoding;
+
+/// Returns the text of a cell, unless saving the file may have changed it.
+pub(super) fn read(cell: &str, encoding: Encoding) -> Result<String, String> {
+    let text = unmarked(cell.trim());
+    let damage = if encoding == Encoding::Legacy && !text.is_ascii() {
+        "may be misread, because the file does not name its code page; save it as CSV UTF-8"
+    } else if is_rounded_number(text) {
+        "is a number that a spreadsheet has rounded; format the column as text, and enter it again"
+    } else if text == "#N/A" || (text.starts_with('#') && text.ends_with(['!', '?'])) {
+        "is the error of a formula; correct the cell"
+    } else {
+        return Ok(text.to_owned());
+    };
+    Err(format!("'{}' {damage}", text.escape_debug()))
+}
+
+/// Removes what marks a whole cell as text: `="007"`, `"007"`, `'007'` or `'007`. The quotes in `Order "Blue"` stay.
+fn unmarked(cell: &str) -> &str {
+    let quoted = cell.strip_prefix('=').unwrap_or(cell);
+    let inner = ['"', '\''].into_iter().find_map(|quote| {
+        let inner = quoted.strip_prefix(quote)?.strip_suffix(quote)?;
+        (!inner.contains(quote)).then_some(inner)
+    });
+    inner.or(cell.strip_prefix('\'')).unwrap_or(cell)
+}
+
+/// Excel saves 123456789012 as `1.23457E+11`.
+fn is_rounded_number(text: &str) -> bool {
+    text.contains("E+") && text.replace(',', ".").parse::<f64>().is_ok()
+}
