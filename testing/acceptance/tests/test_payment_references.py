@@ -104,6 +104,10 @@ def test_a_reference_stays_text_and_changes_no_released_format(network, cli):
         assert "1+1" not in plain and [it[-1] for it in csv.reader(io.StringIO(extended))] == ["reference", f"'{text}"]
     page = get(f"{network.endpoints['explorer']['url']}/tx/{txid}").text
     assert page.count("<bdi>=1+1,") == 2 and '"<script>' not in page
+    # Spreadsheets in many countries split at semicolons only.
+    network.wallet("payer").pay(books.new_address(), 5000, reference="a;=2+2;")
+    cells = [it for row in csv.reader(io.StringIO(cli("books", "history", "--csv", "--references")), delimiter=";") for it in row]
+    assert [it for it in cells if "2+2" in it] == ["'=2+2"]
 
 
 def test_a_malformed_reference_hides_no_payment(network):

@@ -95,7 +95,7 @@ fn table<const N: usize>(
     with_references: bool,
 ) -> String {
     let line = |cells: &str, reference: &str| match with_references {
-        true => format!("{cells},{}\r\n", cell(reference)),
+        true => format!("{cells},{}\r\n", reference_cell(reference)),
         false => format!("{cells}\r\n"),
     };
     let lines = rows.map(|(cells, reference)| {
@@ -120,9 +120,37 @@ fn cell(text: &str) -> String {
     format!("\"{mark}{}\"", text.replace('"', "\"\""))
 }
 
+/// As [`cell`], with an apostrophe also before a formula that follows a semicolon or begins a further line.
+///
+/// Security: where the list separator is a semicolon, a spreadsheet does not see this cell begin, and so ignores its quotes.
+fn reference_cell(text: &str) -> String {
+    let parts = text.split_inclusive([';', '\n']).enumerate();
+    let marked = parts.flat_map(|(at, part)| {
+        let start = part.trim_start_matches([' ', '"', '\n']);
+        let is_formula = at > 0 && start.starts_with(FORMULA);
+        [if is_formula { "'" } else { "" }, part]
+    });
+    cell(&marked.collect::<String>())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_part_of_a_reference_starts_a_formula() {
+        for (text, expected) in [
+            ("INV-1", "INV-1"),
+            ("=1", "\"'=1\""),
+            ("a;b\nc", "\"a;b\nc\""),
+            ("a;=1;", "\"a;'=1;\""),
+            ("a;\"=1", "\"a;'\"\"=1\""),
+            ("a\n@b", "\"a\n'@b\""),
+            ("a;\nb", "\"a;\nb\""),
+        ] {
+            assert_eq!(reference_cell(text), expected, "{text:?}");
+        }
+    }
 
     #[test]
     fn cells_are_escaped_against_formula_injection() {
