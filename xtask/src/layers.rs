@@ -218,6 +218,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
         &[
             "synod-webhooks",
             "synod-records",
+            "synod-references",
             "synod-schema",
             "synod-primitives",
             "synod-script",

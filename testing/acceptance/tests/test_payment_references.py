@@ -123,6 +123,20 @@ def test_a_malformed_reference_hides_no_payment(network):
     assert {it["id"][-1]: it.get("reference") for it in victim.deposits()} == {"0": None, "1": None, "2": "valid", "3": None}
 
 
+def test_a_replacement_with_another_reference_does_not_settle_the_first(network):
+    hostile, script = network.wallet("hostile"), script_of(SOMEBODY)
+    txids = [hostile.pay(SOMEBODY, 10_000, reference="INV-1")]
+    for text in b"INV-1", b"INV-2":
+        replacement = CMutableTransaction.from_tx(transaction(network, txids[-1]))
+        data, _, change = sorted(replacement.vout, key=lambda it: it.nValue)
+        data.scriptPubKey, change.nValue = CScript(data_script([(script, text)])), change.nValue - 1000
+        unsigned = replacement.serialize({"include_witness": False}).hex()
+        txids.append(network.explorer.broadcast(hostile.call("POST", "/transactions/sign", {"raw": unsigned})["raw"]))
+        network.wait(txid=txids[-1], confirmations=0, timeout_s=PATIENCE_S)
+        outputs = network.explorer.call("GET", f"/v1/transactions/{txids[0]}")["outputs"]
+        assert [it["settlement"]["status"] for it in outputs if "reference" in it] == ["pending" if text == b"INV-1" else "unpaid"]
+
+
 def test_a_payment_that_cannot_carry_its_references_is_refused(network, cli):
     wallet = network.wallet("refused")
 

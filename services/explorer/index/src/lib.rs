@@ -4,7 +4,7 @@
 //! `synod-explorer` renders the results as JSON and pages.
 //!
 //! May depend on: `synod-api`, `synod-service`, `synod-schema`, `synod-primitives`, `synod-script`, `synod-seal`,
-//! `synod-records`, `synod-webhooks`.
+//! `synod-records`, `synod-references`, `synod-webhooks`.
 //! Must never know: routes and pages, the node's database, ledger rules, keys.
 
 pub mod clock;

@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use futures_util::future::BoxFuture;
 use serde::Serialize;
 use synod_primitives::{OutPoint, Transaction, TxOut};
+use synod_references::Reference;
 use utoipa::ToSchema;
 
 use self::credit::{Claim, credit_coins};
@@ -117,6 +118,30 @@ fn amounts(transaction: &Transaction) -> HashMap<&[u8], Vec<i64>> {
             .push(output.value.sat());
     }
     found
+}
+
+/// The reference that a transaction gives to each script.
+fn references(transaction: &Transaction) -> HashMap<&[u8], Reference> {
+    let outputs = transaction.outputs();
+    let found = synod_references::read(outputs.iter().map(|it| it.script_pubkey.as_bytes()));
+    found
+        .into_iter()
+        .map(|(vout, it)| (outputs[vout].script_pubkey.as_bytes(), it))
+        .collect()
+}
+
+/// Security: a payer who replaces INV-1 by INV-2 has not paid both.
+fn remove_other_references(
+    shares: &mut HashMap<&[u8], Vec<i64>>,
+    own: &Transaction,
+    winner: &Transaction,
+) {
+    let given = references(winner);
+    for (script, reference) in references(own) {
+        if given.get(script).is_some_and(|it| *it != reference) {
+            shares.remove(script);
+        }
+    }
 }
 
 /// Returns the part of each script's payments from `winner` that belongs to the coins of `own`, which is one of `replaced`.
@@ -231,7 +256,9 @@ impl Snapshot {
             let mut offered: HashMap<_, Vec<_>> = HashMap::new();
             for winner in &winners {
                 let replaced = self.replaced_through(&winner.transaction).await?;
-                for (script, share) in share_of(&view.transaction, &winner.transaction, &replaced) {
+                let mut shares = share_of(&view.transaction, &winner.transaction, &replaced);
+                remove_other_references(&mut shares, &view.transaction, &winner.transaction);
+                for (script, share) in shares {
                     offered
                         .entry(script)
                         .or_default()
