@@ -209,6 +209,8 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     old.configure_payouts(paused=True)
     backup = old.backup(WALLET_PASSPHRASE)
     paid = old.pay(OTHERS[0], 50_000, reference="INV-2")
+    # It stands for a fee bump by another program, which has dropped the reference.
+    bare = old.pay(OTHERS[0], 40_000)
     # Without change or other coins, a fee bump reduces the amount.
     network.faucet(old.new_address(), 30_000)
     network.mine()
@@ -231,7 +233,14 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     def repeat(text):
         return new.pay(OTHERS[0], 50_000, reference=text, restored=True, idempotency_key=f"payment {text}")
 
+    def name(txid, amount_sat):
+        recipient = {"address": OTHERS[0], "amount_sat": amount_sat, "reference": "INV-3"}
+        return new.call("POST", f"/payments?paid_by={txid}", {"recipients": [recipient]}, "named")["txid"]
+
     assert refusal(repeat, "INV-1") == refusal(repeat, None) == (409, "payment-restored")
+    assert refusal(name, paid, 50_000) == refusal(name, bare, 50_000) == (404, "not-found")
+    assert refusal(new.pay, OTHERS[0], 40_000, reference="INV-3", restored=True, idempotency_key="named") == (409, "payment-restored")
+    assert name(bare, 40_000) == new.pay(OTHERS[0], 40_000, reference="INV-3", label="own", idempotency_key="named") == bare
     assert repeat("INV-2") == paid
     assert references(transaction(network, repeat("INV-1"))) == {script_of(OTHERS[0]): "INV-1"}
     assert new.call("POST", "/payments?restored=true", exact, "reduced")["txid"] == reduced

@@ -100,6 +100,7 @@ impl HotWallet {
     ) -> Result<(), HotError> {
         let _turn = self.turn().await?;
         Box::pin(self.recover_signed(request, fee_from_amount, Some(txid))).await?;
+        Box::pin(self.recover_without_references(request, fee_from_amount, txid)).await?;
         let locked = self.lock().await?;
         match self.find_earlier(locked.wallet(), request).await {
             Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => Ok(()),
@@ -108,6 +109,37 @@ impl HotWallet {
             ))),
             Err(error) => Err(error),
         }
+    }
+
+    /// Assigns a request that this copy lacks to a named spend that has its recipients and no references.
+    ///
+    /// Correctness: another program's fee bump can drop them. The request then cannot claim that spend by itself, and would be
+    /// paid again after the reconciliation.
+    async fn recover_without_references(
+        &self,
+        request: &Request,
+        fee_from_amount: bool,
+        named: Txid,
+    ) -> Result<(), HotError> {
+        if request.key.is_none()
+            || request.references.is_empty()
+            || self.find_request(request).await?.is_some()
+        {
+            return Ok(());
+        }
+        let wanted = wanted(request.purpose.payees());
+        let mut spends = self.lost_spends(common_script(&wanted, true), true).await?;
+        spends.retain(|it| it.txid == named && it.references.is_empty() && !it.is_displaced);
+        let Some(spend) = match_payment(&spends, &wanted, fee_from_amount) else {
+            return Ok(());
+        };
+        // The operator's options need not be the application's.
+        let claiming = Request {
+            fingerprint: None,
+            ..request.clone()
+        };
+        let mut locked = self.lock().await?;
+        self.claim_spend(&mut locked, &claiming, spend, false).await
     }
 
     /// Assigns a payment that is held or has failed to the spend with which a standby has paid it; returns whether there is one.
