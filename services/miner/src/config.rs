@@ -50,7 +50,8 @@ pub struct MinerConfig {
     /// The idempotency keys of REST requests. A program that restarts the service in-process passes
     /// the same ones again, so that retries stay idempotent.
     pub idempotency_keys: synod_service::IdempotencyKeys,
-    /// A handle through which an embedding program controls the miner.
+    /// A handle through which an embedding program reads the miner's status and adds blocks to its
+    /// statistics.
     pub handle: MinerHandle,
     /// The status of an earlier run to continue from: whether it was stopped, and the blocks that it found.
     pub resumes: Option<MinerStatus>,

@@ -167,8 +167,9 @@ impl Miner {
             }
             Decision::Refresh(since) => {
                 self.assign(None);
-                // Notify only once per timestamp: each notification cancels the template request in
-                // flight.
+                // This decision repeats until the new template arrives. Notify the template
+                // follower only once for each `since`, because a notification cancels its request
+                // in flight.
                 if self.renewed_for < since {
                     self.renewed_for = since;
                     self.refresh.notify_one();

@@ -49,7 +49,8 @@ pub struct Tendermint {
     /// Whether the decided block was given to the node.
     has_decided: bool,
     timeouts: Timeouts,
-    /// The round in which this member has to propose a new block, and when it last requested it.
+    /// The round in which this member must propose a new block, and when it last asked the node to
+    /// build that block.
     building: Option<(u32, Option<Millis>)>,
     early: BTreeMap<SealKey, VecDeque<Bytes>>,
     ahead: BTreeMap<SealKey, BTreeSet<u32>>,

@@ -20,8 +20,9 @@ const MAX_HEIGHTS_AHEAD: u32 = 1_000;
 /// How many seconds a new header's time may be ahead of the clock. This allows a short burst of
 /// blocks, although the median time rule advances the time by a second every six blocks.
 const MAX_SECONDS_AHEAD: u64 = 1;
-/// The interval between blocks while header times are more than [`MAX_SECONDS_AHEAD`] ahead of the
-/// clock.
+/// The minimum interval between blocks while the median time past forces header times more than
+/// [`MAX_SECONDS_AHEAD`] ahead of the clock, unless `allow_time_at_median` is set. Also the retry
+/// interval while it forces them more than [`MAX_SECONDS_IN_FUTURE`] ahead.
 const SLOW_BLOCK_MS: u64 = 1_000;
 /// How far in the future nodes accept a block's time (Core: `MAX_FUTURE_BLOCK_TIME`), less a minute
 /// for clock skew.

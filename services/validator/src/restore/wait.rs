@@ -31,7 +31,7 @@ pub(crate) struct Observation {
 /// How the wait ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Outcome {
-    /// A block after the cutoff is final.
+    /// A block is final whose slot is after the last one that the lost machine can have signed.
     Final,
     /// Finality has stalled, and the restored keys have enough weight to be the cause.
     KeysNeeded,

@@ -24,7 +24,9 @@ use crate::context::Vote;
 use crate::journal::Position;
 use crate::message::{LastVote, kind_code};
 
-/// How far the time of a block can be ahead of its proposer's clock, in seconds.
+/// How far a block's time is assumed to be ahead of this member's clock at most, in seconds. A fast
+/// proposer clock, or a median time past in the future, can exceed this and end the abstention
+/// early.
 const MAX_AHEAD_S: u64 = 1;
 /// The initial interval between requests for this member's last vote; it doubles with each retry.
 const MIN_REQUEST_INTERVAL_MS: u64 = 100;
