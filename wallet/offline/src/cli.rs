@@ -117,7 +117,8 @@ fn is_rare(command: &str, option: &str) -> bool {
         "account" | "birthday" | "words" | "type" => command == "create",
         "amount" | "from" | "to" => command == "send",
         "offline" | "explorer-timeout" | "max-inputs" | "recovery-path" | "no-retry"
-        | "restored" | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open" => true,
+        | "restored" | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open"
+        | "reference-column" => true,
         _ => {
             ["allow-", "password-", "bip39-"]
                 .iter()
