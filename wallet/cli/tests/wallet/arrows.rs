@@ -46,6 +46,7 @@ fn the_wallet_depends_on_no_ledger_crate() {
         "synod-payees",
         "synod-payment-text",
         "synod-records",
+        "synod-references",
         "synod-schema",
         "synod-service",
         "synod-time",

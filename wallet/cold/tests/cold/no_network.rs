@@ -95,6 +95,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
             "synod-keyfile",
             "synod-payment-text",
             "synod-records",
+            "synod-references",
             "synod-time",
             "synod-wallet-cold",
             "synod-wallet-core",
