@@ -126,7 +126,7 @@ def test_a_member_without_a_quorum_reports_the_halt_until_the_others_return(tmp_
     network = Consortium(tmp_path, "raft")
     network.grow(1)
     *others, last = network.nodes
-    assert last.chain()["warnings"] == []
+    wait_for("the end of its first sync", lambda: last.chain()["warnings"] == [])
     for node in others:
         node.kill()
     [warning] = wait_for("a warning", lambda: last.chain()["warnings"])
