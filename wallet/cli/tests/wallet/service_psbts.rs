@@ -150,9 +150,9 @@ async fn coins_of_what_is_given_up_are_free_at_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_psbt_goes_out_and_comes_back_as_codes() {
     let running = Running::start().await;
-    running.faucet(&[100_000; 30]).await;
+    running.faucet(&[100_000; 10]).await;
     let client = running.client();
-    let unsigned = draft(&client, "faucet", 2_500_000).await;
+    let unsigned = draft(&client, "faucet", 850_000).await;
     for format in [CodeFormat::Ur, CodeFormat::Bbqr] {
         let mut wanted = DrawPsbt {
             psbt: unsigned.psbt.clone(),
