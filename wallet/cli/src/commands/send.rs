@@ -38,7 +38,7 @@ pub(crate) struct PaymentArgs {
     /// Recipients from a CSV file with the columns address, amount and optionally label; - for standard input
     #[arg(long, value_name = "FILE", conflicts_with = "max")]
     payees: Option<String>,
-    /// Public text of up to 35 bytes that the payee sees, such as an invoice number; with several --to, one for each, in order
+    /// Public text for the payee, such as an invoice number; up to 35 bytes, one for each --to
     #[arg(long, value_name = "TEXT")]
     reference: Vec<Reference>,
     /// Publish this column of the payee file as the recipients' references
