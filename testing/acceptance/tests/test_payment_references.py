@@ -254,3 +254,31 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     assert batches["P-5"] in new.payout(held)["error"]
     new.call("PUT", f"/payout-queue?dismiss={batches['P-5']}")
     assert new.flush_payouts()["payouts"] == [held]
+
+
+def test_a_payment_that_a_spend_without_its_reference_has_blocked_stays_blocked_after_the_reconciliation(network):
+    old, new = network.create_wallet("lost", 10_000_000), network.wallet("found")
+    backup = old.backup(WALLET_PASSPHRASE)
+    other = old.pay(OTHERS[0], 50_000, reference="INV-2")
+    unrelated = old.pay(OTHERS[1], 50_000)
+    network.mine()
+    # It stands for a fee bump of INV-1 by another program, which has dropped the reference.
+    bare = old.pay(OTHERS[0], 50_000)
+    old.call("DELETE", "?confirmed=true")
+    new.restore(backup, WALLET_PASSPHRASE)
+    new.unlock(WALLET_PASSPHRASE)
+
+    def pay(text, address=OTHERS[0], **options):
+        return new.pay(address, 50_000, reference=text, idempotency_key=text, **options)
+
+    assert refusal(pay, "INV-1", restored=True) == refusal(pay, "INV-3", OTHERS[1], restored=True) == (409, "payment-restored")
+    assert pay("INV-2", restored=True) == other
+    bumped = new.bump(bare, fee_rate=20)
+    network.mine()
+    assert set(new.finish_reconciliation()["unexplained_spends"]) == {bumped, unrelated}
+    assert refusal(pay, "INV-1") == refusal(pay, "INV-1", restored=True) == refusal(pay, "INV-3", OTHERS[1]) == (409, "payment-restored")
+
+    recipient = {"address": OTHERS[0], "amount_sat": 50_000, "reference": "INV-1"}
+    assert new.call("POST", f"/payments?paid_by={bumped}", {"recipients": [recipient]}, "INV-1")["txid"] == pay("INV-1") == bumped
+    assert not new.call("PUT", f"/payout-queue?dismiss={unrelated}").get("unexplained_spends")
+    assert references(transaction(network, pay("INV-3", OTHERS[1]))) == {script_of(OTHERS[1]): "INV-3"}

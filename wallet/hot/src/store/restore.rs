@@ -78,12 +78,21 @@ impl Store {
         Ok(())
     }
 
+    /// Records that some spends have blocked a repeated payment. They stay unexplained until they are claimed or dismissed.
+    pub(crate) async fn mark_blocking(&self, txids: &[Txid]) -> Result<(), StoreError> {
+        let insert = "INSERT INTO unexplained_spends (txid, status, has_blocked) SELECT unhex(value), 'open', 1 FROM json_each(?) WHERE true \
+             ON CONFLICT (txid) DO UPDATE SET status = 'open', has_blocked = 1 WHERE status != 'dismissed'";
+        let query = sqlx::query(insert).bind(txid_list(txids));
+        query.execute(&mut *self.connection().await?).await?;
+        Ok(())
+    }
+
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
-    /// Presumed sweeps and the spends in `kept` stay unexplained.
+    /// Presumed sweeps, spends that have blocked a repeated payment, and those in `kept` stay unexplained.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
              AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore) \
-             AND swept_to IS NULL AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
+             AND swept_to IS NULL AND NOT has_blocked AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
              UPDATE restore SET is_backup = 0, is_reconciling = 0";
         let query = sqlx::query(update).bind(txid_list(kept));
         query.execute(&mut *self.connection().await?).await?;
@@ -355,9 +364,9 @@ pub(super) fn record_spends(batch: &mut Batch, spends: &[NewSpend]) {
         batch
             .add("INSERT INTO unexplained_spends SELECT ")
             .push_bind(&spend.txid[..])
-            .push(", status, swept_to FROM unexplained_spends WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(")
+            .push(", status, swept_to, has_blocked FROM unexplained_spends WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(")
             .push_bind(txid_list(&spend.bumped))
-            .push(")) ON CONFLICT (txid) DO UPDATE SET status = 'open', swept_to = excluded.swept_to WHERE status = 'reconciled'");
+            .push(")) ON CONFLICT (txid) DO UPDATE SET status = 'open', swept_to = excluded.swept_to, has_blocked = excluded.has_blocked WHERE status = 'reconciled'");
     }
 }
 
@@ -366,7 +375,7 @@ pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
     batch
         .add("INSERT OR IGNORE INTO unexplained_spends SELECT ")
         .push_bind(&bump[..])
-        .push(", status, swept_to FROM unexplained_spends WHERE txid = ")
+        .push(", status, swept_to, has_blocked FROM unexplained_spends WHERE txid = ")
         .push_bind(&bumped[..]);
 }
 

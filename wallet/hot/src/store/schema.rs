@@ -175,5 +175,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "min fee",
             include_str!("../../../../migrations/wallet/0034_min_fee.sql"),
         ),
+        (
+            35,
+            "blocking spends",
+            include_str!("../../../../migrations/wallet/0035_blocking_spends.sql"),
+        ),
     ],
 );

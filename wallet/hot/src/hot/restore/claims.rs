@@ -1,6 +1,9 @@
 //! Spends whose requests a restore has lost: holding what they may have paid, and claiming them for payments.
 
-use std::collections::{HashMap, HashSet};
+use std::{
+    collections::{HashMap, HashSet},
+    slice::from_ref,
+};
 
 use synod_wallet_core::{
     bitcoin::{Amount, Script, Transaction, Txid},
@@ -52,7 +55,7 @@ impl HotWallet {
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let mut spends = self
+        let spends = self
             .lost_spends(
                 common_script(&wanted, restore.is_declared),
                 restore.is_declared,
@@ -80,14 +83,26 @@ impl HotWallet {
         if !restore.is_declared && !restore.is_detected {
             return Err(PayoutError::NotRestored.into());
         }
-        spends.retain(|it| it.has_references_of(request));
-        let Some(spend) =
-            match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
-        else {
-            return payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)));
+        let claimable = spends.iter().filter(|it| it.has_references_of(request));
+        let claimable = Vec::from_iter(claimable.cloned());
+        if let Some(spend) =
+            match_payment(&claimable, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
+        {
+            return self
+                .claim_spend(&mut locked, request, spend, !earlier.is_empty())
+                .await;
+        }
+        drop(locked);
+        let Some(payer) = payer else {
+            return Ok(());
         };
-        self.claim_spend(&mut locked, request, spend, !earlier.is_empty())
-            .await
+        // Correctness: any of them may have paid it, so the request must still be blocked after the reconciliation.
+        let blocking = spends
+            .iter()
+            .filter(|it| suspect(from_ref(*it), &wanted, fee_from_amount).is_some());
+        let blocking = Vec::from_iter(blocking.map(|it| it.txid));
+        self.store.mark_blocking(&blocking).await?;
+        Err(HotError::MaybePaid(payer))
     }
 
     /// Assigns a payment that is held or has ended to the lost spend that the caller names. The caller has synced the wallet.
@@ -113,8 +128,8 @@ impl HotWallet {
 
     /// Assigns a request that this copy lacks to a named spend that has its recipients and no references.
     ///
-    /// Correctness: another program's fee bump can drop them. The request then cannot claim that spend by itself, and would be
-    /// paid again after the reconciliation.
+    /// Correctness: another program's fee bump can drop them. The request then cannot claim that spend by itself, and a
+    /// dismissal would pay it again.
     async fn recover_without_references(
         &self,
         request: &Request,
