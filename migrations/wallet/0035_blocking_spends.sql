@@ -1,2 +1,2 @@
--- Whether the spend has blocked a repeated payment. The end of a reconciliation then leaves it open.
+-- Whether the spend has blocked a repeated request. The end of a reconciliation then leaves it open.
 ALTER TABLE unexplained_spends ADD COLUMN has_blocked INTEGER NOT NULL DEFAULT 0;

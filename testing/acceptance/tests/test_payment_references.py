@@ -10,8 +10,9 @@ from bitcoin.core import COutPoint, CMutableTransaction, CMutableTxIn, CTransact
 from bitcoin.core.script import CScript
 from embit.script import address_to_scriptpubkey
 from synod_client import WALLET_PASSPHRASE, ControlError, Network
+from synod_client.service import Service
 
-from network import PATIENCE_S, SOMEBODY, bearer, get, program
+from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, program
 from payment_references import data_script, references
 
 # They have no password, which would cost two key derivations.
@@ -256,29 +257,46 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     assert new.flush_payouts()["payouts"] == [held]
 
 
-def test_a_payment_that_a_spend_without_its_reference_has_blocked_stays_blocked_after_the_reconciliation(network):
-    old, new = network.create_wallet("lost", 10_000_000), network.wallet("found")
-    backup = old.backup(WALLET_PASSPHRASE)
-    other = old.pay(OTHERS[0], 50_000, reference="INV-2")
-    unrelated = old.pay(OTHERS[1], 50_000)
+@pytest.mark.parametrize("copy", ["backup", "words", "descriptors"])
+def test_a_request_whose_lost_spend_lacks_its_reference_stays_blocked_after_the_reconciliation(network, tmp_path, copy):
+    service = Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])
+    old, new = network.wallet(f"old-{copy}"), network.wallet(f"new-{copy}")
+    created = service.call("POST", "/v1/wallets", {"name": f"old-{copy}", "passphrase": WALLET_PASSPHRASE})
+    network.faucet(old.new_address(), 10_000_000)
     network.mine()
-    # It stands for a fee bump of INV-1 by another program, which has dropped the reference.
+    backup = old.backup(WALLET_PASSPHRASE) if copy == "backup" else None
+    descriptors = {key: value for key, value in old.call("GET", "").items() if key.endswith("_descriptor")}
+    other = old.pay(OTHERS[0], 50_000, reference="INV-2")
+    # These two stand for fee bumps by another program, which has dropped the references.
+    batch = old.pay(OTHERS[1], 60_000)
+    network.mine()
     bare = old.pay(OTHERS[0], 50_000)
     old.call("DELETE", "?confirmed=true")
-    new.restore(backup, WALLET_PASSPHRASE)
-    new.unlock(WALLET_PASSPHRASE)
+    if backup:
+        new.restore(backup, WALLET_PASSPHRASE)
+        new.unlock(WALLET_PASSPHRASE)
+    else:
+        keys = descriptors if copy == "descriptors" else {"seed_words": created["seed_words"], "passphrase": WALLET_PASSPHRASE, "type": "wpkh"}
+        service.call("POST", "/v1/wallets", {"name": f"new-{copy}", **keys})
+    new.call("PUT", "/payout-queue?restored=true")
 
-    def pay(text, address=OTHERS[0], **options):
-        return new.pay(address, 50_000, reference=text, idempotency_key=text, **options)
+    def send(route, text="INV-1"):
+        return new.call("POST", route, {"recipients": [{"address": OTHERS[0], "amount_sat": 50_000, "reference": text}]}, text)["txid"]
 
-    assert refusal(pay, "INV-1", restored=True) == refusal(pay, "INV-3", OTHERS[1], restored=True) == (409, "payment-restored")
-    assert pay("INV-2", restored=True) == other
-    bumped = new.bump(bare, fee_rate=20)
+    assert refusal(send, "/payments?restored=true") == (409, "payment-restored")
+    assert send("/payments?restored=true", "INV-2") == other
+    payout = new.create_payout(OTHERS[1], 60_000, reference="P-1")["id"]
+
+    (tmp_path / "words").write_text(created["seed_words"])
+    outside = Person(tmp_path, Services(network.endpoints))
+    outside.hot("create", "outside", "--recover", "--seed-file", "words", "--type", "wpkh")
+    bumped = outside.json("bump", bare, "--fee-rate", "20", "--yes")["txid"]
     network.mine()
-    assert set(new.finish_reconciliation()["unexplained_spends"]) == {bumped, unrelated}
-    assert refusal(pay, "INV-1") == refusal(pay, "INV-1", restored=True) == refusal(pay, "INV-3", OTHERS[1]) == (409, "payment-restored")
 
-    recipient = {"address": OTHERS[0], "amount_sat": 50_000, "reference": "INV-1"}
-    assert new.call("POST", f"/payments?paid_by={bumped}", {"recipients": [recipient]}, "INV-1")["txid"] == pay("INV-1") == bumped
-    assert not new.call("PUT", f"/payout-queue?dismiss={unrelated}").get("unexplained_spends")
-    assert references(transaction(network, pay("INV-3", OTHERS[1]))) == {script_of(OTHERS[1]): "INV-3"}
+    assert set(new.finish_reconciliation()["unexplained_spends"]) == {bumped, batch}
+    assert refusal(send, "/psbts") == refusal(send, "/payments?restored=true") == (409, "payment-restored")
+    assert batch in new.payout(payout)["error"]
+    assert send(f"/payments?paid_by={bumped}") == bumped
+    assert refusal(new.cancel_payout, payout) == (409, "payment-restored")
+    assert not new.call("PUT", f"/payout-queue?dismiss={batch}").get("unexplained_spends")
+    assert new.payout(payout)["state"] == "cancelled"

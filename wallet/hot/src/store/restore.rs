@@ -78,7 +78,7 @@ impl Store {
         Ok(())
     }
 
-    /// Records that some spends have blocked a repeated payment. They stay unexplained until they are claimed or dismissed.
+    /// Records that some spends have blocked a repeated request. They stay unexplained until they are claimed or dismissed.
     pub(crate) async fn mark_blocking(&self, txids: &[Txid]) -> Result<(), StoreError> {
         let insert = "INSERT INTO unexplained_spends (txid, status, has_blocked) SELECT unhex(value), 'open', 1 FROM json_each(?) WHERE true \
              ON CONFLICT (txid) DO UPDATE SET status = 'open', has_blocked = 1 WHERE status != 'dismissed'";
@@ -88,7 +88,7 @@ impl Store {
     }
 
     /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
-    /// Presumed sweeps, spends that have blocked a repeated payment, and those in `kept` stay unexplained.
+    /// Presumed sweeps, spends that have blocked a repeated request, and those in `kept` stay unexplained.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
              AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore) \
@@ -366,7 +366,8 @@ pub(super) fn record_spends(batch: &mut Batch, spends: &[NewSpend]) {
             .push_bind(&spend.txid[..])
             .push(", status, swept_to, has_blocked FROM unexplained_spends WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(")
             .push_bind(txid_list(&spend.bumped))
-            .push(")) ON CONFLICT (txid) DO UPDATE SET status = 'open', swept_to = excluded.swept_to, has_blocked = excluded.has_blocked WHERE status = 'reconciled'");
+            .push(")) ON CONFLICT (txid) DO UPDATE SET status = 'open', swept_to = iif(status = 'open', swept_to, excluded.swept_to), \
+                 has_blocked = max(has_blocked, excluded.has_blocked) WHERE status IN ('open', 'reconciled')");
     }
 }
 

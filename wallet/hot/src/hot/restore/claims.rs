@@ -15,6 +15,7 @@ use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 use super::{
     matching::{match_payment, suspect},
     rules::{Record, find_payer},
+    unexplained::bumped_by,
 };
 use crate::{
     hot::{
@@ -55,7 +56,7 @@ impl HotWallet {
             self.store.restore().await?,
             wanted(request.purpose.payees()),
         );
-        let spends = self
+        let mut spends = self
             .lost_spends(
                 common_script(&wanted, restore.is_declared),
                 restore.is_declared,
@@ -93,16 +94,26 @@ impl HotWallet {
                 .await;
         }
         drop(locked);
-        let Some(payer) = payer else {
+        spends.retain(|it| suspect(from_ref(it), &wanted, fee_from_amount).is_some());
+        self.keep_blocking(&spends).await?;
+        payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)))
+    }
+
+    /// Keeps some spends unexplained after the reconciliation, because they may have paid a request that cannot claim them.
+    ///
+    /// Correctness: the transactions whose fee they bump are kept too, since one of those can still confirm instead.
+    pub(super) async fn keep_blocking(&self, spends: &[LostSpend]) -> Result<(), HotError> {
+        if spends.is_empty() {
             return Ok(());
-        };
-        // Correctness: any of them may have paid it, so the request must still be blocked after the reconciliation.
-        let blocking = spends
-            .iter()
-            .filter(|it| suspect(from_ref(*it), &wanted, fee_from_amount).is_some());
-        let blocking = Vec::from_iter(blocking.map(|it| it.txid));
-        self.store.mark_blocking(&blocking).await?;
-        Err(HotError::MaybePaid(payer))
+        }
+        let mut txids = Vec::from_iter(spends.iter().map(|it| it.txid));
+        let locked = self.lock_about(&txids).await?;
+        let wallet = locked.wallet();
+        for transaction in spends.iter().filter_map(|it| wallet.transaction(it.txid)) {
+            txids.extend(bumped_by(wallet, &transaction));
+        }
+        drop(locked);
+        Ok(self.store.mark_blocking(&txids).await?)
     }
 
     /// Assigns a payment that is held or has ended to the lost spend that the caller names. The caller has synced the wallet.

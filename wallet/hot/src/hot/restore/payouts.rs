@@ -3,15 +3,11 @@
 //! A restored wallet sees later batches as spends without a request. Each of their outputs pays at most one payout with its
 //! address, amount and reference, which from then on has that transaction as its batch.
 
-use std::{collections::HashMap, slice::from_ref};
+use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
 use synod_api::{AmountSat, wallet::UnclaimedOutput};
-use synod_wallet_core::{
-    NETWORK,
-    bitcoin::{Address, Txid},
-    wallet::Wallet,
-};
+use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
 
 use super::{claims::held_by, matching::match_payout, rules::claim};
 use crate::{
@@ -51,7 +47,7 @@ impl Payouts<'_> {
         if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
             self.recover_all().await?;
         }
-        let mut kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
+        let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
         // Correctness: the other spends stop holding new requests. A rejected request that one of them may have paid must
         // still raise an alert, and not be refunded, also after a further restore.
         for (spend, attempt) in self.hot.duplicate_spends(true).await? {
@@ -62,8 +58,8 @@ impl Payouts<'_> {
         if let Some(target) = sweep_target {
             self.recover_sweeps(target, &kept).await?;
         }
-        let unclaimed = self.hot.review_spends(None).await?;
-        kept.extend(self.differing_in_reference(&unclaimed).await?);
+        // A spend that has blocked one request may have been claimed by another since.
+        self.hot.review_spends(None).await?;
         self.hot.store.end_reconciliation(&kept).await?;
         self.review_holds().await.map(drop)
     }
@@ -104,23 +100,6 @@ impl Payouts<'_> {
             has_changed |= self.recover_payout(row).await?;
         }
         Ok(has_changed)
-    }
-
-    /// Returns those of some spends that an unpaid payout could claim but for its reference.
-    ///
-    /// Correctness: they must go on holding that payout. For example, another program has bumped its fee and dropped the data.
-    async fn differing_in_reference(self, spends: &[LostSpend]) -> Result<Vec<Txid>, HotError> {
-        if spends.is_empty() {
-            return Ok(Vec::new());
-        }
-        let unpaid = self.unpaid().await?;
-        let differing = spends.iter().filter(|spend| {
-            unpaid.iter().any(|it| {
-                !spend.has_references_of(&it.request)
-                    && match_payout(from_ref(*spend), &it.output()).is_some()
-            })
-        });
-        Ok(differing.map(|it| it.txid).collect())
     }
 
     /// Returns the payouts that are neither cancelled nor in the network, newest first.
@@ -165,10 +144,13 @@ impl Payouts<'_> {
                 .unwrap_or_default();
             let output = payout.output();
             let mut lost = self.claimable_spends(payout, &attempts).await?;
-            lost.retain(|it| it.has_references_of(&payout.request));
-            if match_payout(&lost, &output).is_none() {
+            lost.retain(|it| it.count(&output).is_some());
+            if lost.is_empty() {
                 return Ok(false);
             }
+            let (lost, differing): (Vec<_>, Vec<_>) = lost
+                .into_iter()
+                .partition(|it| it.has_references_of(&payout.request));
             let mut claims = Vec::new();
             for attempt in self.hot.store.attempts_of_equal_payouts(payout.id).await? {
                 claims.extend(
@@ -180,6 +162,8 @@ impl Payouts<'_> {
                 );
             }
             let Some(spend) = claim(&lost, &output, &claims, payout.attempt) else {
+                // For example, another program has bumped the fee of its batch and dropped the references.
+                self.hot.keep_blocking(&differing).await?;
                 return Ok(false);
             };
             let mut locked = self.hot.lock().await?;

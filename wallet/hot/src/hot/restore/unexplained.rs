@@ -123,8 +123,15 @@ impl HotWallet {
             wallet.origin(it).is_spend(true)
                 && (is_stake_transaction(it) || !outputs(wallet, it).is_empty())
         });
-        if transactions.is_empty() || self.is_watch_only() {
+        if transactions.is_empty() {
             return Ok(Vec::new());
+        }
+        if self.is_watch_only() {
+            // Its only unexplained spends are those that have blocked a repeated request, and their fee bumps.
+            let blocking = self.store.find_candidates(None, false).await?;
+            transactions.retain(|it| {
+                !blocking.is_empty() && bumped_by(wallet, it).iter().any(|it| blocking.contains(it))
+            });
         }
         let is_restored = self.store.restore().await?.is_declared;
         transactions.retain(|it| wallet.origin(it).is_spend(is_restored));
@@ -136,16 +143,21 @@ impl HotWallet {
 }
 
 fn new_spend(wallet: &Wallet, transaction: &Transaction, height: Option<u32>) -> NewSpend {
+    NewSpend {
+        txid: transaction.compute_txid(),
+        bumped: bumped_by(wallet, transaction),
+        unsigned_txid: unsigned_txid(transaction.clone()),
+        height,
+    }
+}
+
+/// Returns the transactions whose fee a transaction bumps.
+pub(super) fn bumped_by(wallet: &Wallet, transaction: &Transaction) -> Vec<Txid> {
     let txid = transaction.compute_txid();
     let is_bumped = |other: &Txid| {
         let other = wallet.transaction(*other);
         other.is_some_and(|it| wallet.pays_same(&it, txid))
     };
     let conflicts = wallet.conflicts(transaction).into_iter();
-    NewSpend {
-        txid,
-        bumped: conflicts.filter(is_bumped).collect(),
-        unsigned_txid: unsigned_txid(transaction.clone()),
-        height,
-    }
+    conflicts.filter(is_bumped).collect()
 }
