@@ -4,6 +4,7 @@ import csv
 import io
 import json
 import subprocess
+import uuid
 
 import pytest
 from bitcoin.core import COutPoint, CMutableTransaction, CMutableTxIn, CTransaction, CTxOut, lx
@@ -257,46 +258,86 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     assert new.flush_payouts()["payouts"] == [held]
 
 
+class Lost:
+    """A wallet with one coin, which is lost and then restored from one kind of copy."""
+
+    def __init__(self, network, folder, copy):
+        self.service = Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])
+        self.name = uuid.uuid4().hex[:12]
+        self.old, self.new = network.wallet(f"old-{self.name}"), network.wallet(self.name)
+        words = self.service.call("POST", "/v1/wallets", {"name": f"old-{self.name}", "passphrase": WALLET_PASSPHRASE})["seed_words"]
+        network.faucet(self.old.new_address(), 10_000_000)
+        network.mine()
+        self.backup = self.old.backup(WALLET_PASSPHRASE) if copy == "backup" else None
+        self.keys = {key: value for key, value in self.old.call("GET", "").items() if key.endswith("_descriptor")}
+        if copy == "words":
+            self.keys = {"seed_words": words, "passphrase": WALLET_PASSPHRASE, "type": "wpkh"}
+        (folder / "words").write_text(words)
+        self.outside = Person(folder, Services(network.endpoints))
+
+    def use_other_program(self, *arguments):
+        self.outside.hot("create", "outside", "--recover", "--seed-file", "words", "--type", "wpkh")
+        return self.outside.json(*arguments, "--yes")["txid"]
+
+    def lose(self):
+        self.old.call("DELETE", "?confirmed=true")
+
+    def restore(self):
+        if self.backup:
+            self.new.restore(self.backup, WALLET_PASSPHRASE)
+        else:
+            self.service.call("POST", "/v1/wallets", {"name": self.name, **self.keys})
+        self.new.call("PUT", "/payout-queue?restored=true")
+        return self.new
+
+    def send(self, route, text="INV-1", address=OTHERS[0]):
+        return self.new.call("POST", route, {"recipients": [{"address": address, "amount_sat": 50_000, "reference": text}]}, text)["txid"]
+
+
 @pytest.mark.parametrize("copy", ["backup", "words", "descriptors"])
 def test_a_request_whose_lost_spend_lacks_its_reference_stays_blocked_after_the_reconciliation(network, tmp_path, copy):
-    service = Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])
-    old, new = network.wallet(f"old-{copy}"), network.wallet(f"new-{copy}")
-    created = service.call("POST", "/v1/wallets", {"name": f"old-{copy}", "passphrase": WALLET_PASSPHRASE})
-    network.faucet(old.new_address(), 10_000_000)
-    network.mine()
-    backup = old.backup(WALLET_PASSPHRASE) if copy == "backup" else None
-    descriptors = {key: value for key, value in old.call("GET", "").items() if key.endswith("_descriptor")}
-    other = old.pay(OTHERS[0], 50_000, reference="INV-2")
+    lost = Lost(network, tmp_path, copy)
+    other = lost.old.pay(OTHERS[0], 50_000, reference="INV-2")
+    lost.old.pay(OTHERS[2], 50_000, reference="INV-3")
     # These two stand for fee bumps by another program, which has dropped the references.
-    batch = old.pay(OTHERS[1], 60_000)
+    batch = lost.old.pay(OTHERS[1], 60_000)
     network.mine()
-    bare = old.pay(OTHERS[0], 50_000)
-    old.call("DELETE", "?confirmed=true")
-    if backup:
-        new.restore(backup, WALLET_PASSPHRASE)
-        new.unlock(WALLET_PASSPHRASE)
-    else:
-        keys = descriptors if copy == "descriptors" else {"seed_words": created["seed_words"], "passphrase": WALLET_PASSPHRASE, "type": "wpkh"}
-        service.call("POST", "/v1/wallets", {"name": f"new-{copy}", **keys})
-    new.call("PUT", "/payout-queue?restored=true")
+    bare = lost.old.pay(OTHERS[0], 50_000)
+    lost.lose()
+    new = lost.restore()
 
-    def send(route, text="INV-1"):
-        return new.call("POST", route, {"recipients": [{"address": OTHERS[0], "amount_sat": 50_000, "reference": text}]}, text)["txid"]
-
-    assert refusal(send, "/payments?restored=true") == (409, "payment-restored")
-    assert send("/payments?restored=true", "INV-2") == other
+    assert refusal(lost.send, "/payments?restored=true") == (409, "payment-restored")
+    assert lost.send("/payments?restored=true", "INV-2") == other
     payout = new.create_payout(OTHERS[1], 60_000, reference="P-1")["id"]
-
-    (tmp_path / "words").write_text(created["seed_words"])
-    outside = Person(tmp_path, Services(network.endpoints))
-    outside.hot("create", "outside", "--recover", "--seed-file", "words", "--type", "wpkh")
-    bumped = outside.json("bump", bare, "--fee-rate", "20", "--yes")["txid"]
+    bumped = lost.use_other_program("bump", bare, "--fee-rate", "20")
     network.mine()
 
     assert set(new.finish_reconciliation()["unexplained_spends"]) == {bumped, batch}
-    assert refusal(send, "/psbts") == refusal(send, "/payments?restored=true") == (409, "payment-restored")
+    assert refusal(lost.send, "/psbts") == refusal(lost.send, "/payments?restored=true") == (409, "payment-restored")
+    assert refusal(lost.send, "/payments?restored=true", "INV-3", OTHERS[2]) == (409, "not-restored")
     assert batch in new.payout(payout)["error"]
-    assert send(f"/payments?paid_by={bumped}") == bumped
+    assert lost.send(f"/payments?paid_by={bumped}") == bumped
     assert refusal(new.cancel_payout, payout) == (409, "payment-restored")
     assert not new.call("PUT", f"/payout-queue?dismiss={batch}").get("unexplained_spends")
     assert new.payout(payout)["state"] == "cancelled"
+
+
+@pytest.mark.parametrize("copy", ["backup", "descriptors"])
+def test_a_request_stays_blocked_if_its_original_confirms_instead_of_the_bump_without_its_reference(network, tmp_path, copy):
+    lost = Lost(network, tmp_path, copy)
+    original = lost.old.pay(OTHERS[0], 50_000, reference="INV-1")
+    raw = transaction(network, original).serialize().hex()
+    lost.lose()
+    network.drop(original)
+    # Nodes accept a dropped transaction again after a block.
+    network.mine()
+    bump = lost.use_other_program("send", OTHERS[0], "50000sat")
+    new = lost.restore()
+    assert refusal(lost.send, "/payments?restored=true") == (409, "payment-restored")
+
+    network.drop(bump)
+    network.explorer.broadcast(raw)
+    network.mine(7)
+    assert new.finish_reconciliation()["unexplained_spends"] == [original]
+    assert refusal(lost.send, "/psbts") == (409, "payment-restored")
+    assert lost.send("/payments?restored=true") == original

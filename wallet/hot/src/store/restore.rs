@@ -29,6 +29,8 @@ pub(crate) struct Restore {
     pub(crate) lacks_addresses: bool,
     /// Whether unexplained spends were found since the last reconciliation, and not dismissed.
     pub(crate) is_detected: bool,
+    /// Whether one of those suggests a further restore: it is not merely kept because it has blocked a repeated request.
+    pub(crate) is_suspected: bool,
     /// Spends up to this height precede the first sync, and are never unexplained; `None` until that has ended.
     pub(crate) watched_from: Option<u32>,
 }
@@ -47,8 +49,9 @@ pub(crate) struct NewSpend {
 impl Store {
     pub(crate) async fn restore(&self) -> Result<Restore, StoreError> {
         let query = "SELECT is_backup OR is_reconciling, is_reconciling, lacks_addresses, \
-             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained')), watched_from FROM restore";
-        let (is_declared, is_reconciling, lacks_addresses, is_detected, watched_from) =
+             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained')), \
+             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained') AND NOT has_blocked), watched_from FROM restore";
+        let (is_declared, is_reconciling, lacks_addresses, is_detected, is_suspected, watched_from) =
             sqlx::query_as(query)
                 .fetch_one(&mut *self.connection().await?)
                 .await?;
@@ -57,6 +60,7 @@ impl Store {
             is_reconciling,
             lacks_addresses,
             is_detected,
+            is_suspected,
             watched_from,
         })
     }

@@ -15,7 +15,7 @@ use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 use super::{
     matching::{match_payment, suspect},
     rules::{Record, find_payer},
-    unexplained::bumped_by,
+    unexplained::same_payment,
 };
 use crate::{
     hot::{
@@ -81,9 +81,6 @@ impl HotWallet {
                 return self.claim_spend(&mut locked, request, &spend, true).await;
             }
         };
-        if !restore.is_declared && !restore.is_detected {
-            return Err(PayoutError::NotRestored.into());
-        }
         let claimable = spends.iter().filter(|it| it.has_references_of(request));
         let claimable = Vec::from_iter(claimable.cloned());
         if let Some(spend) =
@@ -94,9 +91,15 @@ impl HotWallet {
                 .await;
         }
         drop(locked);
-        spends.retain(|it| suspect(from_ref(it), &wanted, fee_from_amount).is_some());
-        self.keep_blocking(&spends).await?;
-        payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)))
+        if restore.is_declared {
+            spends.retain(|it| suspect(from_ref(it), &wanted, fee_from_amount).is_some());
+            self.keep_blocking(&spends).await?;
+        }
+        match payer {
+            Some(txid) => Err(HotError::MaybePaid(txid)),
+            None if restore.is_declared || restore.is_suspected => Ok(()),
+            None => Err(PayoutError::NotRestored.into()),
+        }
     }
 
     /// Keeps some spends unexplained after the reconciliation, because they may have paid a request that cannot claim them.
@@ -110,7 +113,7 @@ impl HotWallet {
         let locked = self.lock_about(&txids).await?;
         let wallet = locked.wallet();
         for transaction in spends.iter().filter_map(|it| wallet.transaction(it.txid)) {
-            txids.extend(bumped_by(wallet, &transaction));
+            txids.extend(same_payment(wallet, &transaction));
         }
         drop(locked);
         Ok(self.store.mark_blocking(&txids).await?)

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid},
+    references,
     wallet::{ChangeSet, Wallet, is_stake_transaction},
 };
 
@@ -130,7 +131,10 @@ impl HotWallet {
             // Its only unexplained spends are those that have blocked a repeated request, and their fee bumps.
             let blocking = self.store.find_candidates(None, false).await?;
             transactions.retain(|it| {
-                !blocking.is_empty() && bumped_by(wallet, it).iter().any(|it| blocking.contains(it))
+                !blocking.is_empty()
+                    && same_payment(wallet, it)
+                        .iter()
+                        .any(|it| blocking.contains(it))
             });
         }
         let is_restored = self.store.restore().await?.is_declared;
@@ -145,18 +149,22 @@ impl HotWallet {
 fn new_spend(wallet: &Wallet, transaction: &Transaction, height: Option<u32>) -> NewSpend {
     NewSpend {
         txid: transaction.compute_txid(),
-        bumped: bumped_by(wallet, transaction),
+        bumped: same_payment(wallet, transaction),
         unsigned_txid: unsigned_txid(transaction.clone()),
         height,
     }
 }
 
-/// Returns the transactions whose fee a transaction bumps.
-pub(super) fn bumped_by(wallet: &Wallet, transaction: &Transaction) -> Vec<Txid> {
+/// Returns the transactions whose fee a transaction bumps, and its own bumps that have dropped its references. A restored wallet
+/// can see such a bump first.
+pub(super) fn same_payment(wallet: &Wallet, transaction: &Transaction) -> Vec<Txid> {
     let txid = transaction.compute_txid();
-    let is_bumped = |other: &Txid| {
-        let other = wallet.transaction(*other);
-        other.is_some_and(|it| wallet.pays_same(&it, txid))
+    let has_references = |it: &Transaction| !references::by_script(it).is_empty();
+    let is_bumped = |id: &Txid| {
+        wallet.transaction(*id).is_some_and(|other| {
+            let are_dropped = has_references(transaction) && !has_references(&other);
+            wallet.pays_same(&other, txid) || are_dropped && wallet.pays_same(transaction, *id)
+        })
     };
     let conflicts = wallet.conflicts(transaction).into_iter();
     conflicts.filter(is_bumped).collect()
