@@ -7,7 +7,7 @@ use synod_engine::{
     FinalBlock, FinalityConflict, MemberSigner, Millis, Output, Proposal, Record, RecordKey,
     RequestId,
 };
-use synod_primitives::{Block, Height, sha256};
+use synod_primitives::{Block, Height};
 use synod_seal::{Certificate, Seal, SealKey, Sections, Slot};
 
 use crate::approvals::Approvals;
@@ -47,19 +47,20 @@ pub(crate) struct LocalState {
 }
 
 impl LocalState {
-    /// Records a message's hash; returns `false` if it duplicates a recent message.
-    pub(crate) fn is_new(&mut self, message: &Bytes) -> bool {
-        let digest = sha256(message);
-        if !self.recent.insert(digest) {
-            return false;
-        }
+    /// Returns whether a message with this hash has arrived recently.
+    pub(crate) fn is_duplicate(&self, digest: &[u8; 32]) -> bool {
+        self.recent.contains(digest)
+    }
+
+    /// Records the hash of a new message, and forgets the oldest one if there are too many.
+    pub(crate) fn remember(&mut self, digest: [u8; 32]) {
+        self.recent.insert(digest);
         self.recent_in_order.push_back(digest);
         if self.recent_in_order.len() > MAX_RECENT_MESSAGES
             && let Some(oldest) = self.recent_in_order.pop_front()
         {
             self.recent.remove(&oldest);
         }
-        true
     }
 
     /// Discards the write counts and approvals of the former members; returns the records to persist.

@@ -11,7 +11,9 @@ use synod_engine::{
     MemberOverview, MessageLabel, Millis, Output, Record, RecordKey, STATE_RECORD, StoredBlock,
     TimerId,
 };
-use synod_primitives::{Block, BlockHash, CompactTarget, Header, Height, PeerId, Target, Work};
+use synod_primitives::{
+    Block, BlockHash, CompactTarget, Header, Height, PeerId, Target, Work, sha256,
+};
 use synod_seal::{Certificate, SEALED_BITS, SealedHeader};
 
 use crate::approvals::{APPROVALS_RECORD, WITHDRAWAL};
@@ -183,14 +185,20 @@ impl<P: Protocol> PermissionedEngine<P> {
         // its removal yet, and a new one may have joined in a block that this node lacks.
         let is_member = self.chain.members().contains(&message.from);
         let is_known = is_member || self.local.candidate == Some(message.from);
+        if !is_for_us || !is_known {
+            return;
+        }
         // Security: duplicates of recent messages are dropped, so that a peer cannot replay them.
-        if !is_for_us || !is_known || !self.local.is_new(bytes) {
+        // Only signed messages are remembered, since forged ones would displace them.
+        let digest = sha256(bytes);
+        if self.local.is_duplicate(&digest) {
             return;
         }
         if !message.is_signed(&self.chain.settings().chain_id) {
             self.local.outputs.push(Output::Punish(from));
             return;
         }
+        self.local.remember(digest);
         let now = self.clock.now();
         let is_first = self
             .local

@@ -87,6 +87,7 @@ pub trait ReplicatedLog: Sized + Send + Sync {
     const ROUND_TRIP_TICKS: u64;
 
     /// Opens the log of a member; `saved` is its last [`LogProgress::state`], if it has one.
+    /// Returns `None` if that state does not decode: an empty log would forget the member's votes.
     ///
     /// Correctness: the reopened log must report its last decided block again, because the node may
     /// have stopped before storing it.
@@ -237,6 +238,7 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         }
         let members = context.chain().members();
         let log = L::open(members, &own, saved.map(|(_, bytes)| bytes));
+        self.has_lost_memory = saved.is_some() && log.is_none();
         self.resume = (saved.map_or(0, |_| RESUME_ATTEMPTS), context.now);
         self.log = log.map(|it| (changes, it));
         self.last_tick = context.now;

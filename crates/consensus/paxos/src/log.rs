@@ -186,8 +186,12 @@ impl ReplicatedLog for PaxosLog {
 
     fn open(members: &MemberSet, own: &SealKey, saved: Option<&Bytes>) -> Option<Self> {
         let pid = Self::id(members, own)?;
-        let saved = saved.and_then(|bytes| postcard::from_bytes::<Saved>(bytes).ok());
-        let saved = saved.filter(Saved::is_well_formed).unwrap_or_default();
+        let saved = match saved {
+            Some(bytes) => postcard::from_bytes(bytes)
+                .ok()
+                .filter(Saved::is_well_formed)?,
+            None => Saved::default(),
+        };
         // Report the last decided entry again, since the node may have stopped before storing its
         // block.
         let returned = saved.decided.saturating_sub(1);

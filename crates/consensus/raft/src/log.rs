@@ -223,7 +223,8 @@ impl ReplicatedLog for RaftLog {
         let store = MemStorage::new_with_conf_state((ids.clone(), vec![]));
         let mut applied = store.first_index().ok()?.saturating_sub(1);
         let mut restored = None;
-        if let Some(saved) = saved.and_then(decode_state) {
+        if let Some(bytes) = saved {
+            let saved = decode_state(bytes)?;
             restored = saved.last_block;
             let (index, term) = saved.compacted;
             if index >= store.first_index().ok()? {

@@ -1,7 +1,7 @@
 //! What strangers and lying members send.
 
 use bytes::Bytes;
-use synod_engine::{Input, Millis};
+use synod_engine::{Input, Millis, Record, RecordKey};
 use synod_engine_members::SignedMessage;
 use synod_primitives::{Block, Header, PeerId};
 use synod_testkit::{
@@ -133,5 +133,54 @@ fn b05_a_wiped_member_catches_up_and_reports_lost_state_except_under_bft() {
         // One vote at a time is forgotten under bft: it takes part from the next block on.
         assert_eq!(overview.has_lost_memory, engine != "bft", "{engine}");
         assert!(world.agrees(), "{engine}");
+    }
+}
+
+#[test]
+fn forged_messages_do_not_make_a_member_respond_to_replays() {
+    for (engine, members) in ENGINES {
+        let mut world = world(engine, members, 10);
+        world.run(2_000);
+        let old = world.tapped();
+        let replay = |world: &mut World| {
+            let before = world.messages();
+            for bytes in old.clone() {
+                // The simulator sends no response to a stranger.
+                let from = PeerId(1);
+                world.input(0, Input::Message { from, bytes });
+            }
+            world.messages() - before
+        };
+        replay(&mut world);
+        let signer = member_signer(2);
+        for number in 0..2_000 {
+            let forged = SignedMessage::seal(&signer, &[0; 32], None, (Millis(number), &[2]));
+            world.input(0, stranger(&forged));
+        }
+        assert_eq!(replay(&mut world), 0, "{engine}");
+    }
+}
+
+#[test]
+fn a_member_whose_log_does_not_decode_stops_voting() {
+    for engine in ["raft", "paxos"] {
+        let mut world = world(engine, 3, 10);
+        // The log of the first member set, cut off after one byte.
+        let records = vec![Record {
+            key: RecordKey(1),
+            value: Bytes::from_static(&[0, 0, 0, 0, 1]),
+        }];
+        world.input(1, Input::Restart { records });
+        world.run(5_000);
+        assert!(world.overview(1).has_lost_memory, "{engine}");
+        assert!(
+            world.best() > MEMBERS_BOOTSTRAP,
+            "{engine}: the others go on"
+        );
+        world.stop(2);
+        world.run(1_000);
+        let before = world.best();
+        world.run(5_000);
+        assert_eq!(world.best(), before, "{engine}: its vote is missing");
     }
 }
