@@ -341,3 +341,28 @@ def test_a_request_stays_blocked_if_its_original_confirms_instead_of_the_bump_wi
     assert new.finish_reconciliation()["unexplained_spends"] == [original]
     assert refusal(lost.send, "/psbts") == (409, "payment-restored")
     assert lost.send("/payments?restored=true") == original
+
+
+def test_the_command_line_names_the_spend_that_lacks_a_reference(network, tmp_path):
+    user = Person(tmp_path, Services(network.endpoints))
+    user.hot("create", "shop")
+    network.faucet(user.hot("address").strip(), 10_000_000)
+    network.mine()
+    user.hot("backup", "-o", "shop.backup")
+    # It stands for a fee bump by another program, which has dropped the reference.
+    bare = user.json("send", OTHERS[0], "50000sat", "--yes")["txid"]
+    network.mine()
+    user.environment["SYNOD_WALLET_DIR"] = str(tmp_path / "restored")
+    user.hot("restore", "shop.backup")
+    balance = user.json("balance")
+
+    def send(*options, amount="50000sat", key="order-1", code=0):
+        request = ["send", OTHERS[0], amount, "--reference", "INV-1", "--request-id", key, "--yes", "--json"]
+        return json.loads(user.hot(*request, *options, code=code))
+
+    refused = send("--restored", code=5)["error"]
+    assert refused["code"] == "payment-restored" and f"--paid-by {bare}" in refused["hint"]
+    assert send("--paid-by", bare, amount="50001sat", code=3)["error"]["code"] == "not-found"
+    assert send("--paid-by", bare[:12])["data"]["txid"] == send("--paid-by", bare)["data"]["txid"] == send()["data"]["txid"] == bare
+    assert send("--paid-by", bare, key="order-2", code=3)["error"]["code"] == "not-found"
+    assert user.json("balance") == balance

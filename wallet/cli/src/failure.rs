@@ -46,7 +46,7 @@ impl IntoFailure for HotError {
             Self::MaybeStored(txid, _) => uncertain(txid, &self),
             Self::NotFound(_) => Failure::new(Exit::NotFound, code, self),
             Self::MaybePaid(txid) => Failure::new(Exit::Refused, code, self).hint(format!(
-                "repeat the `send` that it has paid with --restored, or for payouts and PSBTs follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
+                "repeat the `send` that it has paid with --restored, or with --paid-by {txid} if it lacks the references; for payouts and PSBTs follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
             )),
             Self::AlreadySent(_) | Self::RetryUnsafe(_) | Self::RequestMismatch | Self::RequestInUse(_) | Self::RequestFailed(_) => Failure::new(Exit::Refused, code, self),
         }

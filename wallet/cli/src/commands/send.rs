@@ -28,7 +28,7 @@ use super::{
     HotSession, attempts, failure, label::parse_label, payees, recipients::RecipientArgs,
     submit::Submission,
 };
-use crate::resolve::is_name;
+use crate::resolve::{TxidPrefix, is_name};
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -104,6 +104,9 @@ pub(crate) struct SendArgs {
     /// Repeat a request that a restore has lost: an unexplained spend with these recipients is its payment
     #[arg(long, requires = "request_id", conflicts_with = "dry_run")]
     restored: bool,
+    /// Send nothing, and declare that this unexplained spend has paid the blocked or ended request
+    #[arg(long, value_name = "TXID", requires = "request_id", conflicts_with_all = ["dry_run", "restored"])]
+    paid_by: Option<TxidPrefix>,
 }
 
 impl PaymentArgs {
@@ -233,9 +236,13 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     let mut order = args.payment.order(hot, &wallet).await?;
     order.request.key.clone_from(&args.request_id);
     order.request.is_single = args.no_retry;
-    if args.restored {
-        let recovered =
-            wallet.recover_payment(&order.request, args.payment.funding.fee_from_amount);
+    let fee_from_amount = args.payment.funding.fee_from_amount;
+    if let Some(prefix) = &args.paid_by {
+        let txid = prefix.in_wallet(&wallet).await?;
+        let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid);
+        Box::pin(assigned).await.map_err(failure)?;
+    } else if args.restored {
+        let recovered = wallet.recover_payment(&order.request, fee_from_amount);
         Box::pin(recovered).await.map_err(failure)?;
     }
     let repeated = args.payment.repeated_file(&wallet, &order).await?;
@@ -258,7 +265,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
                 label,
                 ..
             },
-        ] if !args.payment.funding.fee_from_amount => {
+        ] if !fee_from_amount => {
             let payee = label.clone().unwrap_or_else(|| address.to_string());
             format!("Sent {} to {payee}", format_btc(amount.to_sat()))
         }
