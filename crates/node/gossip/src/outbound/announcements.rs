@@ -1,12 +1,8 @@
 //! Sending announcements to a peer, and processing those of its stream.
 
-use std::pin::pin;
-
 use bytes::Bytes;
 use synod_api::p2p::CompactStatus;
 use synod_primitives::{BlockHash, Header};
-use tokio::sync::mpsc;
-use tokio::task::yield_now;
 
 use super::error::SessionError;
 use super::session::Session;
@@ -18,35 +14,11 @@ use crate::relay::BlockOutcome;
 use crate::wire::StreamMessage;
 
 impl<N: NodeBackend> Session<N> {
-    /// Sends what is due, and meanwhile processes the consensus messages of the stream, which would otherwise
-    /// wait for a round trip. Returns the first other message of the stream.
-    pub(super) async fn send_while_receiving(
-        &self,
-        stream: &mut mpsc::Receiver<StreamMessage>,
-    ) -> Result<Option<StreamMessage>, SessionError> {
-        let mut sending = pin!(self.send_announcements());
-        let mut other = None;
-        loop {
-            tokio::select! {
-                biased;
-                sent = &mut sending => return sent.map(|()| other),
-                Some(message) = stream.recv(), if other.is_none() => match message {
-                    StreamMessage::Heartbeat => {}
-                    StreamMessage::Consensus(message) => {
-                        self.context.relay.handle_messages(self.peer.id, vec![message]).await;
-                        yield_now().await;
-                    }
-                    message => other = Some(message),
-                },
-            }
-        }
-    }
-
     /// Sends forwarded transactions, the queued blocks, one batch of consensus messages and one of transactions.
     ///
     /// Correctness: on a slow link another heartbeat is queued before each response arrives, so waiting for an
     /// empty queue would starve the transactions.
-    async fn send_announcements(&self) -> Result<(), SessionError> {
+    pub(super) async fn send_announcements(&self) -> Result<(), SessionError> {
         let (id, registry) = (self.peer.id, &self.context.registry);
         let forwarded = registry.with_outbox(id, Outbox::take_forwarded);
         // What the peer does not accept now is announced later.

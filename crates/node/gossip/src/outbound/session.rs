@@ -9,7 +9,6 @@ use std::time::Duration;
 use synod_api::HashHex;
 use synod_primitives::Wtxid;
 use synod_time::{Backoff, Quota, TokenBucket};
-use tokio::sync::mpsc;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,7 +20,6 @@ use crate::context::PeerContext;
 use crate::net::PeerUrl;
 use crate::outbox::ANNOUNCEMENT_INTERVAL_MS;
 use crate::registry::{Origin, PeerHandle};
-use crate::wire::StreamMessage;
 
 /// How often the handshake is repeated, which updates each side on the other's chain tip.
 const HANDSHAKE_INTERVAL: Duration = Duration::from_secs(10);
@@ -135,7 +133,8 @@ impl<N: NodeBackend> Session<N> {
         self.client = self.client.clone().with_session(session);
         self.context.registry.set_client(self.peer.id, &self.client);
         // The reader ends with this connection, when it is dropped.
-        let (_reader, mut messages) = StreamReader::start(self.client.clone());
+        let mut stream =
+            StreamReader::start(Arc::clone(&self.context), self.peer.id, self.client.clone());
         // Repeated, since the peer may not have reached the nodes that joined at the same time.
         let mut intervals = Backoff::new(HANDSHAKE_INTERVAL, LONGEST_ADDRESSES_INTERVAL);
         let mut addresses_due = Instant::now();
@@ -143,11 +142,11 @@ impl<N: NodeBackend> Session<N> {
         loop {
             if Instant::now() >= addresses_due {
                 addresses_due = Instant::now() + intervals.next_delay();
-                self.exchange_addresses().await?;
+                stream.during(self.exchange_addresses()).await?;
             }
-            self.exchange(&mut messages, is_first).await?;
+            self.exchange(&mut stream, is_first).await?;
             is_first = false;
-            if self.handshake().await? != session {
+            if stream.during(self.handshake()).await? != session {
                 // A new session needs a new announcement stream.
                 return Err(SessionError::Interrupted(
                     "the peer has ended this node's session",
@@ -160,7 +159,7 @@ impl<N: NodeBackend> Session<N> {
     /// was behind at first, so that both know that it has caught up.
     async fn exchange(
         &mut self,
-        messages: &mut mpsc::Receiver<StreamMessage>,
+        stream: &mut StreamReader<N>,
         is_first: bool,
     ) -> Result<(), SessionError> {
         let has_other_tip = self
@@ -173,7 +172,8 @@ impl<N: NodeBackend> Session<N> {
         }
         let started = Instant::now();
         loop {
-            if let Some(message) = self.send_while_receiving(messages).await? {
+            stream.during(self.send_announcements()).await?;
+            if let Some(message) = stream.deferred.take() {
                 self.handle_message(message).await?;
             }
             self.retry_transactions().await?;
@@ -189,7 +189,7 @@ impl<N: NodeBackend> Session<N> {
             let due = self.next_due();
             let until = due.map_or(end, |wait| (Instant::now() + wait).min(end));
             tokio::select! {
-                message = messages.recv() => match message {
+                message = stream.messages.recv() => match message {
                     Some(message) => {
                         self.handle_message(message).await?;
                         // Security: a stream that never pauses would occupy a thread of the runtime, and

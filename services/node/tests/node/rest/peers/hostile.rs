@@ -3,10 +3,12 @@
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::body::Body;
+use axum::extract::Request;
 use axum::http::StatusCode;
+use axum::middleware::Next;
 use axum::response::Redirect;
 use axum::routing::post;
 use bytes::Bytes;
@@ -19,6 +21,8 @@ use synod_gossip::wire::StreamMessage;
 use synod_harness::until_some;
 use synod_primitives::{Block, Wtxid};
 use synod_service_testing::serve;
+use tokio::sync::Notify;
+use tokio::time::timeout;
 
 use super::support::{canary, claim_work, until};
 use crate::rest::support::{OCTETS, TestNode};
@@ -285,6 +289,57 @@ async fn p02_a_peer_that_claims_work_without_headers_is_penalized_and_does_not_s
     assert!(!chain.initial_sync, "nobody has more to show");
     assert_eq!(node.mine(1).await.len(), 1);
     node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consensus_messages_are_processed_while_a_request_to_their_sender_is_pending() {
+    // The first handshake opens the session.
+    for (slow_route, prompt_responses) in [("addresses", 0), ("handshake", 1)] {
+        let (arrived, pending) = (Arc::new(Notify::new()), Arc::new(()));
+        let (notice, watched) = (Arc::clone(&arrived), Arc::downgrade(&pending));
+        let requests = Arc::new(AtomicUsize::new(0));
+        let delay = move |request: Request, next: Next| {
+            let is_slow = request.uri().path().ends_with(slow_route)
+                && requests.fetch_add(1, Ordering::SeqCst) == prompt_responses;
+            let (notice, watched) = (Arc::clone(&notice), watched.clone());
+            async move {
+                if is_slow {
+                    let _until_the_node_gives_up = watched.upgrade();
+                    notice.notify_one();
+                    std::future::pending::<()>().await;
+                }
+                next.run(request).await
+            }
+        };
+        // Its penalty shows that the node has processed the message.
+        let malformed = || async move {
+            let messages = stream::unfold(arrived, async |arrived| {
+                let message = match timeout(Duration::from_secs(1), arrived.notified()).await {
+                    Ok(()) => StreamMessage::Consensus(Bytes::from_static(b"?")),
+                    Err(_) => StreamMessage::Heartbeat,
+                };
+                Some((Ok::<_, Infallible>(message.encode()), arrived))
+            });
+            ([("content-type", OCTETS)], Body::from_stream(messages))
+        };
+        let greet = |axum::Json(mut greeting): axum::Json<serde_json::Value>| async move {
+            greeting["node_id"] = "cd".repeat(16).into();
+            greeting["session"] = "ef".repeat(16).into();
+            axum::Json(greeting)
+        };
+        let router = axum::Router::new()
+            .route("/p2p/v1/handshake", post(greet))
+            .route(
+                "/p2p/v1/addresses",
+                post(|| async { StatusCode::NOT_FOUND }),
+            )
+            .route("/p2p/v1/stream", axum::routing::get(malformed))
+            .layer(axum::middleware::from_fn(delay));
+        let node = TestNode::with_peers(&[&serve(router).await]).await;
+        until(async || node.peers().await[0]["misbehavior"].as_u64() > Some(0)).await;
+        assert_eq!(Arc::strong_count(&pending), 2, "{slow_route} is pending");
+        node.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
