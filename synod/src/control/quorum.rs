@@ -71,6 +71,7 @@ pub(super) async fn require<T>(
 ///
 /// The network's own nodes count by their state, which is known at once; the engine takes seconds to notice that a member
 /// has gone or returned. Members that run elsewhere count while they are connected and send messages.
+/// A node that is no member and lacks the last membership change counts too, because that change may have added it.
 async fn reachable_members(
     network: &Services,
 ) -> Result<Option<(MemberStatus, usize)>, ClientError> {
@@ -80,6 +81,7 @@ async fn reachable_members(
     };
     let mut keys = BTreeSet::<HashHex>::new();
     let mut newest: Option<MemberStatus> = None;
+    let mut changes_of_non_members = Vec::new();
     for node in &network.nodes {
         let status = node.client.members().await?;
         let peers = node.client.peers().await?;
@@ -94,6 +96,9 @@ async fn reachable_members(
             it.role != MemberRole::Silent && is_external_peer(it.key)
         });
         keys.extend(reachable.map(|it| it.key));
+        if !status.members.iter().any(|it| it.is_self) {
+            changes_of_non_members.push(status.changes);
+        }
         if newest.as_ref().is_none_or(|it| it.changes < status.changes) {
             newest = Some(status);
         }
@@ -101,6 +106,8 @@ async fn reachable_members(
     Ok(newest.map(|status| {
         let members = status.members.iter();
         let reachable = members.filter(|it| keys.contains(&it.key)).count();
-        (status, reachable)
+        let changes = changes_of_non_members.iter();
+        let joining = changes.filter(|it| **it < status.changes).count();
+        (status, reachable + joining)
     }))
 }

@@ -240,6 +240,20 @@ def test_an_added_node_becomes_a_member_by_its_name(tmp_path):
         user.run("down", code=None)
 
 
+def test_a_new_member_that_lacks_the_change_is_not_reported_as_unreachable(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        user.run("up --detach --test --engine bft --nodes 1")
+        user.run("node add")
+        user.run("net delay node-2 400ms")
+        user.run("members add node-2 --force")
+        user.run("mine")
+        user.run("node stop node-2")
+        assert error_of(user, "mine")["code"] == "no-quorum"
+    finally:
+        user.run("down", code=None)
+
+
 def test_a_stopped_network_names_its_variable(tmp_path):
     user = Newcomer(tmp_path)
     try:
