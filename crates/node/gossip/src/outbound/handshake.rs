@@ -108,7 +108,7 @@ impl<N: NodeBackend> Session<N> {
 
     /// Exchanges handshakes; returns the session that identifies this node to the peer.
     pub(super) async fn handshake(&mut self) -> Result<NodeIdHex, SessionError> {
-        self.shown_marks = self.context.registry.session_marks(&self.url);
+        self.shown_marks = self.context.registry.session_marks(self.peer.id);
         let started = Instant::now();
         let response = self.client.handshake(&self.own_handshake()).await?;
         let amendments = amendments(&response.message);
@@ -155,7 +155,7 @@ impl<N: NodeBackend> Session<N> {
     /// the two connections, and sends its votes by the slower one until then.
     pub(super) fn has_new_marks(&self) -> bool {
         let registry = &self.context.registry;
-        registry.has_member_peers() && registry.session_marks(&self.url) != self.shown_marks
+        registry.has_member_peers() && registry.session_marks(self.peer.id) != self.shown_marks
     }
 
     fn check_handshake(&self, theirs: &Handshake) -> Result<NodeIdHex, SessionError> {

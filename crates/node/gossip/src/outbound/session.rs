@@ -165,18 +165,18 @@ impl<N: NodeBackend> Session<N> {
         let has_other_tip = self
             .peer_tip()
             .is_some_and(|theirs| theirs.hash != self.context.node.tip().hash);
-        self.sync_if_behind().await?;
-        self.push_if_ahead().await?;
+        stream.during(self.sync_if_behind()).await?;
+        stream.during(self.push_if_ahead()).await?;
         if is_first && has_other_tip {
             return Ok(());
         }
         let started = Instant::now();
         loop {
             stream.during(self.send_announcements()).await?;
+            stream.during(self.retry_transactions()).await?;
             if let Some(message) = stream.deferred.take() {
                 self.handle_message(message).await?;
             }
-            self.retry_transactions().await?;
             if self.context.registry.take_ping(self.peer.id) {
                 return Ok(());
             }

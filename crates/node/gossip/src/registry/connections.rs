@@ -38,11 +38,12 @@ impl<S> Peers<S> {
             let Some(mark) = session.map(mark_of) else {
                 continue;
             };
+            let url = outbound.state.node_url();
             let is_same_node = |it: &&Peer<S>| {
                 let theirs = it.state.handshake.as_ref();
                 it.state.is_inbound()
                     && theirs.is_some_and(|it| it.marks.contains(&mark))
-                    && it.state.listen_url() == outbound.state.url
+                    && it.state.listen_url() == url
             };
             let inbound = self.by_id.values().find(is_same_node);
             pairs.extend(inbound.map(|it| (it.state.id, outbound.state.id)));
@@ -81,7 +82,8 @@ impl<S> Peers<S> {
             .collect();
         let has_outbound = |it: &Peer<S>| {
             let url = it.state.listen_url();
-            url.is_some_and(|url| urls.contains(&url))
+            let is_linked = |other: &&Peer<S>| it.other_connection == Some(other.state.id);
+            url.is_some_and(|url| urls.contains(&url)) || outbound.iter().any(is_linked)
         };
         let inbound = self.by_id.values().filter(|it| it.state.is_inbound());
         let inbound = inbound.filter(|it| it.has_stream && !has_outbound(it));
@@ -91,12 +93,15 @@ impl<S> Peers<S> {
 }
 
 impl<S> PeerRegistry<S> {
-    /// Returns the marks of the sessions that the peer at `url` may have with this node, newest
-    /// first: those of inbound peers that advertise that URL.
-    pub(crate) fn session_marks(&self, url: &PeerUrl) -> Vec<HashHex> {
+    /// Returns the marks of the sessions that an outbound peer may have with this node, newest
+    /// first: those of inbound peers that advertise its URL.
+    pub(crate) fn session_marks(&self, id: PeerId) -> Vec<HashHex> {
         let peers = self.lock();
+        let Some(url) = peers.by_id.get(&id).and_then(|it| it.state.node_url()) else {
+            return Vec::new();
+        };
         let inbound = peers.by_id.values().rev();
-        let same_url = inbound.filter(|it| it.state.listen_url().as_ref() == Some(url));
+        let same_url = inbound.filter(|it| it.state.listen_url().as_ref() == Some(&url));
         let sessions = same_url.filter_map(|it| it.session);
         sessions.take(MAX_MARKS).map(mark_of).collect()
     }

@@ -135,6 +135,17 @@ impl PeerState {
         PeerUrl::parse(url, UrlPolicy::Operator).ok()
     }
 
+    /// Returns the URL at which the node of an outbound peer listens.
+    ///
+    /// Security: only a peer that the operator has named on loopback is believed to listen elsewhere. It is behind a
+    /// tunnel, or the proxy of `synod net delay`.
+    pub(super) fn node_url(&self) -> Option<PeerUrl> {
+        let url = self.url.as_ref()?;
+        let is_tunnel = self.origin.is_manual() && url.address().is_some_and(|it| it.is_loopback());
+        let advertised = is_tunnel.then(|| self.listen_url()).flatten();
+        advertised.or_else(|| Some(url.clone()))
+    }
+
     /// Returns whether the peer connected to this node.
     #[must_use]
     pub fn is_inbound(&self) -> bool {

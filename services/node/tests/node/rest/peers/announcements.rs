@@ -5,6 +5,8 @@ use serde_json::json;
 use synod_api::HashHex;
 use synod_gossip::{CompactBlock, wire};
 use synod_primitives::Block;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
 
 use super::support::{until, until_at};
 use crate::rest::support::{NodeBuilder, OCTETS, SUBSIDY, TestNode, spend};
@@ -332,8 +334,30 @@ async fn p21_impersonating_a_peer_does_not_suppress_block_relay_to_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn announcements_from_a_peer_are_not_echoed_over_its_other_connection() {
     let one = TestNode::start().await;
+    let url = one.url.clone();
+    check_no_echo(one, &url).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_through_a_local_tunnel_is_linked_to_the_other_one() {
+    let one = TestNode::start().await;
+    let tunnel = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", tunnel.local_addr().expect("bound"));
+    let target = one.url.replace("http://", "");
+    tokio::spawn(async move {
+        while let Ok((mut inside, _)) = tunnel.accept().await
+            && let Ok(mut outside) = TcpStream::connect(&target).await
+        {
+            tokio::spawn(async move { copy_bidirectional(&mut inside, &mut outside).await });
+        }
+    });
+    check_no_echo(one, &url).await;
+}
+
+/// Connects a second node to `one` at this URL, and checks that it does not send announcements back.
+async fn check_no_echo(one: TestNode, url: &str) {
     let mined = one.mine(150).await;
-    let two = TestNode::with_peers(&[&one.url]).await;
+    let two = TestNode::with_peers(&[url]).await;
     until_at(&two, one.tip().await).await;
     // The first greets the second where that says that it listens, with the mark of its session.
     until(async || {
