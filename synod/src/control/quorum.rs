@@ -71,7 +71,7 @@ pub(super) async fn require<T>(
 ///
 /// The network's own nodes count by their state, which is known at once; the engine takes seconds to notice that a member
 /// has gone or returned. Members that run elsewhere count while they are connected and send messages.
-/// A node that is no member and lacks the last membership change counts too, because that change may have added it.
+/// A node that lacks the change that adds it cannot report itself, so a lagging non-member stands for one such member.
 async fn reachable_members(
     network: &Services,
 ) -> Result<Option<(MemberStatus, usize)>, ClientError> {
@@ -81,7 +81,7 @@ async fn reachable_members(
     };
     let mut keys = BTreeSet::<HashHex>::new();
     let mut newest: Option<MemberStatus> = None;
-    let mut changes_of_non_members = Vec::new();
+    let mut non_members = Vec::new();
     for node in &network.nodes {
         let status = node.client.members().await?;
         let peers = node.client.peers().await?;
@@ -97,17 +97,20 @@ async fn reachable_members(
         });
         keys.extend(reachable.map(|it| it.key));
         if !status.members.iter().any(|it| it.is_self) {
-            changes_of_non_members.push(status.changes);
+            non_members.push(status.clone());
         }
         if newest.as_ref().is_none_or(|it| it.changes < status.changes) {
             newest = Some(status);
         }
     }
     Ok(newest.map(|status| {
+        for view in non_members {
+            let is_added = |key: &HashHex| view.members.iter().all(|it| it.key != *key);
+            let mut members = status.members.iter().map(|it| it.key);
+            keys.extend(members.find(|key| is_added(key) && !keys.contains(key)));
+        }
         let members = status.members.iter();
         let reachable = members.filter(|it| keys.contains(&it.key)).count();
-        let changes = changes_of_non_members.iter();
-        let joining = changes.filter(|it| **it < status.changes).count();
-        (status, reachable + joining)
+        (status, reachable)
     }))
 }

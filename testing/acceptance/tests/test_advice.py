@@ -254,6 +254,19 @@ def test_a_new_member_that_lacks_the_change_is_not_reported_as_unreachable(tmp_p
         user.run("down", code=None)
 
 
+def test_a_lagging_node_does_not_count_for_a_stopped_member(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        user.run("up --detach --test --engine raft --nodes 3")
+        user.run("node add")
+        user.run("net delay node-4 2000ms")
+        user.run("members remove node-3")
+        user.run("node stop node-2")
+        assert "no block can be decided" in str(json.loads(user.run("members --json"))["warnings"])
+    finally:
+        user.run("down", code=None)
+
+
 def test_a_stopped_network_names_its_variable(tmp_path):
     user = Newcomer(tmp_path)
     try:
