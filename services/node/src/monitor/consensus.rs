@@ -181,7 +181,7 @@ pub(super) fn lost_votes(overview: &MemberOverview) -> Option<String> {
         "it resumes when the other members have decided a new block"
     };
     overview.has_lost_memory.then(|| {
-        format!("This member has stopped voting: its data is older than votes that it has cast; {remedy}. If all members \
+        format!("This member has stopped voting: its data lacks votes that it has cast; {remedy}. If all members \
              were restored from backups, run `synod-node recover --keep-members`")
     })
 }
