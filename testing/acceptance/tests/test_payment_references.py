@@ -3,6 +3,7 @@
 import csv
 import io
 import json
+import shutil
 import subprocess
 import uuid
 
@@ -354,7 +355,7 @@ def test_the_command_line_names_the_spend_that_lacks_a_reference(network, tmp_pa
     network.mine()
     user.environment["SYNOD_WALLET_DIR"] = str(tmp_path / "restored")
     user.hot("restore", "shop.backup")
-    balance = user.json("balance")
+    balance = user.json("balance")["spendable_sat"]
 
     def send(*options, amount="50000sat", key="order-1", code=0):
         request = ["send", OTHERS[0], amount, "--reference", "INV-1", "--request-id", key, "--yes", "--json"]
@@ -362,7 +363,28 @@ def test_the_command_line_names_the_spend_that_lacks_a_reference(network, tmp_pa
 
     refused = send("--restored", code=5)["error"]
     assert refused["code"] == "payment-restored" and f"--paid-by {bare}" in refused["hint"]
-    assert send("--paid-by", bare, amount="50001sat", code=3)["error"]["code"] == "not-found"
+    assert "exactly these recipients" in send("--paid-by", bare, amount="50001sat", code=3)["error"]["hint"]
     assert send("--paid-by", bare[:12])["data"]["txid"] == send("--paid-by", bare)["data"]["txid"] == send()["data"]["txid"] == bare
     assert send("--paid-by", bare, key="order-2", code=3)["error"]["code"] == "not-found"
-    assert user.json("balance") == balance
+    assert user.json("balance")["spendable_sat"] == balance
+
+
+def test_a_cancelled_request_cannot_name_a_spend_with_another_reference(network, tmp_path):
+    user = Person(tmp_path, Services(network.endpoints))
+    user.hot("create", "shop")
+    network.faucet(user.hot("address").strip(), 10_000_000)
+    network.mine()
+    user.hot("sync")
+    shutil.copytree(tmp_path / "hot", tmp_path / "copy")
+
+    def request(text):
+        return ["send", OTHERS[0], "45000sat", "--reference", text, "--request-id", text, "--yes"]
+
+    refused = json.loads(user.hot(*request("INV-1"), "--restored", "--json", code=5))["error"]
+    assert refused["code"] == "not-restored" and "payout queue --restored" in refused["hint"]
+    user.hot("cancel", user.json(*request("INV-1"))["txid"], "--yes")
+    network.mine(7)
+    paid = user.json("--dir", "copy", *request("INV-2"))["txid"]
+    network.mine()
+    user.hot(*request("INV-1"), "--paid-by", paid, code=3)
+    assert user.json(*request("INV-2"), "--restored")["txid"] == paid

@@ -35,6 +35,8 @@ impl IntoFailure for HotError {
         match self {
             Self::Build(e) => e.into(),
             Self::Held(cause, holds) => held_failure(&cause.into(), &holds),
+            Self::Payout(e @ PayoutError::NotRestored) => Failure::new(payout_exit(&e), code, e)
+                .hint("on the command line, that is `synod-wallet payout queue --restored`; a new request needs no --restored"),
             Self::Payout(e) => Failure::new(payout_exit(&e), code, e),
             Self::Psbt(e) => e.into(),
             Self::Wallet(e) => e.into(),
@@ -46,7 +48,7 @@ impl IntoFailure for HotError {
             Self::MaybeStored(txid, _) => uncertain(txid, &self),
             Self::NotFound(_) => Failure::new(Exit::NotFound, code, self),
             Self::MaybePaid(txid) => Failure::new(Exit::Refused, code, self).hint(format!(
-                "repeat the `send` that it has paid with --restored, or with --paid-by {txid} if it lacks the references; for payouts and PSBTs follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
+                "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final or has 6 confirmations; for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
             )),
             Self::AlreadySent(_) | Self::RetryUnsafe(_) | Self::RequestMismatch | Self::RequestInUse(_) | Self::RequestFailed(_) => Failure::new(Exit::Refused, code, self),
         }

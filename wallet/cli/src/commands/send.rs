@@ -14,7 +14,7 @@ use synod_wallet_core::{
     wallet::{BuildError, Funding, Recipient},
 };
 use synod_wallet_hot::{
-    hot::{HotWallet, Order, PayRequest},
+    hot::{HotError, HotWallet, Order, PayRequest},
     inputs::outpoint,
     request::Request,
 };
@@ -104,7 +104,7 @@ pub(crate) struct SendArgs {
     /// Repeat a request that a restore has lost: an unexplained spend with these recipients is its payment
     #[arg(long, requires = "request_id", conflicts_with = "dry_run")]
     restored: bool,
-    /// Send nothing, and declare that this unexplained spend has paid the blocked or ended request
+    /// Pay nothing new, and declare that this unexplained spend, once final, has paid the blocked or ended request
     #[arg(long, value_name = "TXID", requires = "request_id", conflicts_with_all = ["dry_run", "restored"])]
     paid_by: Option<TxidPrefix>,
 }
@@ -240,7 +240,12 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     if let Some(prefix) = &args.paid_by {
         let txid = prefix.in_wallet(&wallet).await?;
         let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid);
-        Box::pin(assigned).await.map_err(failure)?;
+        Box::pin(assigned).await.map_err(|error| match error {
+            HotError::NotFound(_) => failure(error).hint(
+                "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; if it lacks none of the request's references, use --restored instead",
+            ),
+            other => failure(other),
+        })?;
     } else if args.restored {
         let recovered = wallet.recover_payment(&order.request, fee_from_amount);
         Box::pin(recovered).await.map_err(failure)?;

@@ -74,8 +74,8 @@ pub(crate) struct PaymentQuery {
     /// request, that is the payment. Needs an `Idempotency-Key`, and a restored backup or an unexplained spend (else `not-restored`).
     /// `false` pays despite such a spend.
     restored: Option<bool>,
-    /// Declares that another copy of the wallet has paid this blocked or ended request with this transaction. Nothing is sent:
-    /// the response is that transaction, or 404 if it has other recipients or belongs to another request.
+    /// Declares that another copy of the wallet has paid this blocked or ended request with this transaction. Nothing new is paid:
+    /// the response is that transaction, or 404 if it has other recipients or references, or belongs to another request.
     paid_by: Option<HashHex>,
 }
 

@@ -193,7 +193,11 @@ impl HotWallet {
         let mut spends = Vec::new();
         for spend in self.standby_spends(&attempts, lost).await? {
             let is_claimable = match named {
-                Some(txid) => spend.txid == txid,
+                // Correctness: a spend with other references belongs to another request, which would be paid again.
+                Some(txid) => {
+                    spend.txid == txid
+                        && (spend.references.is_empty() || spend.has_references_of(request))
+                }
                 None => {
                     spend.has_references_of(request)
                         && !self
