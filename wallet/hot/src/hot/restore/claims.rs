@@ -429,7 +429,7 @@ fn with_payer(error: HotError, payer: Option<Txid>) -> HotError {
     match (error, payer) {
         (HotError::RequestFailed(_), Some(txid)) => HotError::RequestFailed(format!(
             "it has ended in this copy of the wallet, but transaction {txid} may have paid it; before a refund, see \
-             `paid_by` in docs/wallet-restore.md"
+             `paid_by` (`send --paid-by`) in docs/wallet-restore.md"
         )),
         (error, _) => error,
     }
