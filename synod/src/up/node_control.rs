@@ -111,6 +111,7 @@ impl NodeControl {
             self.open_link(&now.nodes, index, other).await?;
             self.open_link(&now.nodes, other, index).await?;
         }
+        self.close_bypasses(index).await?;
         ready(&node_name(index), &self.node(index).client).await?;
         Ok(now)
     }
@@ -183,6 +184,7 @@ impl NodeControl {
         if wanted.state == NodeState::Running {
             let is_ready = ready(name, &node.client).await;
             self.cut(&[]).await?;
+            self.close_bypasses(index).await?;
             self.hand_over(&self.list().nodes).await;
             is_ready?;
         }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use synod_api::NodeClient;
+use synod_api::node::PeerDirection;
 
 use crate::support::Network;
 use crate::support::cli::{REFUSED, ask, refused, type_in};
@@ -194,6 +195,34 @@ async fn a_snapshot_restores_chain_mempool_index_and_wallets() {
         "snapshot save ../x",
     ] {
         assert_eq!(type_in(here, line).status.code(), Some(REFUSED), "{line}");
+    }
+    network.stop();
+}
+
+#[tokio::test]
+async fn restarted_and_added_nodes_do_not_bypass_a_delay() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = start(here);
+    ask(here, "net delay node-2 100ms");
+    ask(here, "node stop node-2");
+    ask(here, "node start node-2");
+    let added = ask(here, "node add");
+    // While these blocks spread, the nodes learn each other's addresses.
+    for name in ["node-2", "node-4"].repeat(3) {
+        ask(here, &format!("mine --node {name}"));
+        ask(here, "wait --synced");
+    }
+    let nodes = added["nodes"].as_array().expect("a list");
+    let urls = Vec::from_iter(nodes.iter().map(|it| it["url"].as_str().expect("a URL")));
+    for (from, to) in [(1, 0), (1, 2), (1, 3), (0, 1), (2, 1), (3, 1)] {
+        let token = std::fs::read_to_string(here.join(format!(".synod/nodes/{}/token", from + 1)));
+        let node = NodeClient::new(urls[from]).expect("a root");
+        let node = node.with_token(token.expect("a token").trim());
+        let mut peers = node.expect("a client").peers().await.expect("its peers");
+        peers.retain(|it| it.direction == PeerDirection::Outbound);
+        peers.retain(|it| it.url.as_deref() == Some(urls[to]));
+        assert!(peers.is_empty(), "node-{} has {peers:?}", from + 1);
     }
     network.stop();
 }

@@ -159,6 +159,29 @@ impl NodeControl {
         Ok(())
     }
 
+    /// Keeps a node that has just started, and its peers, from bypassing their proxies with an address that they learn.
+    ///
+    /// A node forgets at a restart which peers were removed, and only a listed peer can be removed. So it is added first.
+    pub(super) async fn close_bypasses(&self, index: usize) -> Result<(), Failure> {
+        let nodes = self.list().nodes;
+        let mut links = Vec::from_iter(self.faulty_links().keys().copied());
+        links.retain(|&(from, to)| {
+            (from == index || to == index) && nodes[from].state != NodeState::Stopped
+        });
+        let failed = |error| Failure::of_request("cannot remove a direct connection", &error);
+        for (from, to) in links {
+            let client = self.node(from).client;
+            let url = nodes[to].url.as_str();
+            client.add_peer(url).await.map_err(failed)?;
+            for peer in client.peers().await.map_err(failed)? {
+                if peer.direction == PeerDirection::Outbound && peer.url.as_deref() == Some(url) {
+                    client.remove_peer(peer.id).await.map_err(failed)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn faulty_links(&self) -> MutexGuard<'_, BTreeMap<(usize, usize), FaultyLink>> {
         self.faulty_links
             .lock()
