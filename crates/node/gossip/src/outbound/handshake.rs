@@ -125,6 +125,8 @@ impl<N: NodeBackend> Session<N> {
         let tip = claimed_tip(&theirs);
         let (best, height) = (tip.hash, theirs.height);
         let (own, ranking) = (self.context.node.tip(), self.context.node.ranking());
+        let is_of_synod_up = self.context.initial_peers.is_some();
+        let may_be_proxy = is_of_synod_up && self.is_manual() && self.is_on_loopback();
         let registry = &self.context.registry;
         let was_connected = registry.update(self.peer.id, |state| {
             state.last_seen = Some(now);
@@ -133,6 +135,7 @@ impl<N: NodeBackend> Session<N> {
             state.logged_error = None;
             state.round_trip = Some(round_trip);
             state.amendments = amendments;
+            state.may_be_proxy = may_be_proxy;
             state.record_handshake(theirs);
             state
                 .claim

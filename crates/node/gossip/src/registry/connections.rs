@@ -38,14 +38,14 @@ impl<S> Peers<S> {
             let Some(mark) = session.map(mark_of) else {
                 continue;
             };
-            let url = outbound.state.node_url();
             let is_same_node = |it: &&Peer<S>| {
                 let theirs = it.state.handshake.as_ref();
-                it.state.is_inbound()
-                    && theirs.is_some_and(|it| it.marks.contains(&mark))
-                    && it.state.listen_url() == url
+                theirs.is_some_and(|it| it.marks.contains(&mark))
+                    && outbound.state.is_claimed_by(&it.state)
             };
-            let inbound = self.by_id.values().find(is_same_node);
+            // Correctness: a node that has reconnected leaves its old session behind until that times out.
+            let sessions = self.by_id.values().filter(is_same_node);
+            let inbound = sessions.max_by_key(|it| (it.has_stream, it.state.id));
             pairs.extend(inbound.map(|it| (it.state.id, outbound.state.id)));
         }
         for peer in self.by_id.values_mut() {
@@ -97,12 +97,61 @@ impl<S> PeerRegistry<S> {
     /// first: those of inbound peers that advertise its URL.
     pub(crate) fn session_marks(&self, id: PeerId) -> Vec<HashHex> {
         let peers = self.lock();
-        let Some(url) = peers.by_id.get(&id).and_then(|it| it.state.node_url()) else {
+        let Some(outbound) = peers.by_id.get(&id) else {
             return Vec::new();
         };
         let inbound = peers.by_id.values().rev();
-        let same_url = inbound.filter(|it| it.state.listen_url().as_ref() == Some(&url));
+        let same_url = inbound.filter(|it| outbound.state.is_claimed_by(&it.state));
         let sessions = same_url.filter_map(|it| it.session);
         sessions.take(MAX_MARKS).map(mark_of).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::clock::Clock;
+    use crate::net::UrlPolicy;
+    use crate::registry::{NewPeer, Origin};
+
+    #[test]
+    fn messages_follow_a_node_to_its_new_session() {
+        let stop = CancellationToken::new();
+        let registry = PeerRegistry::<()>::new(Clock::start(|| 0), stop.clone(), 0, Vec::new());
+        let listen_url = "http://127.0.0.1:9330";
+        let url = PeerUrl::parse(listen_url, UrlPolicy::Operator).expect("a URL");
+        let peer = NewPeer {
+            url: Some(url.clone()),
+            address: None,
+            origin: Origin::Configured,
+            session: None,
+        };
+        let outbound = registry.lock().insert(peer, 0, stop);
+        let session = NodeIdHex::from_bytes([9; 16]);
+        let client = PeerClient::new(
+            PeerClient::http(url.host(), &[]),
+            url.clone(),
+            std::sync::Arc::default(),
+        );
+        registry.set_client(outbound, &client.with_session(session));
+        let zero = "00".repeat(32);
+        let handshake = json!({
+            "protocol_version": 1, "chain_id": zero, "network": "regtest", "agent": "test",
+            "node_id": "ab".repeat(16), "height": 0, "best_block_hash": zero, "chainwork": zero,
+            "time": 0, "listen_url": listen_url, "marks": [mark_of(session)],
+        });
+
+        for secret in [1, 2] {
+            let theirs = serde_json::from_value(handshake.clone()).expect("a handshake");
+            let fresh = NodeIdHex::from_bytes([secret; 16]);
+            let accepted = registry.accept_inbound([127, 0, 0, 1].into(), theirs, None, fresh);
+            let inbound = accepted.expect("a free slot").id;
+            registry.open_stream(inbound).expect("a new stream");
+            assert_eq!(registry.lock().fastest_connection(outbound), inbound);
+            registry.close_stream(inbound);
+        }
     }
 }

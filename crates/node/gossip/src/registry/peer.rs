@@ -72,6 +72,8 @@ pub struct PeerState {
     pub clock_offset_s: Option<i64>,
     /// Its claim to be ahead of this node.
     pub(crate) claim: Claim,
+    /// Whether its URL may be that of the proxy of `synod net delay`.
+    pub(crate) may_be_proxy: bool,
     /// Whether the last failure came after a handshake, so that the peer is probably still there.
     pub(crate) was_reached: bool,
     /// The shortest duration of a handshake, in milliseconds.
@@ -135,15 +137,14 @@ impl PeerState {
         PeerUrl::parse(url, UrlPolicy::Operator).ok()
     }
 
-    /// Returns the URL at which the node of an outbound peer listens.
+    /// Returns whether an inbound peer claims to be the node of this outbound peer.
     ///
-    /// Security: only a peer that the operator has named on loopback is believed to listen elsewhere. It is behind a
-    /// tunnel, or the proxy of `synod net delay`.
-    pub(super) fn node_url(&self) -> Option<PeerUrl> {
-        let url = self.url.as_ref()?;
-        let is_tunnel = self.origin.is_manual() && url.address().is_some_and(|it| it.is_loopback());
-        let advertised = is_tunnel.then(|| self.listen_url()).flatten();
-        advertised.or_else(|| Some(url.clone()))
+    /// Security: only behind a proxy of `synod up` is a node believed to listen elsewhere than where it was dialed. Any
+    /// other peer could name a third node's URL, and have the votes for that node sent through itself.
+    pub(super) fn is_claimed_by(&self, inbound: &Self) -> bool {
+        let claimed = inbound.listen_url();
+        let is_behind_proxy = || self.may_be_proxy && claimed == self.listen_url();
+        inbound.is_inbound() && claimed.is_some() && (claimed == self.url || is_behind_proxy())
     }
 
     /// Returns whether the peer connected to this node.
@@ -225,6 +226,7 @@ impl<S> Peer<S> {
             last_seen: None,
             clock_offset_s: None,
             claim: Claim::default(),
+            may_be_proxy: false,
             was_reached: false,
             latency_ms: None,
             misbehavior: 0,

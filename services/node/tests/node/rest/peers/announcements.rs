@@ -334,30 +334,31 @@ async fn p21_impersonating_a_peer_does_not_suppress_block_relay_to_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn announcements_from_a_peer_are_not_echoed_over_its_other_connection() {
     let one = TestNode::start().await;
-    let url = one.url.clone();
-    check_no_echo(one, &url).await;
+    let two = TestNode::with_peers(&[&one.url]).await;
+    check_no_echo(one, two).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connection_through_a_local_tunnel_is_linked_to_the_other_one() {
-    let one = TestNode::start().await;
-    let tunnel = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let url = format!("http://{}", tunnel.local_addr().expect("bound"));
+async fn a_connection_through_a_proxy_of_synod_up_is_linked_to_the_other_one() {
+    let in_network = || NodeBuilder::new().with(|it| it.instance = Some(hex([7; 32])));
+    let one = in_network().outbound_only().start().await;
+    let proxy = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let url = format!("http://{}", proxy.local_addr().expect("bound"));
     let target = one.url.replace("http://", "");
     tokio::spawn(async move {
-        while let Ok((mut inside, _)) = tunnel.accept().await
+        while let Ok((mut inside, _)) = proxy.accept().await
             && let Ok(mut outside) = TcpStream::connect(&target).await
         {
             tokio::spawn(async move { copy_bidirectional(&mut inside, &mut outside).await });
         }
     });
-    check_no_echo(one, &url).await;
+    let two = in_network().peers(&[&url]).start().await;
+    check_no_echo(one, two).await;
 }
 
-/// Connects a second node to `one` at this URL, and checks that it does not send announcements back.
-async fn check_no_echo(one: TestNode, url: &str) {
+/// Checks that `two`, which has dialed `one`, does not send its announcements back.
+async fn check_no_echo(one: TestNode, two: TestNode) {
     let mined = one.mine(150).await;
-    let two = TestNode::with_peers(&[url]).await;
     until_at(&two, one.tip().await).await;
     // The first greets the second where that says that it listens, with the mark of its session.
     until(async || {

@@ -24,7 +24,7 @@ use synod_service_testing::serve;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use super::support::{canary, claim_work, until};
+use super::support::{UNREACHABLE, canary, claim_work, until};
 use crate::rest::support::{OCTETS, TestNode};
 
 /// What a node says of a peer whose answer to a question for headers is this.
@@ -214,6 +214,36 @@ async fn peer_with_clock(number: u8, off_s: i64) -> String {
         .route("/p2p/v1/handshake", post(greet))
         .route("/p2p/v1/stream", axum::routing::get(stream));
     serve(router).await
+}
+
+/// Starts a peer on loopback that advertises `claimed`, beside an inbound peer that advertises `inbound`.
+/// `None` is the URL of the former. Returns how many marks the node shows it in its second handshake.
+async fn marks_shown(claimed: &'static str, inbound: Option<&str>) -> usize {
+    let shown = Arc::new(Mutex::new(Vec::new()));
+    let counts = Arc::clone(&shown);
+    let greet = move |axum::Json(mut greeting): axum::Json<serde_json::Value>| async move {
+        let count = greeting["marks"].as_array().map_or(0, Vec::len);
+        counts.lock().expect("a lock").push(count);
+        greeting["node_id"] = "cd".repeat(16).into();
+        greeting["session"] = "ef".repeat(16).into();
+        greeting["listen_url"] = claimed.into();
+        axum::Json(greeting)
+    };
+    let url = serve(axum::Router::new().route("/p2p/v1/handshake", post(greet))).await;
+    let node = TestNode::start().await;
+    let claim = json!({ "listen_url": inbound.unwrap_or(&url) });
+    assert_eq!(node.handshake(claim).await.0, 200);
+    node.add_peer(&url).await;
+    let second = async || shown.lock().expect("a lock").get(1).copied();
+    let marks = until_some("a second handshake", second).await;
+    node.stop().await;
+    marks
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn p21_a_peer_gets_the_marks_of_its_dialed_url_and_not_of_the_one_that_it_claims() {
+    assert_eq!(marks_shown(UNREACHABLE, Some(UNREACHABLE)).await, 0);
+    assert_eq!(marks_shown(UNREACHABLE, None).await, 1);
 }
 
 /// The warnings of a node whose peers' clocks show so many seconds more than its own.
