@@ -242,7 +242,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid);
         Box::pin(assigned).await.map_err(|error| match error {
             HotError::NotFound(_) => failure(error).hint(
-                "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; nothing was sent. A request that this copy of the wallet never had needs --restored instead, which pays if no spend matches",
+                "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; nothing was sent. If this copy never had the request and the transaction lacks none of its references, use --restored, which pays if no spend matches",
             ),
             other => failure(other),
         })?;
