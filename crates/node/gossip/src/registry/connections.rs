@@ -144,14 +144,17 @@ mod tests {
             "time": 0, "listen_url": listen_url, "marks": [mark_of(session)],
         });
 
-        for secret in [1, 2] {
+        // The first stream breaks unnoticed, and the second is closed.
+        for secret in [1, 2, 3] {
             let theirs = serde_json::from_value(handshake.clone()).expect("a handshake");
             let fresh = NodeIdHex::from_bytes([secret; 16]);
             let accepted = registry.accept_inbound([127, 0, 0, 1].into(), theirs, None, fresh);
             let inbound = accepted.expect("a free slot").id;
             registry.open_stream(inbound).expect("a new stream");
             assert_eq!(registry.lock().fastest_connection(outbound), inbound);
-            registry.close_stream(inbound);
+            if secret == 2 {
+                registry.close_stream(inbound);
+            }
         }
     }
 }

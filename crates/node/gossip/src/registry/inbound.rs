@@ -142,7 +142,9 @@ impl<S> PeerRegistry<S> {
             return None;
         }
         peer.has_stream = true;
-        Some(peer.handle())
+        let handle = peer.handle();
+        peers.link_connections();
+        Some(handle)
     }
 
     /// Marks the announcement stream of a peer as closed.
