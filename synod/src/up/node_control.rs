@@ -111,7 +111,8 @@ impl NodeControl {
             self.open_link(&now.nodes, index, other).await?;
             self.open_link(&now.nodes, other, index).await?;
         }
-        self.close_bypasses(index).await?;
+        self.close_bypasses(|from, to| from == index || to == index)
+            .await?;
         ready(&node_name(index), &self.node(index).client).await?;
         Ok(now)
     }
@@ -154,6 +155,7 @@ impl NodeControl {
         let _changing = self.changing.lock().await;
         let index = self.find(name)?;
         let node = self.node(index);
+        let was_stopped = self.list().nodes[index].state == NodeState::Stopped;
         let order = match wanted.state {
             NodeState::Running => DesiredState::Running {
                 peers: self.peers(index),
@@ -184,7 +186,9 @@ impl NodeControl {
         if wanted.state == NodeState::Running {
             let is_ready = ready(name, &node.client).await;
             self.cut(&[]).await?;
-            self.close_bypasses(index).await?;
+            if was_stopped {
+                self.close_bypasses(|from, _| from == index).await?;
+            }
             self.hand_over(&self.list().nodes).await;
             is_ready?;
         }

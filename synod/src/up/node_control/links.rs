@@ -159,15 +159,17 @@ impl NodeControl {
         Ok(())
     }
 
-    /// Keeps a node that has just started, and its peers, from bypassing their proxies with an address that they learn.
+    /// Keeps the selected links, each a pair of dialing and dialed node, from being bypassed with a learned address.
     ///
     /// A node forgets at a restart which peers were removed, and only a listed peer can be removed. So it is added first.
-    pub(super) async fn close_bypasses(&self, index: usize) -> Result<(), Failure> {
+    pub(super) async fn close_bypasses(
+        &self,
+        is_selected: impl Fn(usize, usize) -> bool,
+    ) -> Result<(), Failure> {
         let nodes = self.list().nodes;
         let mut links = Vec::from_iter(self.faulty_links().keys().copied());
-        links.retain(|&(from, to)| {
-            (from == index || to == index) && nodes[from].state != NodeState::Stopped
-        });
+        links
+            .retain(|&(from, to)| is_selected(from, to) && nodes[from].state != NodeState::Stopped);
         let failed = |error| Failure::of_request("cannot remove a direct connection", &error);
         for (from, to) in links {
             let client = self.node(from).client;
