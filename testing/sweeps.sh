@@ -99,6 +99,9 @@ sweep simulated-faults 'random faults and slow periods in simulated networks of 
 sweep small-networks 'every small pos and dpos network, as validators join, fail and unbond' \
     'crates/consensus/pos/ crates/consensus/dpos/ crates/consensus/registry/tests/ crates/chain/seal/src/rewards crates/chain/seal/src/departure' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_SMALL_PERCENT=$(scaled 100) crate synod-registry --test small_networks -- --nocapture have_all_properties'
+sweep restored-delegate 'finality returns with a delegate while another one, restored, does not vote' \
+    'crates/consensus/dpos/src/chain/ services/validator/src/' \
+    'SYNOD_RESTORED_DELEGATE=1 acceptance test_voters.py -k beside_a_restored_one'
 sweep former-small-networks 'a part of those networks without the term orderly_turnover' \
     'crates/consensus/dpos/src/jail crates/consensus/dpos/src/chain/' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_SMALL_PERCENT=$(scaled 30) crate synod-registry --test small_networks -- --nocapture --ignored'

@@ -6,6 +6,7 @@ mod interfaces;
 mod progress;
 mod routes;
 mod server;
+mod voters;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -62,9 +63,9 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
     let mut data = json!(report);
     data["interfaces"] = json!(probes);
     let mut text = text(&report) + &interfaces::text(&probes);
-    let mut silenced = None;
+    let mut notes = Vec::new();
     if let Some(endpoints) = network.map(|it| it.services) {
-        silenced = outside_validators::silenced(&args.network).await;
+        notes.extend(outside_validators::silenced(&args.network).await);
         let nodes: Vec<_> = endpoints.nodes.into_iter().map(|node| node.url).collect();
         let validators: Vec<_> = endpoints
             .validators
@@ -75,9 +76,10 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
         for service in services.iter().filter(|it| !it.problems.is_empty()) {
             let _ = write!(text, "\n\n{}", progress::text(service));
         }
+        notes.extend(progress::notes(&services));
         data["progress"] = json!(services);
     }
-    let output = CommandOutput::new(data, text).warn(silenced);
+    let output = CommandOutput::new(data, text).warn(notes);
     let failing = report.clients.iter().filter(|client| !client.works);
     let mut failing: Vec<&str> = failing.map(|client| client.name.as_str()).collect();
     failing.extend(probes.iter().filter(|it| !it.works).map(|it| it.name));
@@ -92,7 +94,8 @@ pub async fn run(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
 async fn check_progress(args: &DoctorArgs) -> Result<CommandOutput, Failure> {
     let services = progress::examine(&args.node, &args.validator).await;
     let lines: Vec<String> = services.iter().map(progress::text).collect();
-    let output = CommandOutput::new(json!({"progress": services}), lines.join("\n"));
+    let output = CommandOutput::new(json!({"progress": services}), lines.join("\n"))
+        .warn(progress::notes(&services));
     let Some(first) = services.iter().find(|it| !it.problems.is_empty()) else {
         return Ok(output);
     };

@@ -1116,7 +1116,10 @@ export interface components {
         };
         /** @description Something that may need the action of a stake owner. */
         StakeNotice: {
-            /** @description `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`. */
+            /**
+             * @description `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`.
+             *     Among the `notes`: `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
+             */
             code: string;
             /** @description The hash of the sealing key that it concerns. */
             delegate: string;
@@ -1429,6 +1432,8 @@ export interface components {
             accrued_sat?: components["schemas"]["AmountSat"] | null;
             /** @description Whether the network's stake amendment is in force. */
             is_amended?: boolean;
+            /** @description Why other stake earns nothing for now, and which of the wallet's validators finality still needs. */
+            notes?: components["schemas"]["StakeNotice"][];
             /** @description What may need the owner's action. */
             notices?: components["schemas"]["StakeNotice"][];
             owner?: components["schemas"]["KeyHashHex"] | null;

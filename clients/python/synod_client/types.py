@@ -685,6 +685,7 @@ class WalletStakeReport(WalletStake):
     accrued_due_height: NotRequired[int | None]
     accrued_sat: NotRequired[int | None]
     is_amended: NotRequired[bool]
+    notes: NotRequired[list[StakeNotice]]
     notices: NotRequired[list[StakeNotice]]
     owner: NotRequired[str | None]
     rewards_free_height: NotRequired[int | None]

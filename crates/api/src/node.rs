@@ -26,6 +26,8 @@ pub mod transaction;
 pub mod validator;
 mod validator_details;
 mod validator_history;
+mod voters;
+mod warning;
 
 pub use block::{
     BlockBody, BlockTransactions, FinalityProof, FullFinalityProof, HeaderBody, SubmitBlock,
@@ -68,6 +70,8 @@ pub use validator::{
 };
 pub use validator_details::{KeyState, ValidatorDetails};
 pub use validator_history::{MissedSlots, ValidatorHistory};
+pub use voters::{FinalityDetails, Handover, Voter, VoterSet};
+pub use warning::{ChainReport, NodeWarning, WarningCode};
 #[expect(deprecated, reason = "programs may still use the former names")]
 pub use {finality::CheckpointPlace, validator::ValidatorStanding};
 

@@ -96,6 +96,22 @@ pub struct HandshakeResponse {
     /// All its amendments, including that one. Releases up to 0.5.0 leave this out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub amendments: Vec<crate::node::AmendedTerm>,
+    /// What it relays and seals. Releases up to 0.8.0 leave this out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<SharedSettings>,
+}
+
+/// The settings of a chain spec that are outside the chain id, and decide what a node relays or seals.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct SharedSettings {
+    /// The lowest fee rate, in satoshis per 1,000 vB.
+    pub min_fee_sat_kvb: u64,
+    /// The longest `OP_RETURN` script, in bytes.
+    pub max_data_bytes: u32,
+    /// The address that the blocks of members pay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fee_address: Option<String>,
 }
 
 impl From<Handshake> for HandshakeResponse {
@@ -104,6 +120,7 @@ impl From<Handshake> for HandshakeResponse {
             handshake,
             amendment_height: None,
             amendments: Vec::new(),
+            settings: None,
         }
     }
 }

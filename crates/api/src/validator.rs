@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::node::{CheckpointBody, KeyState};
+use crate::node::{CheckpointBody, KeyState, WarningCode};
 use crate::{HashHex, HexBytes};
 
 /// Whether a validator signs, and if not, why.
@@ -38,6 +38,10 @@ pub struct ValidatorReport {
     #[serde(default)]
     #[schema(value_type = BTreeMap<String, KeyState>)]
     pub key_states: BTreeMap<HashHex, KeyState>,
+    /// `signed_ahead`, `blocked_key` or `withheld_votes` if `last_error` is about that; otherwise absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub last_error_code: Option<WarningCode>,
 }
 
 impl ValidatorReport {
@@ -56,7 +60,16 @@ impl ValidatorReport {
             status,
             state: state.to_owned(),
             key_states,
+            last_error_code: None,
         }
+    }
+
+    /// Returns what `last_error` is about, also if an earlier release has reported it.
+    #[must_use]
+    pub fn error_code(&self) -> Option<WarningCode> {
+        let error = self.status.last_error.as_deref()?;
+        let recognize = || WarningCode::of_former_release(error);
+        Some(self.last_error_code.unwrap_or_else(recognize))
     }
 }
 

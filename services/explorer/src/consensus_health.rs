@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use synod_api::HashHex;
-use synod_api::node::{ChainStatus, MemberRole, MemberStatus};
+use synod_api::node::{ChainStatus, MemberRole, MemberStatus, NodeWarning, WarningCode};
 use synod_explorer_index::follow::{LiveEvent, NodeFault};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -19,16 +19,6 @@ pub(crate) const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Target intervals without a block after which mining counts as idle or halted. At the expected hash rate, one block in
 /// 160,000 takes that long.
 const MAX_IDLE_INTERVALS: u64 = 12;
-
-/// Phrases that identify the warnings of `GET /v1/chain`, the most severe first.
-const WARNINGS: [(&str, ConsensusHealth); 6] = [
-    ("Conflicting finality", ConsensusHealth::Conflict),
-    ("chain is abandoned", ConsensusHealth::Abandoned),
-    (" is overdue by ", ConsensusHealth::Halted(Halt::Members)),
-    ("No block for ", ConsensusHealth::Halted(Halt::Validators)),
-    (" blocks are not final", ConsensusHealth::FinalityLag),
-    ("cut off from its peers", ConsensusHealth::Isolated),
-];
 
 /// What pages report about the chain's progress.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -47,8 +37,10 @@ pub(crate) enum ConsensusHealth {
     Running,
     /// No block was mined for a long time, but no transaction has waited that long: miners may work on demand.
     Idle,
-    /// The node has a warning that is not in [`WARNINGS`].
+    /// The node has a warning that no other variant describes.
     Warning,
+    /// The node's peers relay or seal by other settings, so a payment in its mempool may stay there.
+    SettingsDiffer,
     /// The node has lost all its peers.
     Isolated,
     /// Blocks arrive but do not become final.
@@ -89,6 +81,7 @@ impl ConsensusHealth {
             Self::Running
                 | Self::Idle
                 | Self::Warning
+                | Self::SettingsDiffer
                 | Self::Isolated
                 | Self::FinalityLag
                 | Self::Halted(_)
@@ -173,7 +166,7 @@ pub(crate) async fn watch(explorer: Explorer) {
             let mut polled = ConsensusHealth::Unknown;
             if let Some(chain) = explorer.node.chain_or_timeout().await {
                 pace.update(&chain.status);
-                polled = classify(&explorer, &chain.status, &pace).await;
+                polled = classify(&explorer, &chain.status, &chain.warnings, &pace).await;
             }
             let has_changed = explorer.polled_health.send_replace(polled) != polled;
             let sides = explorer
@@ -195,26 +188,46 @@ pub(crate) async fn watch(explorer: Explorer) {
     }
 }
 
-/// Classifies the most severe of a node's known warnings.
-pub(crate) fn reported_health(status: &ChainStatus) -> Option<ConsensusHealth> {
-    let is_reported = |phrase: &str| {
-        status
-            .warnings
-            .iter()
-            .any(|warning| warning.contains(phrase))
+/// Classifies the most severe of a node's warnings about its progress.
+pub(crate) fn reported_health(
+    status: &ChainStatus,
+    warnings: &[NodeWarning],
+) -> Option<ConsensusHealth> {
+    let halt = if status.is_mined() {
+        Halt::Miners
+    } else if status.stake.is_some() {
+        Halt::Validators
+    } else {
+        Halt::Members
     };
-    WARNINGS
-        .iter()
-        .find(|(phrase, _)| is_reported(phrase))
-        .map(|(_, health)| *health)
+    let by_severity = [
+        (WarningCode::Conflict, ConsensusHealth::Conflict),
+        (WarningCode::MissingRecovery, ConsensusHealth::Abandoned),
+        (WarningCode::Halted, ConsensusHealth::Halted(halt)),
+        (WarningCode::FinalityLag, ConsensusHealth::FinalityLag),
+        (WarningCode::Isolated, ConsensusHealth::Isolated),
+    ];
+    let found = by_severity
+        .into_iter()
+        .find(|(code, _)| has(warnings, *code));
+    found.map(|(_, health)| health)
 }
 
-async fn classify(explorer: &Explorer, status: &ChainStatus, pace: &Pace) -> ConsensusHealth {
+fn has(warnings: &[NodeWarning], code: WarningCode) -> bool {
+    warnings.iter().any(|warning| warning.code == code)
+}
+
+async fn classify(
+    explorer: &Explorer,
+    status: &ChainStatus,
+    warnings: &[NodeWarning],
+    pace: &Pace,
+) -> ConsensusHealth {
     // A node reports no halt under proof of work. Without retargeting, blocks are mined on demand.
     let spacing_s = explorer.retarget().map(|it| u64::from(it.spacing_s));
     let is_long_ago =
         |at: Instant| spacing_s.is_some_and(|it| at.elapsed().as_secs() > it * MAX_IDLE_INTERVALS);
-    match reported_health(status) {
+    match reported_health(status, warnings) {
         Some(ConsensusHealth::Halted(Halt::Members)) => {
             ConsensusHealth::Halted(missing_quorum(explorer).await.unwrap_or(Halt::Members))
         }
@@ -222,7 +235,8 @@ async fn classify(explorer: &Explorer, status: &ChainStatus, pace: &Pace) -> Con
         None if status.needs_trust.is_some() => ConsensusHealth::NeedsCheckpoint,
         None if status.initial_sync => ConsensusHealth::Syncing,
         None if is_long_ago(pace.waiting_since) => ConsensusHealth::Halted(Halt::Miners),
-        None if !status.warnings.is_empty() => ConsensusHealth::Warning,
+        None if has(warnings, WarningCode::SettingMismatch) => ConsensusHealth::SettingsDiffer,
+        None if !warnings.is_empty() => ConsensusHealth::Warning,
         None if is_long_ago(pace.tip_since) => ConsensusHealth::Idle,
         None => ConsensusHealth::Running,
     }

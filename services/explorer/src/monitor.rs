@@ -3,6 +3,7 @@
 mod branches;
 mod progress;
 mod sample;
+mod sealing;
 mod timeline;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -17,7 +17,6 @@ use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
 use utoipa::ToSchema;
 
 use self::online::Observation;
-pub(crate) use self::online::cycle_slots;
 pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;

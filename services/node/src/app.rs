@@ -55,7 +55,7 @@ async fn run_until_stopped(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<()> {
-    for notice in crate::stake::rules_notices(&opened.spec) {
+    for (_, notice) in crate::stake::rules_notices(&opened.spec) {
         tracing::warn!("{notice}");
     }
     let for_peers = opened.peer_listener.as_ref().unwrap_or(&listener);

@@ -5,6 +5,7 @@
 pub(crate) mod consensus;
 pub(crate) mod divergence;
 pub(crate) mod finality;
+pub(crate) mod settings;
 mod stability;
 pub(crate) mod sync;
 mod thresholds;
@@ -14,6 +15,7 @@ use std::net::IpAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use synod_api::node::WarningCode;
 use synod_api::p2p::Handshake;
 use synod_chainspec::{ChainId, ChainSpec};
 use synod_engine::{Finality, Millis};
@@ -39,56 +41,30 @@ const OUTDATED_PEER_S: u64 = 120;
 const EXPIRY_DAYS: u64 = 14;
 const DAY_S: u64 = 86_400;
 
-/// What a warning is about.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Kind {
-    Conflict,
-    MissingRecovery,
-    OutdatedPeer,
-    LostVotes,
-    BlockedKey,
-    Halted,
-    MissingVotes,
-    FinalityLag,
-    SyncStalled,
-    FarBehind,
-    Clock,
-    Isolated,
-    CertificateExpired,
-    CertificateExpiring,
-    Damaged,
-    AmendmentMismatch,
-    Diverged,
-    StorageFull,
-    UnlistedMember,
-    MissingTerm,
-}
-
-impl Kind {
-    /// All kinds, with their labels in metrics.
-    pub(crate) const LABELS: [(Self, &str); 20] = [
-        (Self::Conflict, "conflict"),
-        (Self::MissingRecovery, "missing_recovery"),
-        (Self::OutdatedPeer, "outdated_peer"),
-        (Self::LostVotes, "lost_votes"),
-        (Self::Halted, "halted"),
-        (Self::FinalityLag, "finality_lag"),
-        (Self::Isolated, "isolated"),
-        (Self::CertificateExpired, "certificate_expired"),
-        (Self::CertificateExpiring, "certificate_expiring"),
-        (Self::MissingVotes, "missing_votes"),
-        (Self::SyncStalled, "sync_stalled"),
-        (Self::Clock, "clock"),
-        (Self::Damaged, "damaged"),
-        (Self::FarBehind, "far_behind"),
-        (Self::AmendmentMismatch, "amendment_mismatch"),
-        (Self::Diverged, "diverged"),
-        (Self::StorageFull, "storage_full"),
-        (Self::BlockedKey, "blocked_key"),
-        (Self::UnlistedMember, "unlisted_member"),
-        (Self::MissingTerm, "missing_term"),
-    ];
-}
+/// The warnings that [`warnings`] can return, in the order of the metric `synod_warning`.
+pub(crate) const MONITORED: [WarningCode; 21] = [
+    WarningCode::Conflict,
+    WarningCode::MissingRecovery,
+    WarningCode::OutdatedPeer,
+    WarningCode::LostVotes,
+    WarningCode::Halted,
+    WarningCode::FinalityLag,
+    WarningCode::Isolated,
+    WarningCode::CertificateExpired,
+    WarningCode::CertificateExpiring,
+    WarningCode::MissingVotes,
+    WarningCode::SyncStalled,
+    WarningCode::Clock,
+    WarningCode::Damaged,
+    WarningCode::FarBehind,
+    WarningCode::AmendmentMismatch,
+    WarningCode::Diverged,
+    WarningCode::StorageFull,
+    WarningCode::BlockedKey,
+    WarningCode::UnlistedMember,
+    WarningCode::MissingTerm,
+    WarningCode::SettingMismatch,
+];
 
 /// What warnings need beside the current state of chain and peers. Times are Unix seconds.
 pub(crate) struct Monitor {
@@ -181,62 +157,66 @@ impl Monitor {
         })
     }
 
-    fn certificate(&self, now: u64) -> Option<(Kind, String)> {
+    fn certificate(&self, now: u64) -> Option<(WarningCode, String)> {
         let expiry = self.certificates.as_ref()?.get().expiry?;
         let remedy = "renew it and restart the node";
         let Some(left_s) = expiry.checked_sub(now) else {
             let text =
                 format!("The TLS certificate has expired, so peers refuse this node; {remedy}");
-            return Some((Kind::CertificateExpired, text));
+            return Some((WarningCode::CertificateExpired, text));
         };
         let text = format!(
             "The TLS certificate expires in {} hours; {remedy}",
             left_s / 3600
         );
-        (left_s < EXPIRY_DAYS * DAY_S).then_some((Kind::CertificateExpiring, text))
+        (left_s < EXPIRY_DAYS * DAY_S).then_some((WarningCode::CertificateExpiring, text))
     }
 }
 
 /// Returns the warnings that apply now, each with its cause.
-pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
+pub(crate) fn warnings(state: &AppState) -> Vec<(WarningCode, String)> {
     let (monitor, view) = (&state.monitor, state.chain.view());
     let (now, peers) = (clock::now(), state.peers.registry().list());
     let mut all = vec![
         (
-            Kind::Conflict,
+            WarningCode::Conflict,
             lock(&monitor.conflicts).values().next().cloned(),
         ),
-        (Kind::MissingRecovery, missing_recovery(&peers)),
-        (Kind::OutdatedPeer, monitor.outdated_peer(now)),
-        (Kind::Damaged, crate::damage::warning(state)),
+        (WarningCode::MissingRecovery, missing_recovery(&peers)),
+        (WarningCode::OutdatedPeer, monitor.outdated_peer(now)),
+        (WarningCode::Damaged, crate::damage::warning(state)),
         (
-            Kind::Isolated,
+            WarningCode::Isolated,
             monitor.isolation(&peers, now, is_test_network(state)),
         ),
-        (Kind::Diverged, divergence::warning(state, &peers)),
-        (Kind::StorageFull, storage_full(state)),
-        (Kind::SyncStalled, sync::stall(state, &view)),
+        (WarningCode::Diverged, divergence::warning(state, &peers)),
+        (WarningCode::StorageFull, storage_full(state)),
+        (WarningCode::SyncStalled, sync::stall(state, &view)),
         (
-            Kind::FarBehind,
+            WarningCode::FarBehind,
             sync::far_behind(state, &view).or_else(|| sync::template_refusal(state, &view)),
         ),
-        (Kind::Clock, sync::clock(state, &view, &peers)),
+        (WarningCode::Clock, sync::clock(state, &view, &peers)),
         (
-            Kind::AmendmentMismatch,
+            WarningCode::AmendmentMismatch,
             amendment_mismatch(&state.spec, view.height, &peers),
+        ),
+        (
+            WarningCode::SettingMismatch,
+            settings::mismatch(&state.spec, &peers),
         ),
     ];
     if let Some(members) = state.chain.members() {
         let conflict = members.conflict.as_ref().map(consensus::conflict);
         all.extend([
-            (Kind::Conflict, conflict),
-            (Kind::LostVotes, consensus::lost_votes(&members)),
+            (WarningCode::Conflict, conflict),
+            (WarningCode::LostVotes, consensus::lost_votes(&members)),
             (
-                Kind::UnlistedMember,
+                WarningCode::UnlistedMember,
                 consensus::unlisted_members(state, &members),
             ),
             (
-                Kind::Halted,
+                WarningCode::Halted,
                 consensus::halt(&members, Millis(clock::now_ms())),
             ),
         ]);
@@ -246,17 +226,23 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
         let lag = consensus::finality_lag(&state.spec, &view, finality.as_ref());
         if let Some(finality) = &*finality {
             all.push((
-                Kind::MissingTerm,
+                WarningCode::MissingTerm,
                 consensus::missing_term(&state.spec, finality),
             ));
             let source = finality.unjustified_source.filter(|_| lag.is_some());
-            all.push((Kind::MissingVotes, source.map(consensus::missing_votes)));
             all.push((
-                Kind::BlockedKey,
+                WarningCode::MissingVotes,
+                source.map(consensus::missing_votes),
+            ));
+            all.push((
+                WarningCode::BlockedKey,
                 finality.blocked_key.map(consensus::blocked_key),
             ));
         }
-        all.extend([(Kind::Halted, stall), (Kind::FinalityLag, lag)]);
+        all.extend([
+            (WarningCode::Halted, stall),
+            (WarningCode::FinalityLag, lag),
+        ]);
     }
     let present = all
         .into_iter()
@@ -264,6 +250,12 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(Kind, String)> {
     let mut present: Vec<_> = present.chain(monitor.certificate(now)).collect();
     present.sort();
     present
+}
+
+/// Returns whether the validators of a chain with stake have made no block for too long.
+pub(crate) fn is_halted(state: &AppState) -> bool {
+    let view = state.chain.view();
+    !is_syncing(state, &view) && consensus::stall(state, &view, clock::now()).is_some()
 }
 
 /// Returns whether the network may have blocks that this node lacks.
@@ -279,7 +271,8 @@ pub(crate) fn may_be_behind(state: &AppState) -> bool {
     let needs_peers = is_follower || peers.iter().any(PeerState::is_configured);
     // Miners may just be idle.
     let is_sealed = state.spec.consensus.engine.kind().is_sealed();
-    let shows_lag = |kind| kind == Kind::SyncStalled || kind == Kind::Halted && is_sealed;
+    let shows_lag =
+        |kind| kind == WarningCode::SyncStalled || kind == WarningCode::Halted && is_sealed;
     needs_peers && !sync::has_peer(&peers)
         || is_syncing(state, &state.chain.view())
         || warnings(state).into_iter().any(|(kind, _)| shows_lag(kind))

@@ -6,7 +6,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{KeyState, ValidatorsQuery};
+use synod_api::node::{KeyState, ValidatorDetails, ValidatorsQuery, WarningCode};
 use synod_api::validator::{ValidatorKey, ValidatorStatus};
 use synod_api::{HashHex, NodeClient};
 use synod_service::Check;
@@ -26,10 +26,62 @@ const MAX_PAGES: usize = 20;
 
 /// Our keys, as a node lists them.
 pub(crate) struct Listing {
-    pub(crate) states: BTreeMap<HashHex, KeyState>,
-    /// The number of recent slots that each key has missed on the chain.
-    missed: BTreeMap<HashHex, u64>,
+    pub(crate) keys: BTreeMap<HashHex, ListedKey>,
+    /// Whether the engine is `dpos`, under which blocks are the votes.
+    votes_by_sealing: bool,
     now: SlotTime,
+}
+
+/// What a node reports about one of our keys.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ListedKey {
+    pub(crate) state: KeyState,
+    /// Whether finality counts on its votes.
+    pub(crate) is_voter: bool,
+    /// Whether its blocks cast no votes yet.
+    pub(crate) is_withholding: bool,
+    /// The round in which its jail term ends, once its owner has renewed it.
+    renewed_for: Option<u64>,
+    /// The number of recent slots that it has missed on the chain.
+    missed: u64,
+}
+
+impl From<KeyState> for ListedKey {
+    fn from(state: KeyState) -> Self {
+        Self {
+            state,
+            is_voter: matches!(state, KeyState::Active | KeyState::Unbonding),
+            is_withholding: false,
+            renewed_for: None,
+            missed: 0,
+        }
+    }
+}
+
+impl From<&ValidatorDetails> for ListedKey {
+    fn from(details: &ValidatorDetails) -> Self {
+        let by_state = Self::from(details.state());
+        Self {
+            is_voter: details.is_voter.unwrap_or(by_state.is_voter),
+            is_withholding: details.votes_above_height.is_some(),
+            renewed_for: details
+                .jailed_until
+                .filter(|_| details.is_renewed == Some(true)),
+            missed: details.body.missed,
+            ..by_state
+        }
+    }
+}
+
+/// What a node reports about the network, as far as it concerns our keys.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NetworkState {
+    /// The node's warning that one of our keys cannot seal without contradicting its earlier
+    /// blocks.
+    pub(crate) blocked_key: Option<String>,
+    /// Whether finality survives the failure of any one voter.
+    pub(crate) has_spare_voter: bool,
+    pub(crate) votes_by_sealing: bool,
 }
 
 /// Keeps the keys' states up to date, and fails the health check while no key can sign.
@@ -41,45 +93,57 @@ pub(crate) async fn run(
 ) -> Infallible {
     loop {
         let status = state.status();
-        let Some((listing, blocked_key)) = fetch(nodes, &status).await else {
+        let Some((listing, network)) = fetch(nodes, &status).await else {
             sleep(RETRY_INTERVAL).await;
             continue;
         };
-        for key in status.keys.iter().map(|it| it.key) {
-            metrics.set_missed_slots(key, listing.missed.get(&key).copied().unwrap_or(0));
+        for (key, listed) in &listing.keys {
+            metrics.set_missed_slots(*key, listed.missed);
         }
         let (problem, is_disabled) = {
             let mut progress = state.progress();
-            progress.listed = listing.states;
-            progress.blocked_key = blocked_key;
+            progress.listed = listing.keys;
+            progress.network = network;
             progress.signed_ahead.update(&status.keys, listing.now);
             (progress.key_problem(), progress.are_all_keys_disabled())
         };
         match problem {
-            Some(problem) if is_disabled => check.fail(problem),
-            Some(problem) => check.warn(problem),
+            Some((problem, _)) if is_disabled => check.fail(problem),
+            Some((problem, _)) => check.warn(problem),
             None => check.pass(),
         }
         sleep(INTERVAL).await;
     }
 }
 
-/// Reads the keys' states from the node that supplies duties, and that node's warning, if any, that
-/// one of them cannot seal.
-async fn fetch(
-    nodes: &[NodeClient],
-    status: &ValidatorStatus,
-) -> Option<(Listing, Option<String>)> {
+/// Reads the states of the keys and of the network from the node that supplies duties.
+async fn fetch(nodes: &[NodeClient], status: &ValidatorStatus) -> Option<(Listing, NetworkState)> {
     let node = nodes
         .iter()
         .find(|node| Some(node.root()) == status.node.as_deref())?;
     let listing = read(node, &status.keys).await?;
-    let warnings = node.chain().await.ok()?.warnings;
-    let blocked_key = warnings.into_iter().find(|warning| {
-        let mut keys = status.keys.iter();
-        keys.any(|it| warning.contains(&format!("key {} cannot seal", it.key)))
-    });
-    Some((listing, blocked_key))
+    let blocked_key = node
+        .chain_report()
+        .await
+        .ok()?
+        .warning(WarningCode::BlockedKey);
+    let names_own_key = |text: &String| {
+        status
+            .keys
+            .iter()
+            .any(|it| text.contains(&it.key.to_string()))
+    };
+    let spare_voters = node
+        .finality_details()
+        .await
+        .ok()
+        .and_then(|it| it.spare_voters);
+    let network = NetworkState {
+        blocked_key: blocked_key.filter(names_own_key),
+        has_spare_voter: spare_voters > Some(0),
+        votes_by_sealing: listing.votes_by_sealing,
+    };
+    Some((listing, network))
 }
 
 /// Reads the states of keys from a node.
@@ -88,7 +152,7 @@ pub(crate) async fn read(node: &NodeClient, keys: &[ValidatorKey]) -> Option<Lis
         .iter()
         .map(|key| (key.delegate.clone(), key.key))
         .collect();
-    let (mut states, mut missed) = (BTreeMap::new(), BTreeMap::new());
+    let mut keys = BTreeMap::new();
     let mut query = ValidatorsQuery {
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
@@ -97,16 +161,15 @@ pub(crate) async fn read(node: &NodeClient, keys: &[ValidatorKey]) -> Option<Lis
         let page = node.validator_details(&query).await.ok()?;
         for validator in page.validators {
             if let Some(key) = unlisted.remove(&validator.body.delegate.to_string()) {
-                states.insert(key, validator.state());
-                missed.insert(key, validator.body.missed);
+                keys.insert(key, ListedKey::from(&validator));
             }
         }
         query.cursor = page.next_cursor;
         if unlisted.is_empty() || query.cursor.is_none() {
-            states.extend(
+            keys.extend(
                 unlisted
                     .into_values()
-                    .map(|key| (key, KeyState::Unregistered)),
+                    .map(|key| (key, KeyState::Unregistered.into())),
             );
             let now = SlotTime {
                 slot: page.slot,
@@ -114,8 +177,8 @@ pub(crate) async fn read(node: &NodeClient, keys: &[ValidatorKey]) -> Option<Lis
                 epoch_slots: page.epoch_slots,
             };
             return Some(Listing {
-                states,
-                missed,
+                keys,
+                votes_by_sealing: page.engine == "dpos",
                 now,
             });
         }
@@ -123,27 +186,41 @@ pub(crate) async fn read(node: &NodeClient, keys: &[ValidatorKey]) -> Option<Lis
     None
 }
 
-/// Describes the first key whose state requires action by the operator.
-pub(crate) fn problem(states: &BTreeMap<HashHex, KeyState>) -> Option<String> {
-    states.iter().find_map(|(key, state)| {
-        Some(format!(
-            "the key {key} is {}; {}",
-            state.name(),
-            remedy(*state)?
-        ))
-    })
+/// Describes the first key that cannot seal by itself, and what its operator has to do.
+pub(crate) fn problem(keys: &BTreeMap<HashHex, ListedKey>) -> Option<String> {
+    let has_successor = keys.values().any(|it| is_in_use(it.state));
+    let (key, listed) = keys.iter().find(|(_, it)| is_disabled(it.state))?;
+    let remedy = match (listed.state, listed.renewed_for) {
+        (KeyState::Jailed, Some(round)) => format!("it has been renewed, and can be elected from round {round} on"),
+        (KeyState::Jailed, None) => "run `synod-wallet stake renew` once, and wait for its jail term to end".to_owned(),
+        (KeyState::Exhausted, _) if has_successor => "another key of this validator is bonded, so unbond this one".to_owned(),
+        (KeyState::Exhausted, _) => "bond a new key, or have the network run `synod-node recover --renew-keys`".to_owned(),
+        _ if has_successor => "another key of this validator is bonded, so remove this one's file from the folder `keys`, and restart".to_owned(),
+        _ => "bond a new key".to_owned(),
+    };
+    let duty = if listed.is_voter && listed.state == KeyState::Jailed {
+        ". Keep the validator running, because finality still counts on its votes"
+    } else {
+        ""
+    };
+    Some(format!(
+        "the key {key} is {}; {remedy}{duty}",
+        listed.state.name()
+    ))
 }
 
-/// Returns what the operator has to do before a key in this state can seal.
-pub(crate) fn remedy(state: KeyState) -> Option<&'static str> {
-    match state {
-        KeyState::Jailed => {
-            Some("run `synod-wallet stake renew` once, and wait for its jail term to end")
-        }
-        KeyState::Exhausted => {
-            Some("bond a new key, or have the network run `synod-node recover --renew-keys`")
-        }
-        KeyState::Excluded | KeyState::Slashed => Some("bond a new key"),
-        _ => None,
-    }
+/// Returns whether a key in this state has a bond that can get it a seat.
+pub(crate) fn is_in_use(state: KeyState) -> bool {
+    matches!(
+        state,
+        KeyState::Active | KeyState::Pending | KeyState::Standby
+    )
+}
+
+/// Returns whether a key in this state gets no seat unless its operator acts.
+pub(crate) fn is_disabled(state: KeyState) -> bool {
+    matches!(
+        state,
+        KeyState::Jailed | KeyState::Exhausted | KeyState::Excluded | KeyState::Slashed
+    )
 }

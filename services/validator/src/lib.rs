@@ -31,6 +31,7 @@ pub mod signer;
 mod state;
 mod status_line;
 mod unsent;
+mod voting;
 mod watch;
 mod worker;
 

@@ -63,7 +63,7 @@ impl SignedAhead {
         self.marks.get(key).is_some_and(|it| Some(epoch) <= it.1)
     }
 
-    /// Describes the key with the longest wait. `synod doctor` recognizes the words "a time in the future".
+    /// Describes the key with the longest wait.
     pub(crate) fn problem(&self) -> Option<String> {
         let (key, wait_s) = self.waits.iter().max_by_key(|(_, wait_s)| **wait_s)?;
         // Round to minutes, because each change of this text is logged.

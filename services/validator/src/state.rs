@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use synod_api::HashHex;
-use synod_api::node::KeyState;
+use synod_api::node::{KeyState, WarningCode};
 use synod_api::validator::{
     LastSeal, ValidatorKey, ValidatorNode, ValidatorPhase, ValidatorReport, ValidatorStatus,
 };
 use tokio::sync::watch;
 
-use crate::key_states;
+use crate::key_states::{self, ListedKey, NetworkState};
 use crate::signed_ahead::SignedAhead;
 
 /// The validator's current phase, counters and key states, for status reports.
@@ -29,15 +29,15 @@ pub(crate) struct Progress {
     pub(crate) last_seal: Option<LastSeal>,
     pub(crate) last_error: Option<String>,
     /// The keys' states as a node lists them.
-    pub(crate) listed: BTreeMap<HashHex, KeyState>,
+    pub(crate) listed: BTreeMap<HashHex, ListedKey>,
     /// The keys whose hash chain had no reveal for their last duty. Nodes cannot detect this.
     pub(crate) exhausted: BTreeSet<HashHex>,
     /// The `dpos` keys whose blocks cast no votes until the chain passes a height, with that
     /// height.
     pub(crate) votes_above: BTreeMap<HashHex, u32>,
-    /// The node's warning that one of our keys cannot seal without contradicting its earlier
-    /// blocks.
-    pub(crate) blocked_key: Option<String>,
+    /// Whether the last attempt succeeded, for each kind of duty that there has been.
+    pub(crate) has_signed: BTreeMap<&'static str, bool>,
+    pub(crate) network: NetworkState,
     pub(crate) signed_ahead: SignedAhead,
 }
 
@@ -45,21 +45,36 @@ impl Progress {
     /// Describes the key that has to wait longest before its blocks count as votes again.
     pub(crate) fn withheld_votes(&self) -> Option<String> {
         let (key, height) = self.votes_above.iter().max_by_key(|(_, height)| **height)?;
+        let states = self.key_states();
+        let has_successor = states
+            .iter()
+            .any(|(it, state)| !self.votes_above.contains_key(it) && key_states::is_in_use(*state));
+        let remedy = match states.get(key) {
+            Some(KeyState::Unregistered) => return None,
+            Some(KeyState::Unbonding) => "it has unbonded, so keep it running until it is released",
+            _ if has_successor => "another key of this validator is bonded, so unbond this one",
+            _ => "if that is far, bond a new key, and then unbond this one",
+        };
         Some(format!(
-            "the key {key} seals, but votes only above height {height}; if that is far, bond a new key"
+            "the key {key} seals, but votes only above height {height}; {remedy}"
         ))
     }
 
     /// Describes what keeps keys from signing. A key that has signed for a future slot can be
     /// blocked for hours, so a problem that needs operator action is reported along with that one.
-    pub(crate) fn key_problem(&self) -> Option<String> {
-        let mut states = self.key_states();
+    pub(crate) fn key_problem(&self) -> Option<Problem> {
+        let mut keys = self.listed_keys();
         // Do not advise renewing a jailed key that has signed for a future slot: it would miss its
         // slots and be jailed again.
-        states.retain(|key, it| *it != KeyState::Jailed || !self.signed_ahead.is_waiting(key));
-        match (self.signed_ahead.problem(), key_states::problem(&states)) {
-            (Some(wait), Some(other)) => Some(format!("{wait}. Also, {other}")),
-            (wait, other) => wait.or(other).or_else(|| self.blocked_key.clone()),
+        keys.retain(|key, it| it.state != KeyState::Jailed || !self.signed_ahead.is_waiting(key));
+        match (self.signed_ahead.problem(), key_states::problem(&keys)) {
+            (Some(wait), Some(other)) => coded(
+                Some(format!("{wait}. Also, {other}")),
+                WarningCode::SignedAhead,
+            ),
+            (None, Some(other)) => Some((other, None)),
+            (wait, None) => coded(wait, WarningCode::SignedAhead)
+                .or_else(|| coded(self.network.blocked_key.clone(), WarningCode::BlockedKey)),
         }
     }
 
@@ -69,15 +84,29 @@ impl Progress {
         let states = self.key_states();
         !states.is_empty()
             && states.iter().all(|(key, state)| {
-                key_states::remedy(*state).is_some() || self.signed_ahead.is_waiting(key)
+                key_states::is_disabled(*state) || self.signed_ahead.is_waiting(key)
             })
     }
 
-    pub(crate) fn key_states(&self) -> BTreeMap<HashHex, KeyState> {
-        let mut states = self.listed.clone();
-        states.extend(self.exhausted.iter().map(|key| (*key, KeyState::Exhausted)));
-        states
+    fn listed_keys(&self) -> BTreeMap<HashHex, ListedKey> {
+        let mut keys = self.listed.clone();
+        for key in &self.exhausted {
+            keys.entry(*key).or_insert(KeyState::Exhausted.into()).state = KeyState::Exhausted;
+        }
+        keys
     }
+
+    pub(crate) fn key_states(&self) -> BTreeMap<HashHex, KeyState> {
+        let keys = self.listed_keys().into_iter();
+        keys.map(|(key, listed)| (key, listed.state)).collect()
+    }
+}
+
+/// A message for the operator, and its code if programs need one.
+type Problem = (String, Option<WarningCode>);
+
+fn coded(message: Option<String>, code: WarningCode) -> Option<Problem> {
+    Some((message?, Some(code)))
 }
 
 /// The tasks' common state; clones share it.
@@ -108,7 +137,8 @@ impl State {
             listed: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             votes_above: BTreeMap::new(),
-            blocked_key: None,
+            has_signed: BTreeMap::new(),
+            network: NetworkState::default(),
             signed_ahead: SignedAhead::default(),
         };
         Self {
@@ -141,15 +171,22 @@ impl State {
     pub(crate) fn report(&self) -> ValidatorReport {
         let mut status = self.status();
         let progress = self.progress();
-        status.last_error = match status.phase {
+        let failure = status.last_error.take().map(|text| (text, None));
+        let problem = match status.phase {
             ValidatorPhase::Active => progress
                 .key_problem()
-                .or(status.last_error)
-                .or_else(|| progress.withheld_votes()),
-            ValidatorPhase::Watching => progress.signed_ahead.problem().or(status.last_error),
-            _ => status.last_error,
+                .or(failure)
+                .or_else(|| coded(progress.withheld_votes(), WarningCode::WithheldVotes)),
+            ValidatorPhase::Watching => {
+                coded(progress.signed_ahead.problem(), WarningCode::SignedAhead).or(failure)
+            }
+            _ => failure,
         };
-        ValidatorReport::new(status, progress.key_states())
+        let (message, code) = problem.unzip();
+        status.last_error = message;
+        let mut report = ValidatorReport::new(status, progress.key_states());
+        report.last_error_code = code.flatten();
+        report
     }
 
     pub(crate) fn status(&self) -> ValidatorStatus {
@@ -201,7 +238,7 @@ mod tests {
         {
             let mut progress = state.progress();
             progress.phase = ValidatorPhase::Active;
-            progress.listed = ids.into_iter().zip(states).collect();
+            progress.listed = ids.into_iter().zip(states.map(ListedKey::from)).collect();
             progress.signed_ahead.update(&[ahead], now);
         }
         state.report().status.last_error.expect("an error")

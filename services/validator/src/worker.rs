@@ -387,6 +387,7 @@ impl Worker {
             }
         }
         let mut progress = self.state.progress();
+        progress.has_signed.insert(kind, result.is_ok());
         match (label, kind) {
             ("done", "vote") => progress.voted += 1,
             ("refused", _) => progress.refused += 1,

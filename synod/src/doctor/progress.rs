@@ -1,18 +1,16 @@
 //! Why nodes and validators make no progress, and what to do about it.
 
+use std::collections::BTreeSet;
+
 use futures_util::future::join_all;
 use serde::Serialize;
-use synod_api::node::KeyState;
+use synod_api::node::{KeyState, WarningCode};
 use synod_api::validator::{ValidatorPhase, ValidatorStatus};
 use synod_api::{ClientError, NodeClient, ValidatorClient};
 use synod_cli_output::redact_passwords;
 
+use super::voters;
 use crate::control::outside_validators;
-
-/// The start of a warning that a chain has for good, whether or not it makes progress.
-const LEGACY_RULES: &str = "This chain has stake rules version ";
-/// Part of a validator's report of a key that has signed under a fast clock. That report has the wait and the remedy.
-const SIGNED_AHEAD: &str = "a time in the future";
 
 /// What keeps one service from making progress.
 #[derive(Serialize)]
@@ -20,23 +18,32 @@ pub(super) struct Diagnosis {
     service: &'static str,
     pub(super) url: String,
     pub(super) problems: Vec<String>,
+    /// What may need attention, but must not block a restart: it may be another operator's, or part of a rolling change.
+    notes: Vec<String>,
 }
 
+/// The problems of a service, and the notes on it.
+type Findings = (Vec<String>, Vec<String>);
+
 impl Diagnosis {
-    fn new(service: &'static str, url: &str, result: Result<Vec<String>, ClientError>) -> Self {
-        let problems = result.unwrap_or_else(|error| {
+    fn new(service: &'static str, url: &str, result: Result<Findings, ClientError>) -> Self {
+        let (problems, notes) = result.unwrap_or_else(|error| {
             let remedy = if error.code() == Some("unavailable") {
                 "it is running, and its log has the cause"
             } else {
                 "start it, or check the URL"
             };
             let error = redact_passwords(&error.to_string());
-            vec![format!("Cannot read its status ({error}); {remedy}")]
+            (
+                vec![format!("Cannot read its status ({error}); {remedy}")],
+                Vec::new(),
+            )
         });
         Self {
             service,
             url: redact_passwords(url),
             problems,
+            notes,
         }
     }
 }
@@ -44,41 +51,78 @@ impl Diagnosis {
 /// Examines the services at these URLs.
 pub(super) async fn examine(nodes: &[String], validators: &[String]) -> Vec<Diagnosis> {
     let mut all = Vec::new();
-    let results = join_all(nodes.iter().map(|url| node_problems(url))).await;
+    let results = join_all(nodes.iter().map(|url| node_findings(url))).await;
     for (url, result) in nodes.iter().zip(results) {
         all.push(Diagnosis::new("node", url, result));
     }
     let results = join_all(validators.iter().map(|url| validator_problems(url))).await;
     for (url, result) in validators.iter().zip(results) {
-        all.push(Diagnosis::new("validator", url, result));
+        all.push(Diagnosis::new(
+            "validator",
+            url,
+            result.map(|it| (it, Vec::new())),
+        ));
     }
     all
 }
 
-async fn node_problems(url: &str) -> Result<Vec<String>, ClientError> {
-    let chain = NodeClient::new(url)?.chain().await?;
+/// Lists the notes on services. One that several nodes have is listed once.
+pub(super) fn notes(services: &[Diagnosis]) -> Vec<String> {
+    let (mut seen, mut all) = (BTreeSet::new(), Vec::new());
+    for Diagnosis {
+        service,
+        url,
+        notes,
+        ..
+    } in services
+    {
+        let new = notes.iter().filter(|note| seen.insert(*note));
+        all.extend(new.map(|note| format!("{service} {url}: {note}")));
+    }
+    all
+}
+
+async fn node_findings(url: &str) -> Result<Findings, ClientError> {
+    let node = NodeClient::new(url)?;
+    let report = node.chain_report().await?;
+    let chain = &report.status;
     let syncing = chain.initial_sync.then(|| {
         format!(
             "It is at height {} and behind its peers; wait until it has synced",
             chain.height
         )
     });
-    Ok(chain
-        .needs_trust
-        .or(syncing)
-        .into_iter()
-        .chain(chain.warnings)
-        .filter(|warning| !warning.starts_with(LEGACY_RULES))
-        .collect())
+    let mut problems = Vec::from_iter(chain.needs_trust.clone().or(syncing));
+    let mut notes = Vec::new();
+    for warning in report.warnings() {
+        match warning.code {
+            // A chain has these whether or not it makes progress.
+            WarningCode::LegacyRules | WarningCode::UnamendedRules => {}
+            WarningCode::SettingMismatch => notes.push(warning.message),
+            _ => problems.push(warning.message),
+        }
+    }
+    if chain.stake.is_some() && !chain.initial_sync {
+        let unchecked = |error| {
+            vec![redact_passwords(&format!(
+                "Cannot read its validators ({error})"
+            ))]
+        };
+        notes.extend(voters::notes(&node).await.unwrap_or_else(unchecked));
+    }
+    Ok((problems, notes))
 }
 
 async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
     let report = ValidatorClient::new(url)?.report().await?;
+    let code = report.error_code();
     let status = report.status;
     let cause = status.last_error.as_deref().unwrap_or("it is starting");
     let moved;
     let remedy = match status.phase {
-        ValidatorPhase::Active | ValidatorPhase::Watching if cause.contains(SIGNED_AHEAD) => {
+        ValidatorPhase::Active | ValidatorPhase::Watching
+            if code == Some(WarningCode::SignedAhead) =>
+        {
             return Ok(vec![cause.to_owned()]);
         }
         ValidatorPhase::Active => {
@@ -91,8 +135,10 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
             });
             let problem = status.last_error.map(|error| {
                 if is_disabled
-                    || error.contains("votes only above")
-                    || error.contains("cannot seal:")
+                    || matches!(
+                        code,
+                        Some(WarningCode::WithheldVotes | WarningCode::BlockedKey)
+                    )
                 {
                     error
                 } else {
@@ -146,6 +192,7 @@ pub(super) fn text(diagnosis: &Diagnosis) -> String {
         service,
         url,
         problems,
+        ..
     } = diagnosis;
     if problems.is_empty() {
         format!("{service} {url}  ok")

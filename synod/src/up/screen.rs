@@ -16,7 +16,7 @@ pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
     if args.ci || args.json {
         return;
     }
-    for notice in synod_node::stake::rules_notices(spec) {
+    for (_, notice) in synod_node::stake::rules_notices(spec) {
         let _ = writeln!(std::io::stderr(), "warning: {notice}");
     }
 }

@@ -59,6 +59,11 @@ impl NodeClient {
         self.http.json(self.http.get(&["v1", "chain"], &[])).await
     }
 
+    /// Reads `GET /v1/chain` with the codes of its warnings.
+    pub async fn chain_report(&self) -> Result<crate::node::ChainReport, ClientError> {
+        self.http.json(self.http.get(&["v1", "chain"], &[])).await
+    }
+
     /// Reads `GET /v1/chain/parameters`; nodes before 0.3.0 respond with 404.
     pub async fn chain_parameters(&self) -> Result<crate::node::ChainParameters, ClientError> {
         let request = self.http.get(&["v1", "chain", "parameters"], &[]);

@@ -144,7 +144,7 @@ pub struct ValidatorBody {
 pub enum DelegateStatus {
     /// It is registered; its first epoch or round with a seat is decided by a later block.
     Pending,
-    /// It seals in this epoch or round.
+    /// It has a seat in this epoch or round, or finality still needs its votes.
     Active,
     /// It is registered, but others have more stake.
     Standby,

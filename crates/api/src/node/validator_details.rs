@@ -15,8 +15,20 @@ pub struct ValidatorDetails {
     pub body: ValidatorBody,
     /// Its state; nodes of earlier releases leave it out.
     state: Option<KeyState>,
+    /// Whether finality counts on its votes, whatever its state. If so, its validator must keep running. Absent from nodes up to 0.8.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_voter: Option<bool>,
+    /// Whether it performs its duties; absent if it has none, or if the node has seen no recent sign of either.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_online: Option<bool>,
+    /// Under `dpos`, the height above which its blocks count as votes again; absent unless that is above the tip, as after a restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub votes_above_height: Option<u32>,
     /// The first round in which it may be elected again; only for jailed delegates.
     pub jailed_until: Option<u64>,
+    /// Whether its owner has renewed it since it was jailed; only for jailed delegates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_renewed: Option<bool>,
     /// The percentage of its delegators' rewards that it keeps; 100 under stake rules version 1.
     pub commission_percent: Option<u8>,
     /// The higher commission that it has announced.
@@ -45,6 +57,10 @@ impl ValidatorDetails {
             jailed_until: body.benched_until,
             body,
             state: Some(state),
+            is_voter: None,
+            is_online: None,
+            votes_above_height: None,
+            is_renewed: None,
             commission_percent: None,
             next_commission_percent: None,
             next_commission_height: None,
@@ -69,7 +85,7 @@ impl ValidatorDetails {
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum KeyState {
-    /// It seals in this epoch or round.
+    /// It has a seat in this epoch or round. Under `pos`, an outvoted key stays active without one while finality needs its votes.
     Active,
     /// It still has duties, although its bond is unbonded.
     Unbonding,

@@ -32,6 +32,9 @@ pub struct WalletStakeReport {
     /// What may need the owner's action.
     #[serde(default)]
     pub notices: Vec<StakeNotice>,
+    /// Why other stake earns nothing for now, and which of the wallet's validators finality still needs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<StakeNotice>,
 }
 
 /// Something that may need the action of a stake owner.
@@ -39,6 +42,7 @@ pub struct WalletStakeReport {
 #[non_exhaustive]
 pub struct StakeNotice {
     /// `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`.
+    /// Among the `notes`: `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
     pub code: String,
     /// The hash of the sealing key that it concerns.
     pub delegate: String,
@@ -69,6 +73,7 @@ impl From<WalletStake> for WalletStakeReport {
             owner: None,
             is_amended: false,
             notices: Vec::new(),
+            notes: Vec::new(),
         }
     }
 }

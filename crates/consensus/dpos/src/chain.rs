@@ -2,9 +2,10 @@
 
 mod codec;
 mod schedule;
+mod skipping;
 mod turnover;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use synod_chainspec::{Recovery, Terms};
@@ -150,6 +151,27 @@ impl ActiveChain {
     /// seated delegates vote.
     pub(crate) fn electorate(&self) -> Option<&Electorate> {
         self.schedule.as_ref()?.electorate.as_deref()
+    }
+
+    /// Returns the schedule and the jail that would apply to a child of the tip in this slot.
+    fn state_at(&self, slot: Slot) -> Option<(Arc<RoundSchedule>, Arc<Jail>)> {
+        let (number, schedule) = (self.settings.round_of(slot), self.schedule.as_ref()?);
+        if schedule.current < number {
+            self.advance_to(number)
+        } else {
+            Some((Arc::clone(schedule), Arc::clone(&self.jail)))
+        }
+    }
+
+    /// Returns the delegates that vote on the tip, or would on a child of it in this slot. `None`
+    /// under rules version 1.
+    pub(crate) fn voters_until(&self, slot: Slot) -> Option<BTreeSet<DelegateHash>> {
+        let (schedule, _) = self.state_at(slot)?;
+        let sets = self
+            .electorate()?
+            .sets()
+            .chain(schedule.electorate.as_ref()?.sets());
+        Some(sets.flatten().copied().collect())
     }
 
     /// Returns the height from which a delegate of the tip's round has had a seat without a break.

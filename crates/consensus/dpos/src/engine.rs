@@ -2,6 +2,7 @@
 
 mod interface;
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -12,7 +13,9 @@ use synod_engine::{
     RequestId, STATE_RECORD, StoredBlock, TimerId,
 };
 use synod_primitives::{Amount, Block, BlockHash, Header, Height};
-use synod_seal::{Evidence, Mode, Seal, SealKey, SealedHeader, Sections, Slot, find_seal};
+use synod_seal::{
+    DelegateHash, Evidence, Mode, Seal, SealKey, SealedHeader, Sections, Slot, find_seal,
+};
 
 use crate::chain::ActiveChain;
 use crate::duty::{Duties, RECORD_KEY};
@@ -252,7 +255,7 @@ impl DelegatedStake {
         let round = self.chain.round_at(slot)?;
         let seat = round.leader(slot)?;
         let key = self.duties.key_of(&seat.delegate)?;
-        if !self.chain.may_seal(&seat.delegate, &round) {
+        if !self.chain.may_seal(&seat.delegate, &round) || self.should_skip(&seat.delegate, slot) {
             return None;
         }
         if let Some(last) = self.chain.votes().last_sealed(&seat.delegate) {
@@ -286,6 +289,14 @@ impl DelegatedStake {
             seal,
         };
         Some((record, proposal))
+    }
+
+    fn should_skip(&self, delegate: &DelegateHash, slot: Slot) -> bool {
+        let empty = LazyCell::new(|| self.leaders_between(self.chain.slot(), slot));
+        let is_absent = |key: &DelegateHash| {
+            empty.values().any(|it| it == key) || self.recent.missed_of_last(key, 1) > 0
+        };
+        self.chain.should_skip(delegate, slot, is_absent) == Some(true)
     }
 
     /// Returns the start of a local key's next slot in the round of the next slot, or else the

@@ -37,6 +37,13 @@ const RELIABLE_DIVISOR: u64 = 4;
 /// slow period could jail one by chance.
 const MIN_SILENT_LAPS: u32 = 12;
 
+impl JailRule {
+    /// Returns how many missed laps in a row jail a delegate.
+    pub(crate) fn silent_laps(&self) -> u32 {
+        self.misses.max(MIN_SILENT_LAPS)
+    }
+}
+
 /// The slots of a round that has ended, and which of them have a block.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct EndedRound {
@@ -172,7 +179,7 @@ impl Jail {
         for key in Vec::from_iter(self.laps.silent_for(1).filter(|key| is_jailed(self, key))) {
             self.laps.reset(&key);
         }
-        let silent = Vec::from_iter(self.laps.silent_for(rule.misses.max(MIN_SILENT_LAPS)));
+        let silent = Vec::from_iter(self.laps.silent_for(rule.silent_laps()));
         for key in &silent {
             let record = self.records.entry(*key).or_default();
             record.jail(Jailed::after(rule, ended.round, ended.last));
@@ -200,6 +207,27 @@ impl Jail {
     /// Returns how many laps a delegate has missed since its last block, outside the jail.
     pub(crate) fn missed_laps(&self, delegate: &DelegateHash) -> u32 {
         self.laps.missed_by(delegate)
+    }
+
+    /// Returns the misses that a delegate's window has once the pending rounds and these later
+    /// turns are counted.
+    pub(crate) fn expected_misses(
+        &self,
+        rule: &JailRule,
+        delegate: &DelegateHash,
+        later: &[(DelegateHash, bool)],
+    ) -> u32 {
+        let pending = self.pending.iter().flat_map(|it| &it.turns).chain(later);
+        let own = pending
+            .filter(|(it, _)| it == delegate)
+            .map(|(_, sealed)| sealed);
+        let window = self
+            .records
+            .get(delegate)
+            .into_iter()
+            .flat_map(|it| &it.window);
+        let last = window.chain(own).rev().take(rule.window_slots as usize);
+        last.map(|sealed| u32::from(!sealed)).sum()
     }
 
     /// Counts the slots of the rounds that have become final, and jails the delegates that missed

@@ -22,6 +22,7 @@ const JAIL_DELAY_CYCLES: u32 = 6;
 /// Values that are computed once for all validator summaries.
 struct OverviewContext {
     round: Option<Arc<Round>>,
+    voters: BTreeSet<DelegateHash>,
     number: Epoch,
     counts: BTreeMap<DelegateHash, TurnCount>,
     next: BTreeMap<DelegateHash, Slot>,
@@ -39,27 +40,35 @@ impl DelegatedStake {
         for turn in &turns {
             next.entry(turn.delegate).or_insert(turn.slot);
         }
+        let round = self.chain.round_at(shown);
+        let seats = round.iter().flat_map(|it| it.seats().iter());
+        let seated = BTreeSet::from_iter(seats.map(|it| it.delegate));
         let context = OverviewContext {
-            round: self.chain.round_at(shown),
+            round,
+            voters: self
+                .chain
+                .voters_until(shown)
+                .unwrap_or_else(|| seated.clone()),
             number: settings.round_of(shown),
             counts: self.recent.count(self.chain.slot()),
             next,
         };
         let mut listed: BTreeSet<DelegateHash> = tally.guilty().copied().collect();
         listed.extend(tally.ranking().map(|(delegate, _)| delegate));
-        let seats = context.round.iter().flat_map(|it| it.seats().iter());
-        listed.extend(seats.map(|it| it.delegate));
+        listed.extend(seated.union(&context.voters));
         let elected = self.electable(context.number);
         let validators = listed.iter().map(|it| self.summary(it, &elected, &context));
         let mut validators: Vec<ValidatorSummary> = validators.collect();
         validators.sort_by_key(|it| (std::cmp::Reverse(it.amount_sat), it.delegate));
         ValidatorOverview {
             at: self.chain.tip(),
+            tip_slot: self.chain.slot(),
             slot,
             epoch: settings.round_of(slot),
             start_time: settings.start_time(),
             slot_s: settings.slot_s,
             epoch_slots: settings.round_slots,
+            cycle_slots: settings.round_slots.max(self.chain.terms().seats),
             seats: self.chain.terms().seats,
             counted_slots: self.recent.counted(self.chain.slot()),
             bonded_sat: tally.voting_sat(),
@@ -126,6 +135,8 @@ impl DelegatedStake {
         let amount_sat = tally.votes_for(delegate);
         let count = context.counts.get(delegate).copied().unwrap_or_default();
         let seen_key = self.recent.seen_key(delegate);
+        let is_voter = context.voters.contains(delegate) && !self.chain.is_expelled(delegate);
+        let jailed = self.jailed(delegate, context.number);
         ValidatorSummary {
             delegate: *delegate,
             key: seen_key.map(|it| it.key),
@@ -134,24 +145,31 @@ impl DelegatedStake {
                 ValidatorStatus::Slashed
             } else if self.chain.is_excluded(delegate) {
                 ValidatorStatus::Excluded
-            } else if let Some(jailed) = self.jailed(delegate, context.number) {
+            } else if let Some(jailed) = jailed {
                 ValidatorStatus::Jailed(jailed.until)
-            } else if seat.is_some() && registration.is_none() {
+            } else if (seat.is_some() || is_voter) && registration.is_none() {
                 ValidatorStatus::Unbonding
             } else if seat.is_some() {
                 ValidatorStatus::Active
-            } else if elected.contains(delegate) {
+            } else if is_voter || elected.contains(delegate) {
                 ValidatorStatus::Pending
             } else {
                 ValidatorStatus::Standby
             },
             seat: seat.and_then(|it| u32::try_from(it).ok()),
+            is_voter,
+            votes_above: self.chain.votes().votes_above(delegate),
+            is_renewed: jailed
+                .zip(registration)
+                .is_some_and(|(term, (_, coin))| coin.height > term.since),
             registration: registration.map(|(outpoint, coin)| registration_bond(*outpoint, coin)),
             amount_sat,
             active_sat: if seat.is_some() { amount_sat } else { 0 },
             sealed: count.sealed,
             missed: count.missed,
             last_slot: count.last_slot,
+            missed_in_a_row: count.missed_in_a_row,
+            last_missed_slot: count.last_missed_slot,
             last_vote: None,
             next_slot: context.next.get(delegate).copied(),
         }
@@ -196,6 +214,7 @@ impl DelegatedStake {
                 weight: 1,
                 is_online,
                 is_punctual: is_online && missed == 0,
+                votes_above: self.chain.votes().votes_above(key),
             }
         }))
     }

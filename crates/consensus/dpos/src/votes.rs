@@ -173,12 +173,18 @@ impl Votes {
         self.voters.get(delegate).map(|voter| Height(voter.last))
     }
 
-    /// Returns whether a delegate's last block declared a `previously_sealed` above its own height,
-    /// as happens after its key is restored. Its blocks cast no votes until the chain passes that
-    /// height.
+    /// Returns whether a delegate's last block cast no votes, because it declared a
+    /// `previously_sealed` of at least its own height.
     pub(crate) fn is_withholding(&self, delegate: &DelegateHash) -> bool {
         let voter = self.voters.get(delegate);
-        voter.is_some_and(|it| it.unbroken_above > it.last)
+        voter.is_some_and(|it| it.unbroken_above >= it.last)
+    }
+
+    /// Returns the height above which a delegate's blocks vote again, if the next block is not
+    /// above it. A restored key declares such a height.
+    pub(crate) fn votes_above(&self, delegate: &DelegateHash) -> Option<Height> {
+        let declared = Height(self.voters.get(delegate)?.unbroken_above);
+        (declared > self.tip()).then_some(declared)
     }
 
     /// Returns the number of heights whose counts are in memory.

@@ -1,4 +1,4 @@
-//! Statistics of sealed and missed slots and of active keys, for monitoring. Consensus does not depend on them.
+//! Statistics of sealed and missed slots and of active keys. No block's validity or finality depends on them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -46,6 +46,10 @@ pub struct TurnCount {
     pub missed: u64,
     /// The slot of the validator's last block.
     pub last_slot: Option<Slot>,
+    /// The slots that the validator has left empty since that block.
+    pub missed_in_a_row: u64,
+    /// The last slot that the validator left empty.
+    pub last_missed_slot: Option<Slot>,
 }
 
 impl RecentTurns {
@@ -111,8 +115,11 @@ impl RecentTurns {
             if turn.has_block {
                 count.sealed = count.sealed.saturating_add(1);
                 count.last_slot = Some(turn.slot);
+                count.missed_in_a_row = 0;
             } else {
                 count.missed = count.missed.saturating_add(1);
+                count.missed_in_a_row = count.missed_in_a_row.saturating_add(1);
+                count.last_missed_slot = Some(turn.slot);
             }
         }
         counts

@@ -10,12 +10,18 @@ use crate::voters::VoterSet;
 pub const MAX_TURNS: usize = 256;
 /// The maximum number of checkpoint links whose votes are listed.
 pub const MAX_LINKS: usize = 16;
+/// A validator is offline after missing this many slots in a row; one may be a late block.
+const OFFLINE_SLOTS: u64 = 2;
+/// It is also offline after this many whole cycles without a signature.
+const OFFLINE_CYCLES: u64 = 2;
 
 /// Validators and candidates, as of the block connected last.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ValidatorOverview {
     /// The active tip.
     pub at: FinalBlock,
+    /// The tip's slot.
+    pub tip_slot: Slot,
     /// The current slot by the clock; 0 before the first.
     pub slot: Slot,
     /// The epoch or round of the current slot.
@@ -26,6 +32,8 @@ pub struct ValidatorOverview {
     pub slot_s: u32,
     /// The length of an epoch or round, in slots.
     pub epoch_slots: u32,
+    /// The slots in which every running validator signs: an epoch, or one slot for each seat.
+    pub cycle_slots: u32,
     /// The most validators of an epoch, or the seats of a round.
     pub seats: u32,
     /// The number of slots, ending at the tip, over which `sealed` and `missed` are counted.
@@ -36,9 +44,36 @@ pub struct ValidatorOverview {
     pub turns: Vec<Turn>,
     /// The leaders of the recent empty slots, oldest first.
     pub missed: Vec<Turn>,
-    /// Every validator that is registered, has a seat or was slashed. Sorted by descending stake,
-    /// then by hash.
+    /// Every validator that is registered, has a seat or a vote, or was slashed. Sorted by
+    /// descending stake, then by hash.
     pub validators: Vec<ValidatorSummary>,
+}
+
+impl ValidatorOverview {
+    /// Returns whether a validator performs its duties; `None` if it has none, or if there is no
+    /// recent sign of either. A halted chain records no missed slots, so the clock decides then.
+    #[must_use]
+    pub fn is_online(&self, validator: &ValidatorSummary, is_halted: bool) -> Option<bool> {
+        let is_expelled = matches!(
+            validator.state,
+            ValidatorStatus::Slashed | ValidatorStatus::Excluded
+        );
+        if is_expelled || (validator.seat.is_none() && !validator.is_voter) {
+            return None;
+        }
+        let cycle = |slot: Slot| slot.0.saturating_sub(1) / u64::from(self.cycle_slots.max(1));
+        let voted = validator.last_vote.map(|it| it.0);
+        if validator.missed_in_a_row >= OFFLINE_SLOTS
+            && voted <= validator.last_missed_slot.map(cycle)
+        {
+            return Some(false);
+        }
+        let signed = voted.max(validator.last_slot.map(cycle))?;
+        let now = cycle(if is_halted { self.slot } else { self.tip_slot });
+        let is_recent = now.saturating_sub(signed) <= OFFLINE_CYCLES;
+        // Without votes, silence on a running chain may mean that it had no slot.
+        (is_recent || voted.is_some() || is_halted).then_some(is_recent)
+    }
 }
 
 /// A slot and its leader.
@@ -61,8 +96,15 @@ pub struct ValidatorSummary {
     pub name: Option<String>,
     /// The validator's current role.
     pub state: ValidatorStatus,
-    /// The validator's seat in this epoch or round, from 0.
+    /// The validator's seat in this epoch or round, from 0. A seat gives it slots.
     pub seat: Option<u32>,
+    /// Whether finality counts on the validator's votes. A key can have a seat without a vote, and
+    /// a vote without a seat.
+    pub is_voter: bool,
+    /// The height above which its blocks count as votes again, if that is above the tip.
+    pub votes_above: Option<Height>,
+    /// Whether a jailed validator's registration has been renewed since it was jailed.
+    pub is_renewed: bool,
     /// The bond that registers the validator.
     pub registration: Option<RegistrationBond>,
     /// The stake bonded or delegated to the validator, in satoshis.
@@ -75,6 +117,10 @@ pub struct ValidatorSummary {
     pub missed: u64,
     /// The slot of the validator's last block, if that is within the last `counted_slots` slots.
     pub last_slot: Option<Slot>,
+    /// The number of slots that the validator has left empty since that block.
+    pub missed_in_a_row: u64,
+    /// The last slot that the validator left empty.
+    pub last_missed_slot: Option<Slot>,
     /// The target epoch of the validator's latest known vote.
     pub last_vote: Option<Epoch>,
     /// The validator's next slot, if one is already determined.
@@ -101,7 +147,7 @@ pub struct RegistrationBond {
 pub enum ValidatorStatus {
     /// Has no seat yet, but a selection at the current tip would give it one.
     Pending,
-    /// Has a seat.
+    /// Is registered, and has a seat or a vote.
     Active,
     /// Registered, but with too little stake for a seat.
     Standby,

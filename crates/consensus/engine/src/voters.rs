@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use synod_primitives::Height;
 use synod_seal::DelegateHash;
 
 use crate::validators::Finality;
@@ -27,6 +28,8 @@ pub struct Voter {
     pub is_online: bool,
     /// Whether the key is online, and under `dpos` has missed none of its last three slots.
     pub is_punctual: bool,
+    /// The height above which its blocks count as votes again, if that is above the tip.
+    pub votes_above: Option<Height>,
 }
 
 impl VoterSet {
@@ -110,6 +113,7 @@ mod tests {
                 weight: [1, 2, 5][digit(index) as usize / 2],
                 is_online: digit(index) % 2 == 0,
                 is_punctual: false,
+                votes_above: None,
             }));
             let total: u128 = set.voters.iter().map(|it| it.weight).sum();
             let stops = |failed: &u32| {

@@ -11,7 +11,6 @@ use synod_primitives::Height;
 use synod_seal::{Checkpoint, DelegateHash, Epoch, Slot};
 
 use crate::ProofOfStake;
-use crate::electorate::Electorate;
 use crate::snapshot::Snapshot;
 
 /// The total stake and the registration of one validator key.
@@ -24,8 +23,11 @@ struct Bonds {
 /// Values that are computed once for all validator summaries.
 struct OverviewContext {
     current: Option<Arc<Snapshot>>,
+    /// The validators of the next epoch, which are already determined.
+    following: Option<Arc<Snapshot>>,
     /// The validators that a snapshot at the current tip would select.
     next_validators: Snapshot,
+    voters: BTreeSet<DelegateHash>,
     counts: BTreeMap<DelegateHash, TurnCount>,
     next: BTreeMap<DelegateHash, Slot>,
 }
@@ -42,22 +44,27 @@ impl ProofOfStake {
         for turn in &turns {
             next.entry(turn.delegate).or_insert(turn.slot);
         }
-        let current = self.snapshot(&state.tip.hash, epoch);
+        let has_started = state.tip.height.0 >= self.rules.bootstrap.blocks;
+        let snapshot = |epoch| {
+            self.snapshot(&state.tip.hash, epoch)
+                .filter(|_| has_started)
+        };
         let context = OverviewContext {
-            current: current.filter(|_| state.tip.height.0 >= self.rules.bootstrap.blocks),
+            current: snapshot(epoch),
+            following: snapshot(Epoch(epoch.0.saturating_add(1))),
+            voters: if has_started {
+                self.voters(epoch)
+            } else {
+                BTreeSet::new()
+            },
             next_validators: Snapshot::clone(&self.take_snapshot(Epoch(epoch.0.saturating_add(2)))),
             counts: self.recent.count(state.slot),
             next,
         };
-        let seated = context.current.iter().flat_map(|it| it.validators());
-        let mut listed: BTreeSet<DelegateHash> = seated.map(|it| it.delegate).collect();
+        let following = context.following.iter().flat_map(|it| it.validators());
+        let mut listed: BTreeSet<DelegateHash> = following.map(|it| it.delegate).collect();
         listed.extend(state.table.guilty());
-        listed.extend(
-            self.checkpoints
-                .electorates
-                .values()
-                .flat_map(Electorate::members),
-        );
+        listed.extend(&context.voters);
         let registered = bonds.iter().filter(|(_, it)| it.registration.is_some());
         listed.extend(registered.map(|(delegate, _)| *delegate));
         let validators = listed.iter().map(|it| self.summary(it, &bonds, &context));
@@ -65,11 +72,13 @@ impl ProofOfStake {
         validators.sort_by_key(|it| (std::cmp::Reverse(it.amount_sat), it.delegate));
         ValidatorOverview {
             at: state.tip,
+            tip_slot: state.slot,
             slot,
             epoch,
             start_time: schedule.start_time,
             slot_s: schedule.slot_s,
             epoch_slots: schedule.epoch_slots,
+            cycle_slots: schedule.epoch_slots,
             seats: self.rules.terms.at(self.active.state.tip.height).seats,
             counted_slots: self.recent.counted(state.slot),
             bonded_sat: bonds.values().map(|it| it.amount).sum(),
@@ -142,6 +151,9 @@ impl ProofOfStake {
         let validator = current.and_then(|it| it.find(delegate));
         let count = context.counts.get(delegate).copied().unwrap_or_default();
         let seen_key = self.recent.seen_key(delegate);
+        let is_voter = context.voters.contains(delegate);
+        let following = context.following.as_ref();
+        let is_following = following.is_some_and(|it| it.find(delegate).is_some());
         let state = if self.active.state.table.is_guilty(delegate) {
             ValidatorStatus::Slashed
         } else if self
@@ -150,11 +162,11 @@ impl ProofOfStake {
             .is_excluded(delegate, &self.rules.recoveries)
         {
             ValidatorStatus::Excluded
-        } else if registration.is_none() && (seat.is_some() || self.is_in_electorate(delegate)) {
+        } else if registration.is_none() && (is_voter || is_following) {
             ValidatorStatus::Unbonding
-        } else if seat.is_some() {
+        } else if is_voter {
             ValidatorStatus::Active
-        } else if context.next_validators.find(delegate).is_some() {
+        } else if is_following || context.next_validators.find(delegate).is_some() {
             ValidatorStatus::Pending
         } else {
             ValidatorStatus::Standby
@@ -165,12 +177,18 @@ impl ProofOfStake {
             name: None,
             state,
             seat,
+            is_voter: is_voter
+                && !matches!(state, ValidatorStatus::Slashed | ValidatorStatus::Excluded),
+            votes_above: None,
+            is_renewed: false,
             registration,
             amount_sat: bonds.map_or(0, |it| it.amount),
             active_sat: validator.map_or(0, |it| it.amount.into()),
             sealed: count.sealed,
             missed: count.missed,
             last_slot: count.last_slot,
+            missed_in_a_row: count.missed_in_a_row,
+            last_missed_slot: count.last_missed_slot,
             last_vote: seen_key.and_then(|it| it.vote),
             next_slot: context.next.get(delegate).copied(),
         }

@@ -1,5 +1,6 @@
 //! Reports which keys finality depends on, and which of them are offline or leaving.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use synod_engine::{Voter, VoterSet};
@@ -22,6 +23,21 @@ impl ProofOfStake {
         sets.extend(self.tip_validators().as_deref().map(weights));
         sets.dedup();
         sets.iter().map(|set| self.voter_set(set)).collect()
+    }
+
+    /// Returns the keys whose votes can still be needed: those of the electorates, and the
+    /// validators of the justified checkpoint, who become an electorate once it is final, of the
+    /// tip's epoch and of `epoch`.
+    pub(crate) fn voters(&self, epoch: Epoch) -> BTreeSet<DelegateHash> {
+        let electorates = self.checkpoints.electorates.values();
+        let mut voters = BTreeSet::from_iter(electorates.flat_map(Electorate::members).copied());
+        let justified = self.justified().map(|it| it.epoch);
+        for epoch in justified.into_iter().chain([self.tip_epoch(), epoch]) {
+            let snapshot = self.snapshot(&self.active.state.tip.hash, epoch);
+            let validators = snapshot.iter().flat_map(|it| it.validators());
+            voters.extend(validators.map(|it| it.delegate));
+        }
+        voters
     }
 
     /// Returns the validators of the tip's epoch that have unbonded, but still have delegators.
@@ -51,6 +67,7 @@ impl ProofOfStake {
                 weight: u128::from(*sat),
                 is_online,
                 is_punctual: is_online,
+                votes_above: None,
             }
         }))
     }

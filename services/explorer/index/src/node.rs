@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityProof, FinalityStatus,
-    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, PackageResult, Template,
+    BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityDetails, FinalityProof,
+    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, NodeWarning, PackageResult, Template,
     TemplateQuery, Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
@@ -47,6 +47,8 @@ pub enum NodeError {
 pub struct NodeChain {
     /// The node's response.
     pub status: ChainStatus,
+    /// Its warnings, with their codes.
+    pub warnings: Vec<NodeWarning>,
     /// The last block.
     pub tip: Tip,
     /// The work up to it.
@@ -154,15 +156,21 @@ impl Node {
 
     /// Reads the node's chain status.
     pub async fn chain(&self) -> Result<NodeChain, NodeError> {
-        let status = self
-            .request(|node| async move { node.chain().await })
+        let report = self
+            .request(|node| async move { node.chain_report().await })
             .await?;
+        let (warnings, status) = (report.warnings(), report.status);
         let tip = Tip {
             height: status.height,
             hash: block_hash(status.best_block_hash),
         };
         let work = Work::from_be_bytes(status.chainwork.to_bytes());
-        Ok(NodeChain { status, tip, work })
+        Ok(NodeChain {
+            status,
+            warnings,
+            tip,
+            work,
+        })
     }
 
     /// Reads the same with a short timeout.
@@ -451,8 +459,8 @@ impl Node {
     }
 
     /// Reads the finality status.
-    pub async fn finality(&self) -> Result<FinalityStatus, ClientError> {
-        self.request(|node| async move { node.finality_status().await })
+    pub async fn finality(&self) -> Result<FinalityDetails, ClientError> {
+        self.request(|node| async move { node.finality_details().await })
             .await
     }
 

@@ -4,14 +4,11 @@
 //! epochs to appear; they cover the remaining causes, such as lossy links.
 
 use synod_api::HashHex;
-use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{MemberBody, MemberRole, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{MemberBody, MemberRole};
 
-use super::sample::{NodeSample, Sample, promptly};
-use crate::consensus_health::{ConsensusHealth, Halt, reported_health};
-
-/// A validator outside `synod up` counts as online for this many epochs after its last block or vote.
-const ONLINE_EPOCHS: u64 = 2;
+use super::sample::{NodeSample, Sample};
+use super::sealing;
+use crate::consensus_health::{ConsensusHealth, Halt};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Progress {
@@ -34,6 +31,10 @@ pub(crate) enum Progress {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Quorum {
     AllValidators,
+    /// Every voter votes, but this many other keys with a seat do not seal.
+    AllVoters {
+        absent: usize,
+    },
     Stake {
         permille: u64,
     },
@@ -67,9 +68,9 @@ pub(super) async fn assess(sample: &Sample, side: &[usize]) -> Progress {
     } else if sample.producers.is_empty() {
         deciding(sample, side, node)
     } else {
-        sealing(sample, side, node).await
+        sealing::assess(sample, side, node).await
     };
-    match (expected, reported_health(chain)) {
+    match (expected, node.health) {
         (Some(Progress::Finalizing(_) | Progress::Electing), Some(ConsensusHealth::Halted(_))) => {
             Progress::Stalled(Halt::Overdue)
         }
@@ -142,96 +143,4 @@ fn deciding(sample: &Sample, side: &[usize], highest: &NodeSample) -> Option<Pro
     } else {
         Progress::Electing
     })
-}
-
-async fn sealing(sample: &Sample, side: &[usize], node: &NodeSample) -> Option<Progress> {
-    let is_lagging = reported_health(node.chain.as_ref()?).is_some();
-    // Speed: a healthy network is spared the list of validators.
-    if !is_lagging
-        && sample
-            .producers
-            .iter()
-            .all(|producer| producer.works_on(side))
-    {
-        return Some(Progress::Finalizing(Quorum::AllValidators));
-    }
-    let query = ValidatorsQuery {
-        cursor: None,
-        limit: Some(MAX_VALIDATORS_PAGE),
-    };
-    let page = promptly(node.client.validators(&query)).await?;
-    let is_weighted = page.engine == "pos";
-    let (mut online, mut total) = (0, 0);
-    for validator in page
-        .validators
-        .iter()
-        .filter(|validator| validator.seat.is_some())
-    {
-        let weight = if is_weighted {
-            validator.active_sat.to_sat()
-        } else {
-            1
-        };
-        let delegate = validator.delegate.to_string();
-        let own = sample
-            .producers
-            .iter()
-            .find(|producer| producer.delegates.contains(&delegate));
-        total += weight;
-        if own.map_or_else(
-            || has_signed_recently(validator, &page),
-            |own| own.works_on(side),
-        ) {
-            online += weight;
-        }
-    }
-    Some(by_voting_power(online, total, is_weighted))
-}
-
-fn has_signed_recently(validator: &ValidatorBody, page: &ValidatorPage) -> bool {
-    let sealed = validator
-        .last_slot
-        .map(|slot| slot / page.epoch_slots.max(1));
-    let epochs = ONLINE_EPOCHS * crate::stake::cycle_slots(page).div_ceil(page.epoch_slots.max(1));
-    sealed
-        .max(validator.last_vote_epoch)
-        .is_some_and(|epoch| epoch + epochs >= page.epoch)
-}
-
-fn by_voting_power(online: u64, total: u64, is_weighted: bool) -> Progress {
-    if online == 0 {
-        return Progress::Stalled(Halt::NoValidator);
-    }
-    let quorum = if is_weighted {
-        Quorum::Stake {
-            permille: online * 1000 / total,
-        }
-    } else {
-        Quorum::Delegates { online, total }
-    };
-    if online * 3 > total * 2 {
-        Progress::Finalizing(quorum)
-    } else {
-        Progress::Producing(quorum)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn finality_needs_more_than_two_thirds() {
-        let supply = 2_100_000_000_000_000;
-        let stake = Quorum::Stake { permille: 666 };
-        assert_eq!(
-            by_voting_power(supply / 3 * 2, supply, true),
-            Progress::Producing(stake)
-        );
-        assert_eq!(
-            by_voting_power(supply / 3 * 2 + 1, supply, true),
-            Progress::Finalizing(stake)
-        );
-        assert!(by_voting_power(0, 0, true).is_stalled());
-    }
 }

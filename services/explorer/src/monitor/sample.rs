@@ -9,7 +9,7 @@ use synod_api::{ClientError, HashHex, NodeClient};
 use tokio::time::timeout;
 
 use super::progress::{self, Progress};
-use crate::consensus_health::NODE_TIMEOUT;
+use crate::consensus_health::{ConsensusHealth, NODE_TIMEOUT, reported_health};
 use crate::console::{Console, Producer, ProducerClient};
 use crate::http::state::Explorer;
 
@@ -29,6 +29,8 @@ pub(crate) struct NodeSample {
     pub(crate) client: NodeClient,
     /// `None` if it is stopped or does not respond.
     pub(crate) chain: Option<ChainStatus>,
+    /// What its warnings say about its progress.
+    pub(super) health: Option<ConsensusHealth>,
     pub(crate) members: Option<MemberStatus>,
     /// Its member key, which is remembered while it is stopped.
     pub(super) key: Option<HashHex>,
@@ -43,6 +45,8 @@ pub(crate) struct ProducerSample {
     pub(crate) node: Option<usize>,
     /// It mines only on request.
     pub(super) is_manual: bool,
+    /// It reports that a duty has failed, or why it waits.
+    pub(super) has_error: bool,
     /// The delegate hashes of its keys.
     pub(super) delegates: Vec<String>,
 }
@@ -197,10 +201,14 @@ impl NodeSample {
         mut key: Option<HashHex>,
         has_members: bool,
     ) -> Self {
-        let (mut chain, mut members) = (None, None);
+        let (mut report, mut members) = (None, None);
         if listed.state != NodeState::Stopped {
-            chain = promptly(client.chain()).await;
+            report = promptly(client.chain_report()).await;
         }
+        let health = report
+            .as_ref()
+            .and_then(|it| reported_health(&it.status, &it.warnings()));
+        let chain = report.map(|it| it.status);
         if has_members && chain.is_some() && listed.state == NodeState::Running {
             members = promptly(client.members()).await;
         }
@@ -215,6 +223,7 @@ impl NodeSample {
             listed: listed.clone(),
             client,
             chain,
+            health,
             members,
             key,
         }
@@ -244,6 +253,7 @@ impl ProducerSample {
             is_running: true,
             node: None,
             is_manual: false,
+            has_error: false,
             delegates: Vec::new(),
         });
         // Producers move to another node when theirs stops, except validators while faults are injected.
@@ -261,6 +271,7 @@ impl ProducerSample {
                     .all(|node| node.side + node.delay_ms + node.drop_percent == 0);
                 if let Some(status) = promptly(validator.status()).await {
                     sample.is_running = status.phase != ValidatorPhase::Paused;
+                    sample.has_error = status.last_error.is_some();
                     sample.delegates = status.keys.into_iter().map(|key| key.delegate).collect();
                 }
             }

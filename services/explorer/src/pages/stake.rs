@@ -6,6 +6,7 @@ mod finality;
 mod lists;
 pub(super) mod operation;
 mod owner;
+mod standing;
 mod step;
 mod tables;
 mod validator;

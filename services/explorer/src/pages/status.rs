@@ -84,6 +84,7 @@ fn describe(health: ConsensusHealth, t: &Texts) -> (&'static str, &'static str, 
         ConsensusHealth::Running => ("ok", t.health_running, None),
         ConsensusHealth::Idle => ("quiet", t.health_idle, None),
         ConsensusHealth::Warning => ("pending", t.health_warning, None),
+        ConsensusHealth::SettingsDiffer => ("pending", t.health_warning, text(t.cause_settings)),
         ConsensusHealth::Isolated => ("pending", t.health_isolated, text(t.cause_isolated)),
         ConsensusHealth::FinalityLag => ("pending", t.health_lag, text(t.cause_lag)),
         ConsensusHealth::Halted(halt) => ("stale", t.health_halted, Some(halt_cause(halt, t))),
@@ -162,6 +163,7 @@ fn voting_power(quorum: Quorum, t: &Texts) -> Html {
     let n = &t.network_page;
     match quorum {
         Quorum::AllValidators => html::text(n.cause_all_validators),
+        Quorum::AllVoters { absent } => counted(n.cause_all_voters, [("count", absent)]),
         Quorum::Stake { permille } => counted(n.cause_stake, [("count", permille as f64 / 10.0)]),
         Quorum::Delegates { online, total } => counted(
             n.cause_delegates,

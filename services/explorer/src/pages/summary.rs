@@ -20,13 +20,14 @@ use super::inputs_outputs::{owner, script_owner};
 use super::records::describe_write;
 use super::stake::operation;
 use super::texts::Texts;
+use crate::consensus_health::ConsensusHealth;
 use crate::http::state::Explorer;
 
 /// What the state of transactions follows from.
 pub(crate) struct Progress<'s> {
     snapshot: &'s Snapshot,
     final_height: Option<u32>,
-    is_halted: bool,
+    health: ConsensusHealth,
     explorer: &'s Explorer,
     t: &'static Texts,
 }
@@ -36,7 +37,7 @@ impl<'s> Progress<'s> {
         Self {
             snapshot,
             final_height: snapshot.pool.final_height,
-            is_halted: explorer.consensus_health().is_halted(),
+            health: explorer.consensus_health(),
             explorer,
             t,
         }
@@ -54,7 +55,10 @@ impl<'s> Progress<'s> {
                     (_, depth) => counted(t.state_many, u64::from(depth)),
                 }
             }
-            TxStatus::Mempool { .. } if self.is_halted => html::text(t.state_halted),
+            TxStatus::Mempool { .. } if self.health.is_halted() => html::text(t.state_halted),
+            TxStatus::Mempool { .. } if self.health == ConsensusHealth::SettingsDiffer => {
+                html::text(t.state_waiting)
+            }
             TxStatus::Mempool { .. } => {
                 let projection = self.snapshot.pool.projection();
                 match projection.block_of(&view.transaction.txid()) {

@@ -1,4 +1,5 @@
-//! Decides from its blocks, votes and missed slots whether a validator is online.
+//! Decides from the index whether a validator is online, where its node does not say so. Nodes up to 0.8.0 never do, and a
+//! restart makes a node forget most missed slots.
 
 use synod_api::node::{KeyState, ValidatorDetails, ValidatorHistory};
 
@@ -11,7 +12,7 @@ const MISSED_SLOTS: u64 = 2;
 const SILENT_EPOCHS: u64 = 2;
 
 /// Returns the slots in which every online validator signs: an epoch, or under `dpos` at least one for each seat.
-pub(crate) fn cycle_slots<V>(page: &synod_api::node::ValidatorPage<V>) -> u64 {
+fn cycle_slots<V>(page: &synod_api::node::ValidatorPage<V>) -> u64 {
     let seats = if page.engine == "dpos" {
         page.seats.into()
     } else {
@@ -48,8 +49,10 @@ impl Observation {
         details: &ValidatorDetails,
         history: &ValidatorHistory,
     ) -> Option<bool> {
-        if !matches!(details.state(), KeyState::Active | KeyState::Unbonding) {
-            return None;
+        if details.is_online.is_some()
+            || !matches!(details.state(), KeyState::Active | KeyState::Unbonding)
+        {
+            return details.is_online;
         }
         let voted = details.body.last_vote_epoch;
         let missed = history.last_missed_slot.map(|slot| self.epoch(slot));

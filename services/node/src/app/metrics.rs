@@ -14,7 +14,7 @@ use synod_service::Metrics;
 
 use crate::clock;
 use crate::locks::{lock, read};
-use crate::monitor::{self, Kind, consensus};
+use crate::monitor::{self, consensus};
 use crate::state::AppState;
 
 struct NodeCollector(AppState);
@@ -104,9 +104,9 @@ impl NodeCollector {
         let help = "1 while the node has a warning of this kind; /v1/chain has its cause";
         let mut metric =
             encoder.encode_descriptor("synod_warning", help, None, MetricType::Gauge)?;
-        for (kind, label) in Kind::LABELS {
+        for kind in monitor::MONITORED {
             let gauge = ConstGauge::new(i64::from(warnings.iter().any(|(it, _)| *it == kind)));
-            gauge.encode(metric.encode_family(&[("kind", label)])?)?;
+            gauge.encode(metric.encode_family(&[("kind", kind.name())])?)?;
         }
         Ok(())
     }

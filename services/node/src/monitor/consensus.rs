@@ -1,5 +1,7 @@
 //! Warnings that consensus is halted, forked or without this member.
 
+use std::collections::BTreeSet;
+
 use synod_chainspec::ChainSpec;
 use synod_engine::{Finality, FinalityConflict, MemberOverview, MemberRole, Millis};
 use synod_gossip::MemberId;
@@ -70,21 +72,42 @@ pub(super) fn finality_lag(
 }
 
 fn lag_cause(finality: Option<&Finality>) -> String {
-    let cause = "a third of the validators or more are down or unreachable";
-    if finality.is_some_and(|it| it.voters.iter().any(|set| set.voters.is_empty())) {
+    const DOWN: &str = "a third of the validators or more are down or unreachable";
+    let voters = finality.iter().flat_map(|it| &it.voters);
+    if voters.clone().any(|set| set.voters.is_empty()) {
         return "all voters have unbonded or were expelled; start the validators that GET /v1/validators lists, or bond one with `synod-wallet stake bond`".to_owned();
     }
-    match finality
-        .map(Finality::missing_voters)
-        .filter(|it| !it.is_empty())
-    {
-        Some(keys) => format!(
-            "{cause}: {}; `synod doctor --validator URL` shows why",
-            list(&keys)
-        ),
-        None => format!(
-            "{cause}; GET /v1/validators shows which, and `synod doctor --validator URL` why"
-        ),
+    let mut down = finality.map(Finality::missing_voters).unwrap_or_default();
+    let withheld = voters
+        .flat_map(|set| &set.voters)
+        .filter_map(|voter| Some((voter.votes_above?, voter.delegate)))
+        .filter(|(_, key)| down.remove(key));
+    let withheld = BTreeSet::from_iter(withheld);
+    let start = format!(
+        "{DOWN}: {}; `synod doctor --validator URL` shows why",
+        list(&down)
+    );
+    if withheld.is_empty() && down.is_empty() {
+        return format!(
+            "{DOWN}; GET /v1/validators shows which, and `synod doctor --validator URL` why"
+        );
+    } else if withheld.is_empty() {
+        return start;
+    }
+    let keys = withheld
+        .iter()
+        .map(|(height, key)| format!("{key} votes only above height {height}"));
+    let keys = Vec::from_iter(keys).join(", ");
+    let remove =
+        "have the network run `synod-node recover --remove KEY` for each key that does not vote";
+    if down.is_empty() {
+        format!(
+            "finality needs keys that do not vote yet, as after a restore: {keys}. Wait for that height, or {remove}"
+        )
+    } else {
+        format!(
+            "{start}. Start them first, since {keys}. If they are lost, wait for that height, or {remove}"
+        )
     }
 }
 
@@ -123,7 +146,7 @@ pub(super) fn missing_votes(source: Epoch) -> String {
     )
 }
 
-/// Validators recognize this warning by its words "key KEY cannot seal", and repeat it in their status.
+/// The validator that has the key repeats this warning in its status.
 pub(super) fn blocked_key((key, height): (SealKey, Height)) -> String {
     format!(
         "The key {key} cannot seal: it has signed up to height {height} on a branch that its node has discarded, as after \

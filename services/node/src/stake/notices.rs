@@ -1,11 +1,12 @@
 //! Notices about older stake rules.
 
+use synod_api::node::WarningCode;
 use synod_chainspec::ChainSpec;
 
 use crate::monitor::consensus::legacy_rules;
 
 /// Returns the risks of a chain's stake rules, with their remedies.
-pub fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
+pub fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = (WarningCode, String)> {
     let engine = &spec.consensus.engine;
     let stake = engine
         .settings()
@@ -21,5 +22,8 @@ pub fn rules_notices(spec: &ChainSpec) -> impl Iterator<Item = String> {
             engine.name(),
         )
     });
-    legacy_rules(spec).into_iter().chain(unamended)
+    let legacy = legacy_rules(spec).map(|text| (WarningCode::LegacyRules, text));
+    legacy
+        .into_iter()
+        .chain(unamended.map(|text| (WarningCode::UnamendedRules, text)))
 }

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use synod_api::node::WarningCode;
 use synod_primitives::hex;
 use synod_service::{Check, Shutdown};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::clock;
 use crate::locks::lock;
-use crate::monitor::{self, Kind};
+use crate::monitor;
 use crate::state::AppState;
 
 /// How often the warnings are updated.
@@ -62,29 +63,25 @@ pub(super) async fn run(state: AppState, check: Check, shutdown: Shutdown) {
 ///
 /// A halt does so only once a block has become final since the start: until then the node may be waiting for others
 /// that are started after it is ready.
-fn fails(kind: Kind, has_progressed: bool) -> bool {
+fn fails(kind: WarningCode, has_progressed: bool) -> bool {
     match kind {
-        Kind::Conflict | Kind::MissingRecovery | Kind::CertificateExpired | Kind::FarBehind => true,
-        Kind::Halted | Kind::FinalityLag => has_progressed,
-        Kind::OutdatedPeer
-        | Kind::LostVotes
-        | Kind::MissingVotes
-        | Kind::BlockedKey
-        | Kind::UnlistedMember
-        | Kind::MissingTerm
-        | Kind::SyncStalled
-        | Kind::Clock
-        | Kind::Damaged
-        | Kind::AmendmentMismatch
-        | Kind::Diverged
-        | Kind::StorageFull
-        | Kind::Isolated
-        | Kind::CertificateExpiring => false,
+        WarningCode::Conflict
+        | WarningCode::MissingRecovery
+        | WarningCode::CertificateExpired
+        | WarningCode::FarBehind => true,
+        WarningCode::Halted | WarningCode::FinalityLag => has_progressed,
+        _ => false,
     }
 }
 
-fn log(state: &AppState, before: &[(Kind, String)], now: &[(Kind, String)], repeats: bool) {
-    let has = |all: &[(Kind, String)], kind: Kind| all.iter().any(|(it, _)| *it == kind);
+fn log(
+    state: &AppState,
+    before: &[(WarningCode, String)],
+    now: &[(WarningCode, String)],
+    repeats: bool,
+) {
+    let has =
+        |all: &[(WarningCode, String)], kind: WarningCode| all.iter().any(|(it, _)| *it == kind);
     for (_, warning) in before.iter().filter(|(kind, _)| !has(now, *kind)) {
         tracing::info!(warning, "resolved");
     }
@@ -92,12 +89,14 @@ fn log(state: &AppState, before: &[(Kind, String)], now: &[(Kind, String)], repe
         .iter()
         .filter(|(kind, _)| repeats || !has(before, *kind))
     {
-        if *kind == Kind::Conflict {
+        if *kind == WarningCode::Conflict {
             let members = state.chain.members();
             let conflict = members.as_ref().and_then(|it| it.conflict.as_ref());
             let evidence = conflict.map(|it| hex::encode(&it.evidence));
             tracing::error!(evidence, "{warning}");
-        } else if *kind == Kind::LostVotes || (*kind != Kind::FarBehind && fails(*kind, false)) {
+        } else if *kind == WarningCode::LostVotes
+            || (*kind != WarningCode::FarBehind && fails(*kind, false))
+        {
             tracing::error!("{warning}");
         } else {
             tracing::warn!("{warning}");

@@ -9,7 +9,9 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ChainStatus, KeyState, ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{
+    ChainStatus, KeyState, ValidatorBody, ValidatorPage, ValidatorsQuery, WarningCode,
+};
 use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
 use synod_seal::SealKey;
@@ -30,8 +32,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// If a restored delegate cannot vote for more than this many blocks, the command advises a new
 /// key.
 const FAR_BLOCKS: u32 = 100;
-/// Part of a node's warning that its clock differs from those of its peers.
-const CLOCK_WARNING: &str = "date and time";
 const RECOVERY_HINT: &str = "Repeat the command with --before-recovery, which prints how the network's \
                        operators then resume finality with `synod-node recover`";
 
@@ -200,7 +200,7 @@ impl Network {
             "The network is {}, chain {}.",
             chain.network, chain.chain_id
         );
-        check_clock(&chain)?;
+        check_clock(&node).await?;
         if chain.initial_sync {
             eprintln!("Waiting for the node to sync.");
         }
@@ -229,7 +229,7 @@ impl Network {
     /// Reads the chain, and fails if the node warns about its clock.
     async fn chain_on_time(&self) -> Result<ChainStatus> {
         let chain = self.synced_chain().await.context("the node")?;
-        check_clock(&chain)?;
+        check_clock(&self.node).await?;
         Ok(chain)
     }
 
@@ -237,14 +237,14 @@ impl Network {
     /// fails if the chain knows none of the keys, which suggests a node of another network.
     async fn check_keys(&self, keys: &[ValidatorKey], is_bound: bool) -> Result<()> {
         let listing = key_states::read(self.client(), keys).await;
-        let states = listing
+        let listed = listing
             .context("cannot read the node's validators; repeat the command")?
-            .states;
-        for (key, state) in &states {
-            eprintln!("The key {key} is {}.", state.name());
+            .keys;
+        for (key, it) in &listed {
+            eprintln!("The key {key} is {}.", it.state.name());
         }
         ensure!(
-            is_bound || states.values().any(|it| *it != KeyState::Unregistered),
+            is_bound || listed.values().any(|it| it.state != KeyState::Unregistered),
             "this chain knows none of the keys; name a synced node of their network with --node. \
              Replace a key without stake with `synod-validator key new` in another directory"
         );
@@ -359,8 +359,8 @@ impl Network {
     }
 }
 
-fn check_clock(chain: &ChainStatus) -> Result<()> {
-    if let Some(warning) = chain.warnings.iter().find(|it| it.contains(CLOCK_WARNING)) {
+async fn check_clock(node: &NodeClient) -> Result<()> {
+    if let Some(warning) = node.chain_report().await?.warning(WarningCode::Clock) {
         bail!("a restore needs the right time, but the node warns: {warning}");
     }
     Ok(())

@@ -1,6 +1,12 @@
-//! The signer's error responses.
+//! The error responses of the validator and the signer.
 
 synod_service::problems! {
+    /// Why a validator does not count toward the quorum.
+    VotingProblem {
+        /// With `voting`: the validator does not vote, so no other one may be stopped
+        NotVoting = 503 => "not-voting",
+    }
+
     /// Why something is not signed.
     SignProblem {
         /// The message is of another chain

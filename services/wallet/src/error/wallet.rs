@@ -63,7 +63,7 @@ pub fn of_hot(error: HotError) -> ApiError {
             "DELETE /v1/wallets/{name}/psbts/{payment} abandons a PSBT, DELETE .../payments/{txid} an unsent payment, and POST .../coins/unfreeze releases frozen coins."
         }
         HotError::Build(BuildError::Unconfirmed { .. }) => {
-            "Wait for the next block, or spend unconfirmed coins with `\"unconfirmed\": true`."
+            "Wait for the next block. A payment, but no stake operation, can also spend unconfirmed coins with `\"unconfirmed\": true`."
         }
         HotError::Build(BuildError::Replaced(..)) => {
             "A bump, a cancellation or a conflict has replaced it; GET /v1/wallets/{name}/payments/{txid} shows the payment's state."

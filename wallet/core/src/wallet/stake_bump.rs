@@ -115,6 +115,13 @@ impl Wallet {
         Ok(psbt)
     }
 
+    /// Returns whether a signed input spends stake that this wallet owns.
+    pub(super) fn spends_own_stake(&self, input: &TxIn) -> bool {
+        let is_signer =
+            |owner: StakeOwner| input.witness.nth(1) == Some(&owner.key().to_bytes()[..]);
+        stake_tag(input).is_some() && self.descriptors.stake_owner().is_ok_and(is_signer)
+    }
+
     fn spent_coin(&self, input: &TxIn) -> Option<Coin> {
         let outpoint = input.previous_output;
         let ((keychain, index), output) = self.graph.index.txout(outpoint)?;

@@ -30,7 +30,7 @@ pub(super) struct CanonicalTransaction {
     /// Time of its block, or when it was first seen in a mempool (Unix seconds).
     pub(super) time: Option<u64>,
     pub(super) is_unsent: bool,
-    /// Whether only this wallet could still replace it: all its inputs are the wallet's, and what it
+    /// Whether only this wallet could still replace it: all its inputs are the wallet's coins or stake, and what it
     /// builds on is confirmed or of the same kind.
     pub(super) is_own: bool,
     /// Whether it is unconfirmed and spends only confirmed coins of the wallet. Updates then skip its inputs.
@@ -333,8 +333,14 @@ impl CanonicalView {
                 parents(&known.transaction).all(|parent| self.height(parent).is_some());
             let is_own = known.transaction.input.iter().all(|input| {
                 let parent = self.get(input.previous_output.txid);
-                wallet.graph.index.txout(input.previous_output).is_some()
-                    && parent.is_some_and(|parent| parent.height.is_some() || parent.is_own)
+                let is_reliable = |it: &CanonicalTransaction| it.height.is_some() || it.is_own;
+                if wallet.graph.index.txout(input.previous_output).is_some() {
+                    return parent.is_some_and(is_reliable);
+                }
+                // The view lacks the settled transactions that created stake.
+                wallet.spends_own_stake(input)
+                    && wallet.spends_own_coins(&known.transaction)
+                    && parent.is_none_or(is_reliable)
             });
             if let Some(known) = self.transactions.get_mut(txid) {
                 known.is_independent = is_own && has_confirmed_parents;

@@ -24,6 +24,20 @@ pub struct Validator {
     #[serde(skip_serializing)]
     status: DelegateStatus,
     state: Option<KeyState>,
+    #[serde(skip_serializing)]
+    seat: Option<u32>,
+    /// Whether finality counts on its votes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_voter: Option<bool>,
+    /// The height above which its blocks count as votes again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub votes_above_height: Option<u32>,
+    /// The round in which its jail term ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jailed_until: Option<u64>,
+    /// Whether its owner has renewed it since it was jailed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_renewed: Option<bool>,
     /// Its own bond.
     #[serde(default)]
     pub bond_sat: AmountSat,
@@ -53,6 +67,35 @@ impl Validator {
         self.state.unwrap_or(self.status.into())
     }
 
+    /// Returns whether it gets slots, which it may for a while after it is jailed or unbonds.
+    pub fn has_seat(&self) -> bool {
+        self.seat.is_some() && !matches!(self.state(), KeyState::Slashed | KeyState::Excluded)
+    }
+
+    /// Returns whether it has stopped performing its duties.
+    pub fn is_offline(&self) -> bool {
+        self.history.as_ref().and_then(|history| history.is_online) == Some(false)
+    }
+
+    /// Returns whether its delegators get no share of its rewards.
+    pub fn keeps_all_rewards(&self) -> bool {
+        self.commission_percent == Some(100)
+    }
+
+    /// Describes its part in finality, where its state suggests otherwise.
+    pub fn finality_note(&self) -> Option<String> {
+        let is_leaving = self.state() != KeyState::Active || !self.has_seat();
+        match (self.is_voter?, self.votes_above_height) {
+            (true, Some(height)) => {
+                Some(format!("it votes on finality only above height {height}"))
+            }
+            (true, None) if is_leaving => {
+                Some("finality still counts on its votes, so it must keep running".to_owned())
+            }
+            _ => None,
+        }
+    }
+
     /// Describes the increase of its commission that it has announced.
     pub fn increase(&self) -> Option<String> {
         Some(format!(
@@ -65,9 +108,8 @@ impl Validator {
     pub fn terms(&self) -> Option<String> {
         let commission = format!("commission {} %", self.commission_percent?);
         let commission = self.increase().unwrap_or(commission);
-        let is_online = self.history.as_ref().and_then(|history| history.is_online);
         Some(match self.yield_percent {
-            _ if is_online == Some(false) => format!("{commission}, no yield: it is offline"),
+            _ if self.is_offline() => format!("{commission}, no yield: it is offline"),
             Some(percent) => format!("{commission}, yield {percent} % a year"),
             None => commission,
         })

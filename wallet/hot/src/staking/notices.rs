@@ -9,7 +9,18 @@ use synod_wallet_core::{
 };
 
 use super::Staking;
-use crate::{explorer::validators::Validator, hot::Stake};
+use crate::{
+    explorer::validators::Validator,
+    hot::{Stake, StakeEntry},
+};
+
+/// The codes that a report lists as `notes`. They are normal or pass by themselves, and scripts alert on any of its `notices`.
+pub(super) const NOTES: [&str; 4] = [
+    "validator-waiting",
+    "validator-offline",
+    "validator-keeps-rewards",
+    "validator-needed",
+];
 
 impl Staking<'_> {
     /// Returns a consequence of an action that its transaction does not show.
@@ -63,7 +74,9 @@ impl Staking<'_> {
                 Ok(all) => match all.iter().find(|it| it.delegate.to_bytes() == delegate.0) {
                     Some(validator) => self.concerns(stake, validator),
                     // An explorer without the list returns none, and a new registration is listed only once it is confirmed.
-                    None if all.is_empty() || has_registration(stake, delegate.0) => Vec::new(),
+                    None if all.is_empty() || registration(stake, delegate.0).is_some() => {
+                        Vec::new()
+                    }
                     None => vec![departure()],
                 },
                 Err(error) => vec![("validator-unchecked", error.to_string())],
@@ -85,20 +98,11 @@ impl Staking<'_> {
                 .increase()
                 .map(|text| ("commission-increase", text)),
         );
-        let state = validator.state();
-        if matches!(
-            state,
-            KeyState::Jailed | KeyState::Slashed | KeyState::Excluded
-        ) {
-            found.push((
-                "validator-inactive",
-                format!("{}, so its stake earns nothing", state.name()),
-            ));
-        }
-        let is_own = has_registration(stake, validator.delegate.to_bytes());
-        if !is_own && matches!(state, KeyState::Unbonding | KeyState::Unregistered) {
-            found.push(departure());
-        }
+        let registration = registration(stake, validator.delegate.to_bytes());
+        let is_own = registration.is_some();
+        found.extend(earnings(validator, registration));
+        let duty = validator.finality_note().filter(|_| is_own);
+        found.extend(duty.map(|text| ("validator-needed", text)));
         let is_foreign = validator
             .owner
             .is_some_and(|owner| owner.to_bytes() != self.owner.hash());
@@ -114,9 +118,66 @@ impl Staking<'_> {
     }
 }
 
-fn has_registration(stake: &Stake, delegate: [u8; 20]) -> bool {
-    let mut coins = stake.entries.iter().map(|entry| &entry.coin);
-    coins.any(|it| it.is_registration() && it.program.delegate.0 == delegate)
+/// Returns the wallet's registration of a key.
+fn registration(stake: &Stake, delegate: [u8; 20]) -> Option<&StakeEntry> {
+    let mut entries = stake.entries.iter();
+    entries.find(|it| it.coin.is_registration() && it.coin.program.delegate.0 == delegate)
+}
+
+/// Says why the stake with a validator earns nothing, or soon will not.
+fn earnings(validator: &Validator, own: Option<&StakeEntry>) -> Option<(&'static str, String)> {
+    let state = validator.state();
+    let income = if validator.has_seat() && !validator.is_offline() {
+        "its stake earns only until it loses its seat"
+    } else {
+        "its stake earns nothing"
+    };
+    let inactive = format!("{}, so {income}", state.name());
+    Some(match state {
+        KeyState::Jailed => ("validator-inactive", inactive + &release(validator, own)),
+        KeyState::Slashed | KeyState::Excluded => ("validator-inactive", inactive),
+        // The wallet's new registration is not confirmed yet.
+        KeyState::Unbonding if own.is_some() => return None,
+        KeyState::Unbonding => (
+            "validator-inactive",
+            format!("{inactive}; redelegate or unbond yours"),
+        ),
+        KeyState::Pending => (
+            "validator-waiting",
+            format!("{inactive} until it gets its seat"),
+        ),
+        _ if !validator.has_seat() => (
+            "validator-waiting",
+            format!(
+                "{}, but without a seat, so {income}; others have more stake",
+                state.name()
+            ),
+        ),
+        _ if validator.is_offline() => (
+            "validator-offline",
+            format!("it does not seal, so {income}"),
+        ),
+        _ if own.is_none() && validator.keeps_all_rewards() => (
+            "validator-keeps-rewards",
+            "its commission is 100 %, so your stake earns nothing".to_owned(),
+        ),
+        _ => return None,
+    })
+}
+
+/// Says what a jailed validator needs before it can be elected again.
+fn release(validator: &Validator, own: Option<&StakeEntry>) -> String {
+    match (validator.is_renewed, validator.jailed_until, own) {
+        (Some(true), Some(round), _) => {
+            format!("; it has been renewed, and can be elected from round {round} on")
+        }
+        (_, _, Some(entry)) if entry.height.is_none() => {
+            "; its renewal waits for a block".to_owned()
+        }
+        (Some(false), _, Some(_)) => "; run `synod-wallet stake renew`".to_owned(),
+        (Some(false), _, None) => "; its owner has not renewed it yet".to_owned(),
+        _ => String::new(),
+    }
 }
 
 fn departure() -> (&'static str, String) {

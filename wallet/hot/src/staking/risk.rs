@@ -54,6 +54,8 @@ impl Staking<'_> {
         )];
         lines.extend(
             self.caution(action)
+                .into_iter()
+                .chain(validator.and_then(|it| finality_risk(action, it, &validators)))
                 .map(|text| format!("note         {text}")),
         );
         Ok(Some(lines.join("\n")))
@@ -178,17 +180,36 @@ impl Staking<'_> {
     }
 }
 
+fn is_leaving(action: &StakeAction) -> bool {
+    matches!(action, StakeAction::Unbond(coins) if coins.iter().any(StakeCoin::is_registration))
+}
+
+/// Warns if a `dpos` voter leaves, and a quorum of the others would need a key that does not vote yet.
+fn finality_risk(
+    action: &StakeAction,
+    leaving: &Validator,
+    validators: &[Validator],
+) -> Option<String> {
+    let others = validators
+        .iter()
+        .filter(|it| it.is_voter == Some(true) && it.delegate != leaving.delegate);
+    let heights = Vec::from_iter(others.clone().filter_map(|it| it.votes_above_height));
+    let height = heights.iter().max()?;
+    (is_leaving(action) && 3 * heights.len() >= others.count()).then(|| {
+        format!("finality can stop until height {height}, because the remaining voters need a key that does not vote yet; let a new key join first")
+    })
+}
+
 /// Without a validator nothing becomes final, and under stake rules version 1 the chain halts for good.
 fn check_last_validator(
     action: &StakeAction,
     state: Option<KeyState>,
     validators: &[Validator],
 ) -> Result<(), StakingError> {
-    let is_leaving = matches!(action, StakeAction::Unbond(coins) if coins.iter().any(StakeCoin::is_registration));
     let active = validators
         .iter()
         .filter(|listed| listed.state() == KeyState::Active);
-    if is_leaving && state == Some(KeyState::Active) && active.count() == 1 {
+    if is_leaving(action) && state == Some(KeyState::Active) && active.count() == 1 {
         return Err(StakingError::LastValidator);
     }
     Ok(())

@@ -6,7 +6,7 @@ use synod_api::wallet::{
 };
 use synod_wallet_core::stake::{Delegate, StakeKind};
 
-use super::{Staking, StakingError};
+use super::{Staking, StakingError, notices::NOTES};
 use crate::{
     hot::{SlashedStake, Stake, StakeEntry},
     responses::{OutOfRange, amount, txid_hex},
@@ -20,7 +20,8 @@ impl Staking<'_> {
         let mut report = WalletStakeReport::from(self.summary(&stake)?);
         report.owner = Some(KeyHashHex::from_bytes(self.owner.hash()));
         report.is_amended = self.terms.is_amended;
-        report.notices = self.notices(&stake).await;
+        let notices = self.notices(&stake).await.into_iter();
+        (report.notes, report.notices) = notices.partition(|it| NOTES.contains(&it.code.as_str()));
         report.rewards_sat = amount(stake.rewards_sat)?;
         report.accrued_sat = stake.accrued_sat.map(amount).transpose()?;
         report.accrued_due_height = stake.accrued_due_height;

@@ -1,9 +1,16 @@
-//! The node's missed slots, accrued rewards and amendments.
+//! The node's voters, missed slots, accrued rewards and amendments.
 
-use crate::node::{Amendments, MissedSlots, RewardPool, RewardPoolQuery};
+use crate::node::{Amendments, FinalityDetails, MissedSlots, RewardPool, RewardPoolQuery};
 use crate::{ClientError, NodeClient};
 
 impl NodeClient {
+    /// Reads `GET /v1/finality` with the voters, which nodes up to 0.8.0 leave out.
+    pub async fn finality_details(&self) -> Result<FinalityDetails, ClientError> {
+        self.http
+            .json(self.http.get(&["v1", "finality"], &[]))
+            .await
+    }
+
     /// Reads `GET /v1/amendments`; nodes up to 0.5.0 respond with 404.
     pub async fn amendments(&self) -> Result<Amendments, ClientError> {
         self.http

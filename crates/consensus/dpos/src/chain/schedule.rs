@@ -230,7 +230,7 @@ impl ActiveChain {
     }
 
     /// Returns whether a delegate is slashed, or excluded by a recovery.
-    fn is_expelled(&self, delegate: &DelegateHash) -> bool {
+    pub(crate) fn is_expelled(&self, delegate: &DelegateHash) -> bool {
         self.tally.is_guilty(delegate) || self.is_excluded(delegate)
     }
 
@@ -242,7 +242,7 @@ impl ActiveChain {
     }
 
     /// Iterates over the leaders of the slots of the tip's round or a later one, and whether each slot has a block.
-    fn turns(&self, round: &Round) -> impl Iterator<Item = (DelegateHash, bool)> {
+    pub(super) fn turns(&self, round: &Round) -> impl Iterator<Item = (DelegateHash, bool)> {
         self.settings.slots_of(round.number()).filter_map(|slot| {
             let seat = round.leader(slot)?;
             Some((seat.delegate, self.sealed_slots.contains(&slot)))

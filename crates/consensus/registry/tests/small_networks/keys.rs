@@ -14,6 +14,39 @@ use synod_seal::{DelegateHash, SEALED_BITS, Seal, SealKey, UnsealedHeader, Vote,
 /// Five founders and four later candidates.
 pub(crate) static KEYS: LazyLock<Vec<Key>> = LazyLock::new(|| (1..=9).map(Key::new).collect());
 
+/// Whether a key that seals also votes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Voting {
+    Always,
+    /// It has the watermarks of a restore (ADR 32): a height under `dpos`, and an epoch under `pos`.
+    Restored {
+        height: Height,
+        epoch: u64,
+    },
+    /// It withholds its votes on purpose. Under `dpos`, each block declares its own height as sealed before.
+    Never,
+}
+
+impl Voting {
+    /// Returns the least `previously_sealed` that the key's `dpos` block of this height declares.
+    pub(crate) fn declared(self, block: Height) -> Height {
+        match self {
+            Self::Always => Height::GENESIS,
+            Self::Restored { height, .. } => height,
+            Self::Never => block,
+        }
+    }
+
+    /// Returns whether the key signs a `pos` vote from one epoch to another.
+    pub(crate) fn signs(self, source: u64, target: u64) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Restored { epoch, .. } => source + 1 >= epoch && target > epoch,
+            Self::Never => false,
+        }
+    }
+}
+
 pub(crate) struct Key {
     secret: SigningKey,
     pub(crate) public: SealKey,

@@ -1,11 +1,13 @@
 //! Enumerates small `pos` and `dpos` networks on the real engines. testing/consensus.md states the bounds.
 
 mod cases;
+mod display;
 mod keys;
 mod network;
 mod node;
 mod run;
 mod search;
+mod withheld;
 
 use synod_engine_dpos::DelegatedStake;
 use synod_engine_pos::ProofOfStake;
@@ -16,6 +18,7 @@ use crate::cases::{Event, Founding, Rules};
 use crate::network::Network;
 use crate::run::{End, Property, Run};
 use crate::search::{Findings, search};
+use crate::withheld::{Silent, SilentFindings, pause_beside};
 
 const DPOS: Rules = Rules {
     engine: "dpos",
@@ -75,6 +78,48 @@ fn the_former_terms_are_safe_but_break_other_properties() {
         let broken = enumerate(rules, 10).broken;
         assert!(broken.contains_key(&Property::Rewards) && !broken.contains_key(&Property::Safety));
     }
+}
+
+fn enumerate_silent_keys(rules: Rules) -> SilentFindings {
+    let (percent, seed) = (sweep_size("SYNOD_SMALL_PERCENT", 4), sweep_seed(1));
+    let findings = if rules.has_jail() {
+        withheld::search(rules, DelegatedStake::of_spec, percent, seed)
+    } else {
+        withheld::search(rules, ProofOfStake::of_spec, percent, seed)
+    };
+    println!("{} with {:?}, {findings}", rules.engine, rules.terms);
+    assert!(findings.withholding.stops.contains_key(&End::Stopped));
+    findings
+}
+
+#[test]
+fn small_dpos_networks_with_restored_keys_have_all_properties() {
+    let findings = enumerate_silent_keys(DPOS);
+    assert!(findings.restored.broken.is_empty());
+    let mut by_purpose = findings.withholding.broken.keys();
+    assert!(by_purpose.all(|it| *it == Property::Resumption));
+}
+
+#[test]
+fn small_pos_networks_with_keys_that_do_not_vote_have_all_properties() {
+    let findings = enumerate_silent_keys(POS);
+    assert!(findings.restored.broken.is_empty() && findings.withholding.broken.is_empty());
+}
+
+#[test]
+fn finality_resumes_beside_a_restored_key_but_not_beside_one_that_withholds_on_purpose() {
+    let without_terms = Rules { terms: &[], ..DPOS };
+    for rules in [DPOS, FORMER_DPOS, without_terms] {
+        let (broken, empty_slots) = pause_beside(founded(rules, 4, 4), Silent::Restored(1));
+        assert_eq!(broken, [], "{rules:?}");
+        // It seals for the first 6 of the 14 rounds. In the round of the return, its slot may come first.
+        assert!(
+            (8..=9).contains(&empty_slots),
+            "{empty_slots} under {rules:?}"
+        );
+    }
+    let (broken, _) = pause_beside(founded(DPOS, 4, 4), Silent::Withholds);
+    assert_eq!(broken, [Property::Resumption]);
 }
 
 /// Starts a `dpos` network.

@@ -2,12 +2,12 @@
 //! partition needs a second.
 
 use synod_chainspec::ChainSpec;
-use synod_engine::{Engine, Finality, Input, Millis};
+use synod_engine::{Engine, Finality, Input, Millis, ValidatorOverview, VoterSet};
 use synod_primitives::{Amount, Height, OutPoint, Script, Txid, hex, sha256};
 use synod_seal::{OwnerHash, StakeCoin, StakeKind, StakeProgram};
 
 use crate::cases::Founding;
-use crate::keys::{KEYS, index_of};
+use crate::keys::{KEYS, Voting, index_of};
 use crate::node::{Message, Node, START, UNBONDING_BLOCKS};
 
 const COIN: i64 = 100_000_000;
@@ -27,6 +27,7 @@ pub(crate) enum Conduct {
 #[derive(Clone)]
 pub(crate) struct Candidate {
     pub(crate) conduct: Conduct,
+    pub(crate) voting: Voting,
     pub(crate) is_bonded: bool,
     /// Whether the key has ever been flaky, down outside a common outage, or cut off from a quorum.
     /// Only then may it be jailed.
@@ -127,7 +128,10 @@ impl<E: Engine + Clone> Network<E> {
                 node.now = Millis::from_seconds((START + self.slot).into());
             }
             for at in 0..self.nodes.len() {
-                self.nodes[at].run(|index| !is_lost && self.keys[index].responds(index));
+                self.nodes[at].run(|index| {
+                    let key = &mut self.keys[index];
+                    (!is_lost && key.responds(index)).then_some(key.voting)
+                });
                 self.deliver(at);
             }
         }
@@ -163,14 +167,35 @@ impl<E: Engine + Clone> Network<E> {
     /// Returns the engine's finality status, with each voter's online state replaced by its
     /// scripted behavior.
     pub(crate) fn real_voters(&self) -> Finality {
+        self.real_state_of(None)
+    }
+
+    /// The same for sets that the engine has reported earlier.
+    pub(crate) fn real_state_of(&self, sets: Option<&[VoterSet]>) -> Finality {
         let mut finality = self.node().engine.finality().expect("finality");
+        if let Some(sets) = sets {
+            finality.voters = sets.to_vec();
+        }
+        let next = finality.at.height.next();
+        let source = finality.justified.map(|it| it.checkpoint.epoch.0);
         for voter in finality.voters.iter_mut().flat_map(|set| &mut set.voters) {
-            let conduct = self.keys[index_of(voter.delegate)].conduct;
-            voter.is_online = conduct != Conduct::Down;
+            let key = &self.keys[index_of(voter.delegate)];
+            let votes = match source {
+                Some(source) => key.voting.signs(source, u64::MAX),
+                None => key.voting.declared(next) < next,
+            };
+            let is_reachable = !self.is_split || key.node == 0;
+            voter.is_online = key.conduct != Conduct::Down && votes && is_reachable;
             voter.is_punctual = voter.is_online
-                && (conduct == Conduct::Reliable || !self.founding.rules.has_jail());
+                && (key.conduct == Conduct::Reliable || !self.founding.rules.has_jail());
         }
         finality
+    }
+
+    /// Returns the validators as the first node lists them.
+    pub(crate) fn overview(&self) -> ValidatorOverview {
+        let node = self.node();
+        node.engine.validators(node.now).expect("stake")
     }
 
     /// Returns whether one node's final block is on the other's chain.
@@ -193,6 +218,7 @@ impl Candidate {
     fn new(conduct: Conduct, coins: i64) -> Self {
         Self {
             conduct,
+            voting: Voting::Always,
             is_bonded: true,
             has_failed: conduct != Conduct::Reliable,
             coins,

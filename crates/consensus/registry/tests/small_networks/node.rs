@@ -11,7 +11,7 @@ use synod_engine::{
 use synod_primitives::{Block, BlockHash, Height, OutPoint, PeerId, Work};
 use synod_seal::{HistoryChange, Mode, Seal, SealKey, Sections, Slot, StakeChange, StakeCoin};
 
-use crate::keys::{KEYS, block, index_of};
+use crate::keys::{KEYS, Key, Voting, block, index_of};
 
 /// The time of the only bootstrap block, from which slots of one second count.
 pub(crate) const START: u32 = 1_800_000_001;
@@ -84,28 +84,28 @@ impl<E: Engine> Node<E> {
         self.outputs.extend(self.engine.handle(self.now, input));
     }
 
-    /// Fires the due timers and executes all outputs. `signs` returns whether a key responds to a request.
-    pub(crate) fn run(&mut self, mut signs: impl FnMut(usize) -> bool) {
+    /// Fires the due timers and executes all outputs. `signs` returns how a key votes, if it responds to a request.
+    pub(crate) fn run(&mut self, mut signs: impl FnMut(usize) -> Option<Voting>) {
         let now = self.now;
         for (id, _) in Vec::from_iter(self.timers.extract_if(.., |_, at| *at <= now)) {
             self.input(Input::Timer(id));
         }
         let mut signer = |key: SealKey| {
             let index = index_of(key.delegate_hash());
-            signs(index).then(|| &KEYS[index])
+            signs(index).map(|voting| (&KEYS[index], voting))
         };
         while let Some(output) = self.outputs.pop_front() {
             match output {
                 Output::SetTimer { id, at } => drop(self.timers.insert(id, at)),
                 Output::BuildBlock(proposal) if proposal.parent == self.tip.hash => {
-                    if let Some(key) = signer(proposal.seal.key) {
-                        let block = Box::new(key.seal(&proposal, self.tip.height.next()));
-                        let request = proposal.request;
-                        self.input(Input::Template { request, block });
+                    if let Some((key, voting)) = signer(proposal.seal.key) {
+                        self.seal(*proposal, key, voting);
                     }
                 }
                 Output::SignVote { key, link } => {
-                    if let Some(key) = signer(key) {
+                    if let Some((key, voting)) = signer(key)
+                        && voting.signs(link.source.epoch.0, link.target.epoch.0)
+                    {
                         self.input(Input::Voted(key.vote(link, &self.chain_id)));
                     }
                 }
@@ -119,6 +119,19 @@ impl<E: Engine> Node<E> {
                 Output::Misbehaviour(_) | Output::Punish(_) => panic!("{output:?}"),
                 _ => {}
             }
+        }
+    }
+
+    fn seal(&mut self, mut proposal: Proposal, key: &Key, voting: Voting) {
+        let (height, request) = (self.tip.height.next(), proposal.request);
+        let declared = voting.declared(height);
+        if proposal.seal.mode == Mode::Dpos && proposal.seal.previously_sealed < declared {
+            // Like the validator, post a block that differs from the requested one.
+            proposal.seal.previously_sealed = declared;
+            self.publish(&key.seal(&proposal, height));
+        } else {
+            let block = Box::new(key.seal(&proposal, height));
+            self.input(Input::Template { request, block });
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use synod_engine::{Engine, Finality, ValidatorStatus, ValidatorSummary};
 
 use crate::cases::Event;
+use crate::display::Display;
 use crate::keys::index_of;
 use crate::network::{Conduct, Network};
 
@@ -20,7 +21,7 @@ const MIN_ROUNDS: usize = 6;
 /// is multiplied by their ratio.
 const MAX_ROUNDS: usize = 200;
 /// The rounds in which a quorum has to finalize a block, or a node has to name the missing voters.
-const FINALITY_ROUNDS: usize = 40;
+pub(crate) const FINALITY_ROUNDS: usize = 40;
 
 /// The properties of docs/guarantees.md.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -37,6 +38,18 @@ pub(crate) enum Property {
     Liveness,
     /// A delegator's share does not rise when its validator unbonds.
     Rewards,
+    /// Finality resumes once a quorum of each set that voted when it stopped is back.
+    Resumption,
+    /// A restored key seals all its slots while the other voters seal theirs.
+    Earnings,
+    /// A key whose state reads as not needed can be stopped without harm to finality.
+    NotNeeded,
+    /// In the end, a key with a seat is shown as online only if it seals, and as offline only if it does not.
+    Online,
+    /// Exactly the keys that are shown with a seat get slots, and so can earn.
+    Seats,
+    /// A jailed key is shown as renewed if and only if its owner has renewed it.
+    Advice,
 }
 
 /// How the rounds after an event ended.
@@ -67,6 +80,7 @@ pub(crate) struct Run<E> {
     spare_before: usize,
     /// The keys that have stopped or were in jail since then.
     lost: BTreeSet<usize>,
+    display: Display,
 }
 
 impl<E: Engine + Clone> Run<E> {
@@ -78,6 +92,7 @@ impl<E: Engine + Clone> Run<E> {
             partitions: 0,
             spare_before: 0,
             lost: BTreeSet::new(),
+            display: Display::default(),
         }
     }
 
@@ -93,6 +108,7 @@ impl<E: Engine + Clone> Run<E> {
     pub(crate) fn apply(&mut self, event: Event) {
         self.broken.clear();
         self.lost.clear();
+        self.display.forget_idle_keys();
         self.partitions = 0;
         let spare = self.network.real_voters().spare_voters().unwrap_or(0);
         self.spare_before = spare.min(self.possible_spare());
@@ -195,6 +211,10 @@ impl<E: Engine + Clone> Run<E> {
         for round in 1..=MAX_ROUNDS * keys_per_slot {
             self.run(1);
             let (voters, validators) = (self.network.real_voters(), self.validators());
+            self.broken.extend(
+                self.display
+                    .check_round(&self.network, &voters, &validators),
+            );
             self.check_round(&voters, &validators);
             let height = self.network.node().final_height();
             if voters.spare_voters().is_none() {
@@ -217,8 +237,7 @@ impl<E: Engine + Clone> Run<E> {
     }
 
     fn validators(&self) -> Vec<ValidatorSummary> {
-        let node = self.network.node();
-        node.engine.validators(node.now).expect("stake").validators
+        self.network.overview().validators
     }
 
     fn check_round(&mut self, voters: &Finality, validators: &[ValidatorSummary]) {
@@ -230,8 +249,9 @@ impl<E: Engine + Clone> Run<E> {
             let key = &self.network.keys[index];
             let is_running = key.conduct != Conduct::Down;
             self.check(Property::Fairness, key.has_failed);
-            if is_running {
-                self.lost.insert(index);
+            self.lost.extend(is_running.then_some(index));
+            if is_running && !validator.is_renewed {
+                self.display.record_renewal(&self.network, index);
                 self.network.renew(index);
                 self.network.update();
             }
@@ -277,11 +297,14 @@ impl<E: Engine + Clone> Run<E> {
         if voters.voters.len() > 1 || seated.iter().any(must_leave) {
             return Some(Property::Release);
         }
-        (members(voters).len() < fillable).then_some(Property::Tolerance)
+        if members(voters).len() < fillable {
+            return Some(Property::Tolerance);
+        }
+        (!Display::shows_who_seals(&self.network)).then_some(Property::Online)
     }
 
     /// Checks that the node names the voters that finality lacks, provided that any key still makes blocks.
-    fn check_stop(&mut self) -> End {
+    pub(crate) fn check_stop(&mut self) -> End {
         let tip = self.network.node().tip.height;
         for _ in 0..FINALITY_ROUNDS {
             let real = self.network.real_voters();
@@ -341,7 +364,7 @@ fn finalizes_alone<E: Engine + Clone>(
 }
 
 /// Returns the keys of all sets.
-fn members(finality: &Finality) -> BTreeSet<usize> {
+pub(crate) fn members(finality: &Finality) -> BTreeSet<usize> {
     let voters = finality.voters.iter().flat_map(|set| &set.voters);
     voters.map(|it| index_of(it.delegate)).collect()
 }

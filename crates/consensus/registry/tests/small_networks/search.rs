@@ -105,9 +105,7 @@ impl Search {
         events: usize,
     ) {
         let case = format!("{before}; {event:?}");
-        let [low, high, ..] = sha256(format!("{} {case}", run.network.founding.seed).as_bytes());
-        if events < FREE_EVENTS && u32::from(u16::from_le_bytes([low, high])) % 100 >= self.percent
-        {
+        if events < FREE_EVENTS && !is_sampled(run.network.founding.seed, &case, self.percent) {
             return;
         }
         let mut run = run.clone();
@@ -132,25 +130,33 @@ impl Search {
     /// Finishes a case and records its result; returns whether further events can follow.
     fn settle<E: Engine + Clone>(&mut self, run: &mut Run<E>, case: &str, events: usize) -> bool {
         let end = run.settle();
+        self.findings.add(run, end, case, events);
+        matches!(end, End::Settled(_))
+    }
+}
+
+/// Returns whether a case is among the `percent` percent that the seed selects.
+pub(crate) fn is_sampled(seed: u64, case: &str, percent: u32) -> bool {
+    let [low, high, ..] = sha256(format!("{seed} {case}").as_bytes());
+    u32::from(u16::from_le_bytes([low, high])) % 100 < percent
+}
+
+impl Findings {
+    /// Records how a case with this many events has ended.
+    pub(crate) fn add<E>(&mut self, run: &Run<E>, end: End, case: &str, events: usize) {
         let size = (events, run.network.keys.len());
-        let findings = &mut self.findings;
-        findings.cases += 1;
-        findings.partitions += run.partitions;
+        self.cases += 1;
+        self.partitions += run.partitions;
         match end {
-            End::Settled(rounds) if rounds > findings.slowest.0 => {
-                findings.slowest = (rounds, case.to_owned());
+            End::Settled(rounds) if rounds > self.slowest.0 => {
+                self.slowest = (rounds, case.to_owned());
             }
             End::Settled(_) => {}
-            stop => findings.stops.entry(stop).or_default().add(case, size),
+            stop => self.stops.entry(stop).or_default().add(case, size),
         }
         for property in &run.broken {
-            findings
-                .broken
-                .entry(*property)
-                .or_default()
-                .add(case, size);
+            self.broken.entry(*property).or_default().add(case, size);
         }
-        matches!(end, End::Settled(_))
     }
 }
 
@@ -161,11 +167,9 @@ impl fmt::Display for Findings {
             "{} cases, and {} partitions during handovers",
             self.cases, self.partitions
         )?;
-        writeln!(
-            f,
-            "the slowest settles in {} rounds: {}",
-            self.slowest.0, self.slowest.1
-        )?;
+        if let (rounds @ 1.., case) = &self.slowest {
+            writeln!(f, "the slowest settles in {rounds} rounds: {case}")?;
+        }
         for (end, count) in &self.stops {
             writeln!(f, "{end:?}: {count}")?;
         }

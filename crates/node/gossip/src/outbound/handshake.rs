@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_api::hex::NodeIdHex;
 use synod_api::node::AmendedTerm;
-use synod_api::p2p::HandshakeResponse;
-use synod_api::p2p::{Handshake, PROTOCOL_VERSION};
+use synod_api::p2p::{Handshake, HandshakeResponse, PROTOCOL_VERSION, SharedSettings};
 use synod_api::{HashHex, NumberHex};
 use tokio::time::Instant;
 
@@ -18,6 +17,8 @@ use crate::registry::{Origin, PeerState, claimed_tip, penalty};
 /// Security: bounds on what is kept of a peer's amendments; no chain spec exceeds them.
 const MAX_AMENDMENTS: usize = 256;
 const MAX_TERM_BYTES: usize = 64;
+/// The longest address (BIP173).
+const MAX_ADDRESS_BYTES: usize = 90;
 
 /// Returns a peer's amendments, including the one that earlier releases state as `amendment_height`.
 fn amendments(response: &HandshakeResponse) -> BTreeSet<AmendedTerm> {
@@ -29,6 +30,12 @@ fn amendments(response: &HandshakeResponse) -> BTreeSet<AmendedTerm> {
         .iter()
         .filter(|it| it.term.len() <= MAX_TERM_BYTES);
     listed.take(MAX_AMENDMENTS).cloned().chain(older).collect()
+}
+
+/// Security: a warning repeats the peer's fee address, so it must look like one.
+fn is_plausible(settings: &SharedSettings) -> bool {
+    let address = settings.fee_address.as_deref().unwrap_or_default();
+    address.len() <= MAX_ADDRESS_BYTES && address.bytes().all(|it| it.is_ascii_alphanumeric())
 }
 
 impl<N: NodeBackend> Session<N> {
@@ -116,6 +123,7 @@ impl<N: NodeBackend> Session<N> {
         let ours = self.own_handshake();
         let response = self.client.handshake_with_key(&ours, key).await?;
         let amendments = amendments(&response.message);
+        let settings = response.message.settings.filter(is_plausible);
         let theirs = response.message.handshake;
         let session = self.check_handshake(&theirs)?;
         self.join_instance(theirs.node_id, response.instance)?;
@@ -139,6 +147,7 @@ impl<N: NodeBackend> Session<N> {
             state.logged_error = None;
             state.round_trip = Some(round_trip);
             state.amendments = amendments;
+            state.settings = settings;
             state.may_be_proxy = may_be_proxy;
             state.record_handshake(theirs);
             state

@@ -58,6 +58,8 @@ pub struct PeerState {
     pub handshake: Option<Handshake>,
     /// The amendments of its chain spec, if it is an outbound peer.
     pub amendments: std::collections::BTreeSet<synod_api::node::AmendedTerm>,
+    /// What it relays and seals, if it is an outbound peer that states it.
+    pub settings: Option<synod_api::p2p::SharedSettings>,
     /// Its height when the connection began.
     pub starting_height: Option<u32>,
     /// The bytes of all its handshakes.
@@ -219,6 +221,7 @@ impl<S> Peer<S> {
             member: None,
             handshake: None,
             amendments: std::collections::BTreeSet::new(),
+            settings: None,
             starting_height: None,
             handshake_bytes: 0,
             round_trip: None,

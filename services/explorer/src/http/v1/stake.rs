@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use synod_api::ClientError;
 use synod_api::node::{
-    EvidencePage, FinalityStatus, MemberStatus, ValidatorDetails, ValidatorPage,
+    EvidencePage, FinalityDetails, MemberStatus, ValidatorDetails, ValidatorPage,
 };
 use synod_api::problem::code;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
@@ -92,13 +92,13 @@ pub(crate) async fn members(
     operation_id = "getFinality",
     tag = "synod",
     responses(
-        (status = 200, description = "The last final block, and the votes for later ones.", body = FinalityStatus),
+        (status = 200, description = "The last final block, the votes for later ones, and the voters.", body = FinalityDetails),
         StakeProblem,
     ),
 )]
 pub(crate) async fn finality(
     State(explorer): State<Explorer>,
-) -> Result<Json<FinalityStatus>, ApiError> {
+) -> Result<Json<FinalityDetails>, ApiError> {
     let found = explorer.node.finality().await;
     found
         .map(Json)

@@ -44,7 +44,7 @@ pub(in crate::pages) async fn step(
     t: &Texts,
 ) -> Result<(Vec<Fact>, Proposers), ClientError> {
     let found = named_validators(explorer, &FIRST_PAGE).await?;
-    let finality = explorer.node.finality().await?;
+    let finality = explorer.node.finality().await?.status;
     let schedule = Schedule {
         justified_height: finality.justified.and_then(|checkpoint| checkpoint.height),
         ..schedule(explorer, &found, t)

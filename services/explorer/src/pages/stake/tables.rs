@@ -11,7 +11,8 @@ use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 use synod_service::page::Page;
 
-use super::validators::{amount, rate, standing};
+use super::standing;
+use super::validators::{amount, rate};
 use super::{owner_link, validator_link};
 use crate::http::state::Explorer;
 use crate::pages::html::{self, Html};
@@ -137,7 +138,7 @@ impl<'a> Tables<'a> {
             .history
             .as_ref()
             .and_then(|history| history.is_online);
-        beside(link, standing(details.state(), is_online, self.t))
+        beside(link, standing::badge(details, is_online, self.t))
     }
 
     fn release(&self, release: StakeRelease) -> Html {

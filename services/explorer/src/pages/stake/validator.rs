@@ -6,17 +6,14 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
 use synod_api::node::{ValidatorBody, ValidatorDetails};
-use synod_explorer_index::names::Names;
 use synod_explorer_index::stake::Staker;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
-use super::validators::{
-    SlotRow, amount, annual_yield, commission, standing, unattributed_note, uptime,
-};
-use super::{has_validators, history_error_page, owner_link, percent};
+use super::validators::{SlotRow, amount, annual_yield, commission, unattributed_note, uptime};
+use super::{has_validators, history_error_page, owner_link, percent, standing};
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, not_found_page};
 use crate::pages::filter::Dates;
@@ -39,7 +36,7 @@ struct ValidatorView {
     title: String,
     delegate: KeyHashHex,
     standing: Html,
-    is_offline: bool,
+    explanation: Vec<String>,
     is_overview: bool,
     stake: Vec<Fact>,
     work: Vec<Fact>,
@@ -162,10 +159,11 @@ impl ValidatorView {
         let (t, now) = (visit.language.texts(), explorer.clock.now());
         let name = report.name.as_deref();
         let title = name.unwrap_or(t.validator).to_owned();
-        let (badge, mut stake) = match &report.current {
+        let (current, is_online) = (report.current.as_ref(), report.history.is_online);
+        let (badge, mut stake) = match current {
             Some(details) => (
-                standing(details.state(), report.history.is_online, t),
-                stake_facts(report, details, &explorer.names, t),
+                standing::badge(details, is_online, t),
+                stake_facts(report, details, explorer, t),
             ),
             None => (html::badge("quiet", t.staking.unregistered), Vec::new()),
         };
@@ -178,7 +176,10 @@ impl ValidatorView {
             title,
             delegate: report.delegate,
             standing: badge,
-            is_offline: report.history.is_online == Some(false),
+            explanation: current.map_or_else(
+                || vec![t.staking.no_seat_text.to_owned()],
+                |it| standing::explanation(it, is_online, t),
+            ),
             stake,
             work: work_facts(report, t),
             unattributed: unattributed_note(report.unattributed_slots, t),
@@ -196,17 +197,27 @@ impl ValidatorView {
 fn stake_facts(
     report: &ValidatorReport,
     details: &ValidatorDetails,
-    names: &Names,
+    explorer: &Explorer,
     t: &Texts,
 ) -> Vec<Fact> {
     let body = &details.body;
+    let network = explorer.follower.network();
+    let engine = network.as_ref().map_or("", |it| &it.engine);
+    let weight = if engine == "dpos" {
+        t.votes
+    } else {
+        t.voting_weight
+    };
     let active = report.total_active_sat;
     let mut facts = vec![
         fact(t.rank, body.rank),
         rich(t.bond, amount(body.bond_sat.to_sat())),
         rich(t.delegated, amount(body.delegated_sat.to_sat())),
-        rich(t.voting_weight, amount(body.active_sat.to_sat())),
-        fact(t.weight_share, percent(body.active_sat.to_sat(), active)),
+        rich(weight, amount(body.active_sat.to_sat())),
+        fact(
+            standing::share_label(engine, t),
+            percent(body.active_sat.to_sat(), active),
+        ),
         fact(t.commission, commission(details, t)),
         fact(t.annual_yield, annual_yield(details, &report.history)),
         rich(t.staking.income_1d, amount(report.history.income_1d_sat)),
@@ -230,7 +241,7 @@ fn stake_facts(
         facts.push(rich(t.since_block, html::height_link(height)));
     }
     if let Some(owner) = body.owner {
-        facts.push(rich(t.stake_owner, owner_link(owner, names)));
+        facts.push(rich(t.stake_owner, owner_link(owner, &explorer.names)));
     }
     facts
 }

@@ -5,13 +5,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
-use synod_api::node::{KeyState, Turn, ValidatorDetails, ValidatorHistory, ValidatorsQuery};
+use synod_api::KeyHashHex;
+use synod_api::node::{Handover, Turn, ValidatorDetails, ValidatorHistory, ValidatorsQuery};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
 use super::{
     StakeError, compact, has_validators, node_unreachable_page, percent, share, slot_time,
-    validator_link,
+    standing, validator_link,
 };
 use crate::http::state::Explorer;
 use crate::pages::failure::{PageQuery, error_page};
@@ -84,6 +85,9 @@ struct Validators {
     page: Page,
     has_validators: bool,
     summary: Summary,
+    share_label: &'static str,
+    /// The keys that join, leave or are missed, each group with its label; `None` without a handover.
+    handover: Option<Vec<(&'static str, Vec<Html>)>>,
     rows: Vec<Row>,
     turns: Vec<SlotRow>,
     /// The last slots, and whose they were.
@@ -132,10 +136,23 @@ pub(crate) async fn validators(
     };
     match page {
         Ok(mut found) => match read_index(&explorer, &mut found, visit.language.texts()).await {
-            Ok(indexed) => respond(
-                StatusCode::OK,
-                &full(&explorer, &visit, &found, indexed, from.sort),
-            ),
+            Ok(indexed) => {
+                let handover = explorer
+                    .node
+                    .finality()
+                    .await
+                    .ok()
+                    .and_then(|it| it.handover);
+                let view = full(
+                    &explorer,
+                    &visit,
+                    &found,
+                    indexed,
+                    handover.as_ref(),
+                    from.sort,
+                );
+                respond(StatusCode::OK, &view)
+            }
             Err(error) => error_page(&explorer, &visit, error),
         },
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
@@ -185,6 +202,8 @@ fn without(explorer: &Explorer, visit: &Visit) -> Validators {
         page: frame(explorer, visit, false),
         has_validators: false,
         summary: Summary::default(),
+        share_label: "",
+        handover: None,
         rows: Vec::new(),
         turns: Vec::new(),
         slots: Html::default(),
@@ -199,6 +218,7 @@ fn full(
     visit: &Visit,
     found: &ValidatorPage,
     slots: IndexedSlots,
+    handover: Option<&Handover>,
     order: Order,
 ) -> Validators {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
@@ -209,6 +229,8 @@ fn full(
         page: frame(explorer, visit, true),
         has_validators: true,
         summary: Summary::of(explorer, found),
+        share_label: standing::share_label(&found.engine, t),
+        handover: handover.map(|it| handover_keys(it, found, t)),
         rows: rows.map(|it| Row::of(it, active, t)).collect(),
         turns: turns(found, TURNS, now, t),
         slots: slots.strip,
@@ -216,6 +238,32 @@ fn full(
         later: cursor.map(|cursor| format!("/validators?cursor={cursor}&sort={}", order.name())),
         order,
     }
+}
+
+fn handover_keys(
+    handover: &Handover,
+    found: &ValidatorPage,
+    t: &Texts,
+) -> Vec<(&'static str, Vec<Html>)> {
+    let groups = [
+        (t.staking.waiting_for, &handover.waiting_for),
+        (t.staking.joining, &handover.joining),
+        (t.staking.leaving, &handover.leaving),
+    ];
+    let link = |key: &KeyHashHex| validator_link(*key, name_of(found, *key));
+    let groups = groups.into_iter().filter(|(_, keys)| !keys.is_empty());
+    groups
+        .map(|(label, keys)| (label, keys.iter().map(link).collect()))
+        .collect()
+}
+
+fn name_of(found: &ValidatorPage, delegate: KeyHashHex) -> Option<&str> {
+    let mut validators = found.validators.iter();
+    validators
+        .find(|it| it.body.delegate == delegate)?
+        .body
+        .name
+        .as_deref()
 }
 
 impl Summary {
@@ -315,16 +363,9 @@ async fn write_table(explorer: &Explorer, order: Order) -> Result<Response, Stak
 
 /// The next slots, each with whose it is.
 pub(super) fn turns(found: &ValidatorPage, limit: usize, now: i64, t: &Texts) -> Vec<SlotRow> {
-    let name = |delegate| {
-        let known = found
-            .validators
-            .iter()
-            .find(|it| it.body.delegate == delegate);
-        known.and_then(|it| it.body.name.as_deref())
-    };
     let turns = found.turns.iter().take(limit);
     turns
-        .map(|turn| SlotRow::new(turn, name(turn.delegate), now, t))
+        .map(|turn| SlotRow::new(turn, name_of(found, turn.delegate), now, t))
         .collect()
 }
 
@@ -386,25 +427,6 @@ pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
         .replace("{height}", &height.to_string())
 }
 
-/// A badge with a validator's status.
-pub(super) fn standing(standing: KeyState, is_online: Option<bool>, t: &Texts) -> Html {
-    let (class, words) = match standing {
-        _ if is_online == Some(false) => ("stale", t.staking.offline),
-        KeyState::Pending => ("pending", t.standing_pending),
-        KeyState::Active => ("ok", t.standing_active),
-        KeyState::Standby => ("quiet", t.standing_standby),
-        KeyState::Jailed => ("pending", t.standing_jailed),
-        KeyState::Unbonding => ("quiet", t.standing_unbonding),
-        KeyState::Slashed => ("stale", t.standing_slashed),
-        KeyState::Excluded => ("stale", t.standing_excluded),
-        other => ("quiet", other.name()),
-    };
-    match is_online {
-        Some(true) => html::badge(class, &format!("{words} · {}", t.staking.online)),
-        _ => html::badge(class, words),
-    }
-}
-
 impl Row {
     fn of(details: &ValidatorDetails, active: u64, t: &Texts) -> Self {
         let body = &details.body;
@@ -419,7 +441,7 @@ impl Row {
                 .name
                 .is_some()
                 .then(|| html::short(&body.delegate.to_string())),
-            standing: standing(details.state(), history.is_online, t),
+            standing: standing::badge(details, history.is_online, t),
             commission: commission(details, t),
             annual_yield: annual_yield(details, &history),
             stake: compact(stake),

@@ -337,6 +337,7 @@ catalogue! {
     health_running: "running", "运行中";
     health_idle: "idle", "空闲";
     health_warning: "node has warnings", "节点有警告";
+    cause_settings: "nodes relay or seal by different settings, so some payments may stay pending", "各节点的转发或出块设置不一致，部分付款可能一直无法确认";
     health_isolated: "isolated", "节点已孤立";
     health_lag: "finality delayed", "最终确定滞后";
     health_halted: "halted", "已停止出块";
@@ -426,6 +427,7 @@ catalogue! {
     stake: "Stake", "质押";
     weight_share: "Share of the weight", "权重占比";
     voting_weight: "Weight", "权重";
+    vote_share: "Share of the votes", "得票占比";
     sealed: "Sealed", "已出块";
     missed: "Missed", "错过";
     last_slot: "Last slot", "最近时隙";

@@ -17,7 +17,7 @@ pub(crate) struct NetworkCondition {
     /// `warning`, `syncing` or `unknown`.
     state: &'static str,
     /// When halted: `no_miner`, `no_validator`, `no_node`, `no_quorum` or `block_overdue`. When syncing: `indexing`. When
-    /// unknown: `node_unreachable` or `node_pruned`. Otherwise null.
+    /// unknown: `node_unreachable` or `node_pruned`. With a warning: `setting_mismatch`, if that is one. Otherwise null.
     cause: Option<&'static str>,
     /// The banner of the pages, in English; null if they show none.
     detail: Option<String>,
@@ -59,6 +59,7 @@ pub(crate) async fn show(
         ConsensusHealth::Running => ("running", None),
         ConsensusHealth::Idle => ("idle", None),
         ConsensusHealth::Warning => ("warning", None),
+        ConsensusHealth::SettingsDiffer => ("warning", Some("setting_mismatch")),
         ConsensusHealth::Isolated => ("isolated", None),
         ConsensusHealth::FinalityLag => ("finality_delayed", None),
         ConsensusHealth::Halted(halt) => ("halted", Some(halt_code(halt))),

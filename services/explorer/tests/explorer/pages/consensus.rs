@@ -112,7 +112,31 @@ async fn warnings_are_classified_and_never_shown_verbatim() {
     explorer.stop().await.expect("a clean stop");
 }
 
-/// The node's warnings are sentences, so this also fails if the explorer no longer recognizes them.
+#[tokio::test]
+async fn the_code_of_a_warning_decides_whatever_its_words() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(2, &p2wpkh(1));
+    let payment = pay(&[chain.coin(1)], &[(p2wpkh(2), 1)]);
+    let node = FakeNode::serve(chain).await;
+    node.set_stake(stake("dpos", &[], 0));
+    let explorer = start(&node).await;
+    let events = &mut explorer.get("/v1/events").await;
+    for (code, state) in [
+        ("finality_lag", "finality delayed"),
+        ("of_a_later_release", "node has warnings"),
+        ("halted", "halted: the validators are down"),
+        ("setting_mismatch", "node has warnings: nodes relay or seal"),
+    ] {
+        node.set_coded_warning(code, "Conflicting finality");
+        await_text(&explorer, events, &format!("DPoS, {state}")).await;
+    }
+    let raw = synod_primitives::hex::encode(payment.raw());
+    let (_, txid) = explorer.post("/api/tx", raw).await;
+    let (_, html) = page(&explorer, &format!("/tx/{txid}")).await;
+    assert!(html.contains("in the mempool") && !html.contains("expected in the next block"));
+    explorer.stop().await.expect("a clean stop");
+}
+
 #[tokio::test]
 async fn a_real_node_without_miners_validators_or_members_is_not_shown_as_running() {
     let check = async |spec: &str, notice: &str| {

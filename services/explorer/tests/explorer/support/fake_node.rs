@@ -40,6 +40,7 @@ struct Inner {
     /// Fee rates in sat/vB for the first blocks; the last one is the minimum.
     fee_rates: Vec<f64>,
     warnings: Vec<String>,
+    coded_warnings: Vec<Value>,
     is_pruned: bool,
     /// The paths of all requests so far.
     requests: Vec<String>,
@@ -85,6 +86,7 @@ impl FakeNode {
             members: None,
             fee_rates: vec![1.0],
             warnings: Vec::new(),
+            coded_warnings: Vec::new(),
             is_pruned: false,
             requests: Vec::new(),
         };
@@ -182,6 +184,13 @@ impl FakeNode {
 
     pub(crate) fn set_warnings(&self, warnings: &[&str]) {
         self.lock().warnings = warnings.iter().map(ToString::to_string).collect();
+    }
+
+    /// Reports one warning with its code, as nodes after 0.8.0 do.
+    pub(crate) fn set_coded_warning(&self, code: &str, message: &str) {
+        let mut inner = self.lock();
+        inner.warnings = vec![message.to_owned()];
+        inner.coded_warnings = vec![json!({ "code": code, "message": message })];
     }
 
     pub(crate) fn set_fee_rates(&self, rates: &[f64]) {
@@ -320,7 +329,7 @@ async fn chain(State(node): State<FakeNode>) -> Json<Value> {
         "chainwork": work(&inner.chain.blocks).to_string(), "median_time": tip.header().time,
         "time": tip.header().time, "bits": tip.header().bits.to_string(), "difficulty": 1.0,
         "finalized": finalized, "initial_sync": false, "mempool_count": inner.mempool.len(),
-        "peer_count": 0, "warnings": inner.warnings,
+        "peer_count": 0, "warnings": inner.warnings, "coded_warnings": inner.coded_warnings,
     }))
 }
 

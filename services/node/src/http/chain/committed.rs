@@ -6,14 +6,14 @@ use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, HeaderName};
 use serde::Deserialize;
 use synod_api::HashHex;
-use synod_api::node::BlockRef;
+use synod_api::node::{BlockRef, WarningCode};
 use synod_service::{ApiError, Json, Query};
 use tokio::time::timeout;
 use utoipa::IntoParams;
 
 use crate::http::members::overview;
 use crate::http::problems::{BarrierProblem, MembersProblem};
-use crate::monitor::{self, Kind};
+use crate::monitor;
 use crate::state::AppState;
 
 /// How long a request waits for a quorum.
@@ -84,7 +84,10 @@ fn check_voting(state: &AppState) -> Result<(), ApiError> {
     let stops_votes = |kind| {
         matches!(
             kind,
-            Kind::LostVotes | Kind::StorageFull | Kind::Conflict | Kind::MissingRecovery
+            WarningCode::LostVotes
+                | WarningCode::StorageFull
+                | WarningCode::Conflict
+                | WarningCode::MissingRecovery
         )
     };
     let mut warnings = monitor::warnings(state).into_iter();

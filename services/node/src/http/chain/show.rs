@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use synod_api::node::{BlockProduction, ChainStatus, SnapshotStatus, StakeTerms};
+use synod_api::node::{
+    BlockProduction, ChainReport, ChainStatus, SnapshotStatus, StakeTerms, WarningCode,
+};
 use synod_api::{AmountSat, HashHex, NumberHex};
 use synod_chainspec::ChainSpec;
 use synod_ledger::StakeRules;
@@ -27,7 +29,7 @@ use crate::tasks::missing_blocks;
     description = "The network, the tip, the last final block, and whether the node is still \
                    syncing.",
     responses(
-        (status = 200, description = "The chain's state", headers(("ETag" = String, description = "Changes with the response")), body = ChainStatus, example = json!({
+        (status = 200, description = "The chain's state", headers(("ETag" = String, description = "Changes with the response")), body = ChainReport, example = json!({
             "network": "devnet",
             "chain_id": "5e0b4a3f0a1f7a3bd65f36a0a27c7b5d4d2c9b1b8e6a7f90c1d2e3f405162738",
             "engine": "pow",
@@ -56,11 +58,11 @@ pub(crate) async fn get_chain(
     response::json(&headers, &status(&state))
 }
 
-fn status(state: &AppState) -> ChainStatus {
+fn status(state: &AppState) -> ChainReport {
     let view = state.chain.view();
     let initial_sync = is_syncing(state, &view);
     let engine = state.spec.consensus.engine.kind();
-    ChainStatus {
+    let status = ChainStatus {
         network: state.spec.name.clone(),
         chain_id: HashHex::from_bytes(state.spec.chain_id().0),
         engine: engine.name.to_owned(),
@@ -86,8 +88,9 @@ fn status(state: &AppState) -> ChainStatus {
         snapshot: snapshot(state),
         mempool_count: read(state).len() as u64,
         peer_count: state.peers.registry().connected_count() as u64,
-        warnings: warnings(state, &view, initial_sync),
-    }
+        warnings: Vec::new(),
+    };
+    ChainReport::new(status, warnings(state, &view, initial_sync))
 }
 
 /// Returns the staking parameters of the chain spec.
@@ -118,13 +121,18 @@ fn snapshot(state: &AppState) -> Option<SnapshotStatus> {
 
 /// A node that is still syncing cannot know which chain has the most work (Bitcoin Core:
 /// `CheckForkWarningConditions`).
-fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<String> {
-    let mut all = warnings::unknown_rules(view.unknown_rules);
+fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<(WarningCode, String)> {
+    let unknown_rules = warnings::unknown_rules(view.unknown_rules).into_iter();
+    let mut all = Vec::from_iter(unknown_rules.map(|text| (WarningCode::UnknownRules, text)));
     let invalid_chain = view.heavier_invalid.as_ref().filter(|_| !initial_sync);
-    all.extend(invalid_chain.map(warnings::invalid_chain));
-    all.extend(monitor::warnings(state).into_iter().map(|(_, text)| text));
-    all.extend(state.payout_warning.map(str::to_owned));
-    all.extend(missing_blocks::warning(&state.peers));
+    all.extend(invalid_chain.map(|it| (WarningCode::InvalidChain, warnings::invalid_chain(it))));
+    all.extend(monitor::warnings(state));
+    all.extend(
+        state
+            .payout_warning
+            .map(|text| (WarningCode::MemberKeyPayout, text.to_owned())),
+    );
+    all.extend(missing_blocks::warning(&state.peers).map(|text| (WarningCode::PrunedBlocks, text)));
     all.extend(crate::stake::rules_notices(&state.spec));
     all
 }

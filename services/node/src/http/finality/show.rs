@@ -1,15 +1,18 @@
 //! `GET /v1/finality`.
 
+use std::collections::BTreeSet;
+
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use synod_api::HashHex;
 use synod_api::node::{
-    CheckpointBody, CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag,
+    CheckpointBody, CheckpointWithHeight, EpochVotes, FinalityDetails, FinalityStatus, Handover,
+    PublishedLag, Voter, VoterSet,
 };
+use synod_api::{HashHex, KeyHashHex};
 use synod_engine::{Finality, LinkVotes, LocatedCheckpoint};
 use synod_primitives::Height;
-use synod_seal::Checkpoint;
+use synod_seal::{Checkpoint, DelegateHash};
 use synod_service::ApiError;
 
 use crate::http::error;
@@ -21,10 +24,10 @@ use crate::state::AppState;
 #[utoipa::path(
     get, path = "/v1/finality", tag = "validators", operation_id = "getFinalityStatus",
     summary = "Get the state of finality",
-    description = "The last final block, its actual and its expected distance to the tip, and the \
-                   votes for the next checkpoints. Under proof of work no block is ever final.",
+    description = "The last final block, its actual and its expected distance to the tip, the \
+                   votes for the next checkpoints, the voters, and a handover between them. Under proof of work no block is ever final.",
     responses(
-        (status = 200, description = "The state of finality", body = FinalityStatus),
+        (status = 200, description = "The state of finality", body = FinalityDetails),
         FinalityProblem,
     )
 )]
@@ -42,7 +45,43 @@ pub(crate) async fn get_finality_status(
         let detail = format!("Under the engine {engine} no block is ever final.");
         FinalityProblem::NoFinality.error(detail)
     })?;
-    response::json(&headers, &body(engine, &finality))
+    let mut details = FinalityDetails::from(body(engine, &finality));
+    details.voter_sets = finality.voters.iter().map(voter_set).collect();
+    details.spare_voters = finality.spare_voters();
+    details.handover = handover(&finality);
+    response::json(&headers, &details)
+}
+
+fn voter_set(set: &synod_engine::VoterSet) -> VoterSet {
+    let narrow = |weight| u64::try_from(weight).unwrap_or(u64::MAX);
+    let voters = set.voters.iter();
+    let mut body = VoterSet::default();
+    body.quorum = narrow(set.quorum);
+    body.voters = Vec::from_iter(
+        voters.map(|it| Voter::new(hex(&it.delegate), narrow(it.weight), it.is_online)),
+    );
+    body
+}
+
+fn handover(finality: &Finality) -> Option<Handover> {
+    let [oldest, .., newest] = finality.voters.as_slice() else {
+        return None;
+    };
+    let voters = finality.voters.iter().flat_map(|set| &set.voters);
+    let all = BTreeSet::from_iter(voters.map(|it| it.delegate));
+    let outside = |set: &synod_engine::VoterSet| {
+        let inside = BTreeSet::from_iter(set.voters.iter().map(|it| it.delegate));
+        all.difference(&inside).map(hex).collect()
+    };
+    let mut handover = Handover::default();
+    handover.joining = outside(oldest);
+    handover.leaving = outside(newest);
+    handover.waiting_for = finality.missing_voters().iter().map(hex).collect();
+    Some(handover)
+}
+
+fn hex(delegate: &DelegateHash) -> KeyHashHex {
+    KeyHashHex::from_bytes(delegate.0)
 }
 
 fn body(engine: String, finality: &Finality) -> FinalityStatus {

@@ -23,7 +23,7 @@ use crate::state::AppState;
 /// A node's response to a handshake, with the network that the node belongs to.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct InstanceHandshakeResponse {
-    /// The node's identity, tip and amendments.
+    /// The node's identity, tip, amendments and settings.
     #[serde(flatten)]
     message: HandshakeResponse,
     /// The id of its network of `synod up`, if it belongs to one.
@@ -90,6 +90,7 @@ pub(crate) async fn handshake(
     }
     let mut response = HandshakeResponse::from(own_handshake(&state, address, accepted.session));
     response.amendments = listed(&state.spec);
+    response.settings = Some(crate::monitor::settings::shared(&state.spec));
     let older = response
         .amendments
         .iter()

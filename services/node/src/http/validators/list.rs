@@ -25,6 +25,7 @@ use crate::http::error;
 use crate::http::problems::{CursorProblem, StakeProblem};
 use crate::http::render::page_limit::PageLimit;
 use crate::http::render::{block_ref, response, satoshis, txid};
+use crate::monitor;
 use crate::state::AppState;
 
 /// The query of the list.
@@ -73,9 +74,10 @@ pub(crate) async fn list_validators(
         .map_err(error::unavailable)?;
     let (overview, emission, records) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
+    let is_halted = monitor::is_halted(&state);
     response::json(
         &headers,
-        &body(engine, &overview, &emission, &records, &page)?,
+        &body(engine, &overview, &emission, &records, &page, is_halted)?,
     )
 }
 
@@ -106,6 +108,7 @@ fn body(
     emission: &Emission,
     records: &BTreeMap<DelegateHash, KeyRecord>,
     page: &Page,
+    is_halted: bool,
 ) -> Result<ValidatorPage<ValidatorDetails>, ApiError> {
     let listed = &overview.validators;
     let start = match page.cursor {
@@ -122,13 +125,15 @@ fn body(
     let ranked = (1..).zip(listed).skip(start).take(end - start);
     let validators: Vec<_> = ranked
         .map(|(rank, summary)| {
-            details(
+            let mut details = details(
                 rank,
                 summary,
                 emission,
                 records.get(&summary.delegate),
                 overview.at.height.next(),
-            )
+            );
+            details.is_online = overview.is_online(summary, is_halted);
+            details
         })
         .collect();
     let is_last = end == listed.len();
@@ -189,6 +194,9 @@ fn details(
         _ => body.status.into(),
     };
     let mut details = ValidatorDetails::new(body, state);
+    details.is_voter = Some(summary.is_voter);
+    details.votes_above_height = summary.votes_above.map(|it| it.0);
+    details.is_renewed = (state == KeyState::Jailed).then_some(summary.is_renewed);
     let commission = summary.registration.map(|bond| {
         emission.commission_percent(record.map_or(bond.commission_percent, |record| {
             record.commission.percent_at(height)
@@ -205,7 +213,9 @@ fn details(
     // An announced increase applies for most of the year.
     let commission = commission.max(details.next_commission_percent);
     details.yield_percent = commission.and_then(|percent| match state {
-        KeyState::Active => emission.yield_percent(
+        // It earns for now, but not for a year.
+        KeyState::Jailed if summary.seat.is_some() => None,
+        KeyState::Active if summary.seat.is_some() => emission.yield_percent(
             summary.sealed,
             emission.missed(summary),
             summary.amount_sat,

@@ -42,7 +42,7 @@ impl Emission {
         let active = overview
             .validators
             .iter()
-            .filter(|summary| summary.state == ValidatorStatus::Active);
+            .filter(|summary| summary.state == ValidatorStatus::Active && summary.seat.is_some());
         let schedule = if has_equal_seats {
             Schedule::BySeat {
                 seats: active.count(),

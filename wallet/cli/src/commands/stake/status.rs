@@ -62,7 +62,11 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
             it.delegate
         ));
     }
-    let notices = report.notices.iter().map(|it| it.message.clone());
+    let notices = report
+        .notices
+        .iter()
+        .chain(&report.notes)
+        .map(|it| it.message.clone());
     Output::new(report, text.join("\n")).warn_all(notices)
 }
 
@@ -81,5 +85,12 @@ pub(super) fn validators(validators: &[Validator]) -> Output {
             validator.terms().unwrap_or_default(),
         ]
     });
-    Output::new(serde_json::json!({ "validators": validators }), table(rows))
+    let notes = validators.iter().filter_map(|it| {
+        Some(format!(
+            "validator {}: {}",
+            it.delegate,
+            it.finality_note()?
+        ))
+    });
+    Output::new(serde_json::json!({ "validators": validators }), table(rows)).warn_all(notes)
 }

@@ -1,0 +1,320 @@
+//! Enumerates networks in which some keys seal, but do not vote: restored ones, and one that withholds on purpose.
+
+use std::fmt;
+
+use synod_chainspec::ChainSpec;
+use synod_engine::{Engine, ValidatorStatus, VoterSet};
+use synod_primitives::Height;
+
+use crate::cases::{Event, Founding, Rules};
+use crate::keys::{Voting, index_of};
+use crate::network::{Conduct, Network};
+use crate::run::{End, FINALITY_ROUNDS, Property, Run};
+use crate::search::{Findings, is_sampled};
+
+/// The rounds that a case waits for restored keys to vote again.
+const RETURN_ROUNDS: usize = 150;
+/// The rounds at the end of a case in which finality must still run.
+const LAST_ROUNDS: usize = 8;
+
+/// Which voters do not vote.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Silent {
+    /// This many are restored, and do not vote for as long as the case lasts.
+    Restored(usize),
+    /// This many are restored. The first votes again after 30 rounds of blocks, and the others do not.
+    RestoredInTurn(usize),
+    /// One withholds its votes.
+    Withholds,
+}
+
+/// What then happens to the last of the other voters.
+#[derive(Clone, Copy, Debug)]
+enum Fault {
+    None,
+    /// It is down for this many rounds.
+    Pause(usize),
+    /// Ten times, it is down for this many rounds and then runs for two.
+    Pauses(usize),
+    /// It is down for 30 rounds, in which a second voter misses every third slot.
+    PauseBesideFlaky,
+    /// It is down for 20 rounds. A second voter stops for good after the first 8.
+    PauseBesideStop,
+    /// All the other voters are down for 20 rounds.
+    Outage,
+    /// It is cut off for 20 rounds.
+    Partition,
+    /// Half of all slots are lost for 40 rounds.
+    Slow,
+    /// It unbonds, and keeps running. The handover can need a key that does not vote (ADR 43), so the sets after it count.
+    Unbond,
+}
+
+const FAULTS: [Fault; 12] = [
+    Fault::None,
+    Fault::Pause(3),
+    Fault::Pause(14),
+    Fault::Pause(60),
+    Fault::Pauses(1),
+    Fault::Pauses(5),
+    Fault::PauseBesideFlaky,
+    Fault::PauseBesideStop,
+    Fault::Outage,
+    Fault::Partition,
+    Fault::Slow,
+    Fault::Unbond,
+];
+
+/// What the cases with restored keys, and those with a key that withholds, have found.
+#[derive(Default)]
+pub(crate) struct SilentFindings {
+    pub(crate) restored: Findings,
+    pub(crate) withholding: Findings,
+}
+
+impl fmt::Display for SilentFindings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "restored: {}withholding: {}",
+            self.restored, self.withholding
+        )
+    }
+}
+
+/// Runs `percent` percent of the cases. Networks of five founders also grow to seven keys.
+pub(crate) fn search<E: Engine + Clone>(
+    rules: Rules,
+    open: fn(&ChainSpec) -> Option<E>,
+    percent: u32,
+    seed: u64,
+) -> SilentFindings {
+    let mut findings = SilentFindings::default();
+    for founding in Founding::all(rules, seed) {
+        let mut run = Run::new(Network::new(founding, open));
+        run.settle();
+        try_network(&run, &founding.to_string(), percent, &mut findings);
+        if founding.founders == 5 && founding.seats >= 7 {
+            let join = Event::Join {
+                count: 2,
+                start: true,
+                outrank: false,
+            };
+            run.apply(join);
+            run.settle();
+            try_network(
+                &run,
+                &format!("{founding}; {join:?}"),
+                percent,
+                &mut findings,
+            );
+        }
+    }
+    findings
+}
+
+fn try_network<E: Engine + Clone>(
+    run: &Run<E>,
+    name: &str,
+    percent: u32,
+    findings: &mut SilentFindings,
+) {
+    let voters = run.voters(Conduct::Reliable);
+    let restored = (1..=voters.len()).map(Silent::Restored);
+    let in_turn = (2..=voters.len())
+        .map(Silent::RestoredInTurn)
+        .filter(|_| run.network.founding.rules.has_jail());
+    for silent in restored.chain(in_turn).chain([Silent::Withholds]) {
+        for fault in FAULTS {
+            let case = format!("{name}; {silent:?}; {fault:?}");
+            if !is_sampled(run.network.founding.seed, &case, percent) {
+                continue;
+            }
+            let Some((run, end)) = Case::play(run.clone(), &voters, silent, fault) else {
+                continue;
+            };
+            let findings = match silent {
+                Silent::Withholds => &mut findings.withholding,
+                _ => &mut findings.restored,
+            };
+            findings.add(&run, end, &case, 0);
+        }
+    }
+}
+
+/// Plays the case of the manual: one of the voters does not vote, and another is down for 14 rounds. Returns the
+/// properties that it breaks, and the slots that the first has left empty.
+pub(crate) fn pause_beside<E: Engine + Clone>(run: Run<E>, silent: Silent) -> (Vec<Property>, u64) {
+    let voters = run.voters(Conduct::Reliable);
+    let (run, _) = Case::play(run, &voters, silent, Fault::Pause(14)).expect("two voters");
+    let listed = run.network.overview().validators;
+    let first = listed.iter().find(|it| index_of(it.delegate) == voters[0]);
+    (
+        run.broken.into_iter().collect(),
+        first.expect("listed").missed,
+    )
+}
+
+struct Case<E> {
+    run: Run<E>,
+    /// The sets at the time when they first lacked a quorum.
+    stopped_sets: Option<Vec<VoterSet>>,
+}
+
+impl<E: Engine + Clone> Case<E> {
+    /// Returns `None` if the network has too few other voters for the fault.
+    fn play(run: Run<E>, voters: &[usize], silent: Silent, fault: Fault) -> Option<(Run<E>, End)> {
+        let mut case = Self {
+            run,
+            stopped_sets: None,
+        };
+        let others = case.silence(voters, silent);
+        case.rounds(2);
+        case.suffer(fault, &others)?;
+        let end = case.finish();
+        Some((case.run, end))
+    }
+
+    /// Keeps the first voters from voting; returns the others, the last first.
+    fn silence(&mut self, voters: &[usize], silent: Silent) -> Vec<usize> {
+        let network = &mut self.run.network;
+        let (tip, epoch) = (network.node().tip.height.0, network.overview().epoch.0 + 1);
+        let near = 30 * u32::try_from(network.founding.round_slots()).expect("few slots");
+        let restored = |blocks| Voting::Restored {
+            height: Height(tip + blocks),
+            epoch,
+        };
+        let (count, first) = match silent {
+            Silent::Restored(count) => (count, restored(100_000)),
+            Silent::RestoredInTurn(count) => (count, restored(near)),
+            Silent::Withholds => (1, Voting::Never),
+        };
+        voters[1..count]
+            .iter()
+            .for_each(|it| network.keys[*it].voting = restored(100_000));
+        network.keys[voters[0]].voting = first;
+        voters[count..].iter().rev().copied().collect()
+    }
+
+    fn suffer(&mut self, fault: Fault, others: &[usize]) -> Option<()> {
+        let (first, second) = (others.get(..1), others.get(1..2));
+        match fault {
+            Fault::None => {}
+            Fault::Pause(rounds) => self.pause(first?, rounds),
+            Fault::Pauses(rounds) => {
+                for _ in 0..10 {
+                    self.pause(first?, rounds);
+                    self.rounds(2);
+                }
+            }
+            Fault::PauseBesideFlaky => {
+                self.set(second?, Conduct::Flaky);
+                self.pause(first?, 30);
+                self.set(second?, Conduct::Reliable);
+            }
+            Fault::PauseBesideStop => {
+                self.set(first?, Conduct::Down);
+                self.rounds(8);
+                self.set(second?, Conduct::Down);
+                self.pause(first?, 12);
+            }
+            Fault::Outage => self.pause(second.and(Some(others))?, 20),
+            Fault::Partition => {
+                self.run.network.split(first?);
+                self.set(first?, Conduct::Reliable);
+                self.rounds(20);
+                self.run.network.heal();
+            }
+            Fault::Slow => {
+                self.run.network.is_slow = true;
+                self.rounds(40);
+                self.run.network.is_slow = false;
+            }
+            Fault::Unbond => {
+                self.run.network.keys[first?[0]].is_bonded = false;
+                self.run.network.update();
+                self.rounds(8);
+                self.stopped_sets = None;
+            }
+        }
+        Some(())
+    }
+
+    fn set(&mut self, keys: &[usize], conduct: Conduct) {
+        for index in keys {
+            let key = &mut self.run.network.keys[*index];
+            (key.conduct, key.has_failed) = (conduct, true);
+        }
+        self.run.network.update();
+    }
+
+    fn pause(&mut self, keys: &[usize], rounds: usize) {
+        self.set(keys, Conduct::Down);
+        self.rounds(rounds);
+        self.set(keys, Conduct::Reliable);
+    }
+
+    fn rounds(&mut self, count: usize) {
+        for _ in 0..count {
+            self.run.network.run_round();
+            let voters = self.run.network.real_voters();
+            if voters.spare_voters().is_none() {
+                self.stopped_sets.get_or_insert(voters.voters);
+            }
+        }
+    }
+
+    fn check(&mut self, property: Property, holds: bool) {
+        self.run.broken.extend((!holds).then_some(property));
+    }
+
+    fn is_quorum_back(&self) -> bool {
+        let voters = self.run.network.real_state_of(self.stopped_sets.as_deref());
+        voters.spare_voters().is_some()
+    }
+
+    /// Waits until a quorum is back, if it can be, and checks that finality then runs and keeps running.
+    fn finish(&mut self) -> End {
+        let tip = self.run.network.node().tip.height.0;
+        let is_near =
+            |it: &Voting| matches!(it, Voting::Restored { height, .. } if height.0 < tip + 1000);
+        let may_return = self.run.network.keys.iter().any(|it| is_near(&it.voting));
+        for _ in 0..RETURN_ROUNDS {
+            if !may_return || self.is_quorum_back() {
+                break;
+            }
+            self.rounds(1);
+        }
+        let must_resume = self.is_quorum_back();
+        self.rounds(if must_resume { FINALITY_ROUNDS } else { 3 });
+        let (before, height) = (
+            self.run.network.overview(),
+            self.run.network.node().final_height(),
+        );
+        self.rounds(LAST_ROUNDS);
+        let is_running = self.run.network.node().final_height() > height;
+        self.check(Property::Resumption, is_running || !must_resume);
+        self.check(Property::Safety, self.run.network.agrees_on_finality());
+        let keys = self.run.network.keys.clone();
+        let are_all_up = keys.iter().all(|it| it.conduct == Conduct::Reliable);
+        for listed in self.run.network.overview().validators {
+            let is_jailed = matches!(listed.state, ValidatorStatus::Jailed(_));
+            self.check(
+                Property::Fairness,
+                !is_jailed || keys[index_of(listed.delegate)].has_failed,
+            );
+            let has_missed = listed.last_missed_slot > Some(before.slot);
+            self.check(
+                Property::Earnings,
+                !(has_missed
+                    && (are_all_up || is_running)
+                    && keys[index_of(listed.delegate)].voting != Voting::Always),
+            );
+        }
+        if is_running {
+            End::Settled(0)
+        } else {
+            self.run.check_stop()
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! A validator's state in words: whether it has a seat, seals, and counts for finality.
+
+use synod_api::node::{KeyState, ValidatorDetails};
+
+use crate::pages::html::{self, Html};
+use crate::pages::texts::Texts;
+
+/// Returns whether finality counts on a key whose state suggests otherwise.
+fn is_still_needed(details: &ValidatorDetails) -> bool {
+    details.is_voter == Some(true)
+        && (details.state() != KeyState::Active || details.body.seat.is_none())
+}
+
+/// A badge with a validator's state.
+pub(super) fn badge(details: &ValidatorDetails, is_online: Option<bool>, t: &Texts) -> Html {
+    let (mut class, state) = match details.state() {
+        KeyState::Pending => ("pending", t.standing_pending),
+        KeyState::Active => ("ok", t.standing_active),
+        KeyState::Standby => ("quiet", t.standing_standby),
+        KeyState::Jailed => ("pending", t.standing_jailed),
+        KeyState::Unbonding => ("quiet", t.standing_unbonding),
+        KeyState::Slashed => ("stale", t.standing_slashed),
+        KeyState::Excluded => ("stale", t.standing_excluded),
+        other => ("quiet", other.name()),
+    };
+    let is_offline = is_online == Some(false);
+    let is_withholding = details.is_voter == Some(true) && details.votes_above_height.is_some();
+    let words = [
+        (!is_offline || details.state() != KeyState::Active, state),
+        (is_offline, t.staking.offline),
+        (is_online == Some(true), t.staking.online),
+        (is_withholding, t.staking.not_voting),
+        (is_still_needed(details), t.staking.is_needed),
+    ];
+    if is_offline {
+        class = "stale";
+    } else if is_withholding || is_still_needed(details) {
+        class = "pending";
+    }
+    let words = words
+        .into_iter()
+        .filter_map(|(applies, word)| applies.then_some(word));
+    html::badge(class, &Vec::from_iter(words).join(" · "))
+}
+
+/// The sentences that say what the state means for rewards and for finality.
+pub(super) fn explanation(
+    details: &ValidatorDetails,
+    is_online: Option<bool>,
+    t: &Texts,
+) -> Vec<String> {
+    let (words, state) = (&t.staking, details.state());
+    let has_seat =
+        details.body.seat.is_some() && !matches!(state, KeyState::Slashed | KeyState::Excluded);
+    let is_leaving = matches!(state, KeyState::Jailed | KeyState::Unbonding);
+    let is_offline = is_online == Some(false);
+    let sentences = [
+        (!has_seat, words.no_seat_text),
+        (has_seat && is_offline, words.offline_text),
+        (has_seat && !is_offline && is_leaving, words.last_seat_text),
+        (
+            has_seat && !is_leaving && details.is_voter == Some(false),
+            words.no_vote_text,
+        ),
+        (is_still_needed(details), words.needed_text),
+        (details.is_renewed == Some(false), words.renew_text),
+    ];
+    let sentences = sentences.into_iter().filter(|(applies, _)| *applies);
+    let mut all = Vec::from_iter(sentences.map(|(_, text)| text.to_owned()));
+    let round = details
+        .jailed_until
+        .filter(|_| details.is_renewed == Some(true));
+    all.extend(round.map(|it| words.renewed_text.replace("{round}", &it.to_string())));
+    let height = details.votes_above_height.filter(|_| has_seat);
+    all.extend(height.map(|it| words.withheld_text.replace("{height}", &it.to_string())));
+    all
+}
+
+/// Names a validator's share of the stake with a seat. Under `dpos` every delegate has the same weight, whatever its votes.
+pub(super) fn share_label(engine: &str, t: &Texts) -> &'static str {
+    if engine == "dpos" {
+        t.vote_share
+    } else {
+        t.weight_share
+    }
+}
