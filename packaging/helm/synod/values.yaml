@@ -17,7 +17,7 @@ secret: synod
 setup: false
 # Stops all pods, and keeps their volumes.
 stopped: false
-# The members or validators of the whole network, for the disruption budget. 0 means those of this release.
+# The members or validators of the whole network, for the disruption budget. 0 means those of this release, and 1 allows no eviction.
 voters: 0
 # Host names to accept besides those of the Services, such as that of your Ingress.
 allowedHosts: []

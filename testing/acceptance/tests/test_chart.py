@@ -56,7 +56,7 @@ def test_the_chart_is_rendered_for(engine):
         command = "synod-node run" if name == "node" else " ".join(container.get("command", []))
         assert [it for it in {arg.split("=")[0] for arg in container.get("args", [])} if not has_option(command, it)] == []
         is_member = name == "node" and engine in ("bft", "raft", "paxos")
-        assert ("voting=true" in container["readinessProbe"]["httpGet"]["path"]) == is_member
+        assert ("voting=true" in container["readinessProbe"]["httpGet"]["path"]) == (is_member or name == "validator")
         assert container["livenessProbe"]["httpGet"]["path"] == "/health/live"
 
 
@@ -70,6 +70,7 @@ def test_the_chart_is_rendered_for(engine):
         ("bft", "nodes.count=1,voters=4", {"node": 0}),
         ("bft", "nodes.count=1,nodes.followers=true", {"node": 0}),
         ("pos", "validators.count=3", {"node": 2, "validator": 3}),
+        ("pos", "validators.count=5,voters=3", {"node": 2, "validator": 5}),
         ("pos", "nodes.count=1", {"node": 1, "validator": 3}),
         ("pos", "nodes.count=1,validators.count=1,voters=4", {"node": 0, "validator": 0}),
     ],

@@ -10,7 +10,7 @@ import pytest
 
 from cluster import ADDRESS, CHART, PATH, cluster, is_ready, restarts
 from cluster_client import Inbox, Payer, Service
-from network import PATIENCE_S, ROOT, SOMEBODY, Node, free_port, get, program, wait_for
+from network import PATIENCE_S, ROOT, SOMEBODY, Node, bearer, free_port, get, post, program, wait_for
 from postgres_servers import PROGRAMS, Postgres
 from shell import Shell
 
@@ -144,6 +144,18 @@ def evictions(operator, payer):
     operator.type("ready")
 
 
+def a_paused_validator_blocks_evictions(operator, payer):
+    cluster = operator.cluster
+    token = cluster.kubectl("exec", "synod-validator-0", "--container=validator", "--", "cat", "/data/token").strip()
+    url = cluster.url("synod-validator-0", 9334)
+    headers = bearer(token) | {"Host": "synod-validator"}
+    assert post(f"{url}/v1/stop", headers=headers).status == 200
+    wait_for("the budget", lambda: cluster.get("poddisruptionbudget", "synod-validator")["status"]["disruptionsAllowed"] == 0)
+    assert "disruption budget" in cluster.evict("synod-validator-1")
+    assert post(f"{url}/v1/start", headers=headers).status == 200
+    operator.type("ready")
+
+
 def a_member_without_a_quorum_is_not_restarted(operator, payer):
     cluster = operator.cluster
     before = cluster.pods()["synod-node-0"]
@@ -189,6 +201,10 @@ def restore_validator(operator):
         operator.follow("Renew a jailed delegate")
         wait_for("a block of the renewed key", has_sealed, 3 * PATIENCE_S)
     assert operator.node("/evidence")["evidence"] == []
+    heights = [it["votes_above_height"] for it in operator.node("/validators")["validators"] if "votes_above_height" in it]
+    # The key votes again after as many blocks as the chain has had empty slots, which all the earlier events have added to.
+    assert len(heights) == 1 and not is_ready(operator.cluster.pods()["synod-validator-3"])
+    assert "disruption budget" in operator.cluster.evict("synod-validator-0")
 
 
 def a_validator_loses_its_high_water_file(operator, payer):
@@ -318,9 +334,10 @@ def the_wallet_loses_its_volume(operator, wallet):
 
 
 COMMON = [backup, upgrade, each_pod_is_deleted_or_killed, all_pods_are_killed, all_pods_are_deleted, evictions, reinstallation]
+OF_VALIDATORS = [a_paused_validator_blocks_evictions, a_validator_loses_its_high_water_file, a_validator_loses_its_volume]
 EVENTS = {
     "raft": [*COMMON, a_member_without_a_quorum_is_not_restarted, a_member_loses_its_volume, a_member_is_added, recovery, explorers_scale],
-    "dpos": [*COMMON, a_validator_loses_its_high_water_file, a_validator_loses_its_volume, amendment, explorers_scale],
+    "dpos": [*COMMON, amendment, explorers_scale, *OF_VALIDATORS],
     "pow": [*COMMON, a_node_loses_its_volume, amendment, a_node_outside_the_cluster_joins_with_tls, explorers_scale],
 }
 

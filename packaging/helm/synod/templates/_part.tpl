@@ -14,7 +14,7 @@
 {{- /* How many voters may be evicted: 1 if the network tolerates a failure, else 0. (list $ COUNT) */}}
 {{- define "synod.spareVoters" }}
 {{- $ := first . }}
-{{- ge (max $.Values.voters (last .)) (has $.Values.engine (list "raft" "paxos") | ternary 3 4) | ternary 1 0 }}
+{{- ge (int ($.Values.voters | default (last .))) (has $.Values.engine (list "raft" "paxos") | ternary 3 4) | ternary 1 0 }}
 {{- end }}
 
 {{- /* What every pod has, for the "restricted" Pod Security Standard. */}}

@@ -6,6 +6,7 @@ headless: true
 claims: {data: {{ .Values.validators.storage }}, high-water: 1Gi}
 secrets: [node.token, validator.passphrase]
 needs: "[ -e /data/protection.sqlite ] && [ -e /high-water/mark ] && [ ! -e /data/restoring ]"
+ready: /v1/status?voting=true
 spare: {{ include "synod.spareVoters" (list . .Values.validators.count) }}
 command: [synod-validator, run]
 env:
