@@ -1,8 +1,9 @@
 // Opens pages in headless Chromium, wide and narrow, in each theme, and says what is wrong with them.
 //
-// Reads { chromium, pictures, allThemes, site: { name, url, pages: [{ path, status, wait, fill, press, point, early }] }, tabs?: { url, count } } from standard input:
+// Reads { chromium, pictures, allThemes, site: { name, url, pages: [{ path, status, wait, fill, press, point, early, order }] }, tabs?: { url, count } } from standard input:
 // `wait` selects what a script has to show first, `fill` has values for fields by their selectors, `press` is what is clicked then. With the name of a folder in
 // `pictures` each page is drawn there. `point` selects a chart to hover over, and `early` what a phone must show without scrolling.
+// `order` selects parts that a phone must show from top to bottom.
 // Without `allThemes`, only the first page is checked in every theme, and the others wide in the light one and narrow in the dark one.
 // Prints a line of JSON for each page: { site, path, faults: [text] }.
 import { text } from 'node:stream/consumers';
@@ -90,6 +91,12 @@ const findWrappedMenu = () => {
   return rows.size > 1 ? [`the navigation takes ${rows.size} rows`] : [];
 };
 
+async function checkPhoneOrder(page, selectors) {
+  await page.setViewportSize({ width: PHONE_WIDTH, height: HEIGHT });
+  const tops = await Promise.all(selectors.map(it => page.$eval(it, part => part.getBoundingClientRect().top)));
+  return tops.slice(1).every((top, before) => top > tops[before]) ? [] : [`${selectors} begin at ${tops}`];
+}
+
 async function visit(page, site, wanted, { pictures, allThemes }) {
   const faults = [];
   await reset(page);
@@ -106,6 +113,7 @@ async function visit(page, site, wanted, { pictures, allThemes }) {
       const top = await page.$eval(wanted.early, it => it.getBoundingClientRect().top - it.closest('main').getBoundingClientRect().top);
       if (top > EARLY_PX) faults.push(`${wanted.early} begins ${top} px below the navigation`);
     }
+    if (wanted.order) faults.push(...await checkPhoneOrder(page, wanted.order));
     await page.evaluate(() => document.querySelectorAll('details.fold').forEach(it => { it.open = true; }));
     await page.evaluate(axe.source);
     const hasThemes = await page.evaluate(() => 'theme' in document.documentElement.dataset);

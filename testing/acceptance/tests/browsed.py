@@ -79,8 +79,9 @@ class Busy:
         raw = get(f"{self.network.api}/tx/{self.waiting}/hex").text
         coinbase = get(f"{self.network.api}/block/{self.stale}/txids").json[0]
         return [
+            page("/", order=["#latest", "#step", "#glance"]),
             *map(page, (
-                "/", "/?lang=zh", "/blocks", f"/block/{height}", f"/block/{self.stale}", "/mempool", "/mempool?lang=zh",
+                "/?lang=zh", "/blocks", f"/block/{height}", f"/block/{self.stale}", "/mempool", "/mempool?lang=zh",
                 "/mempool/block/0", "/miners", "/reorgs", "/reorgs?lang=zh", "/reorg/1", "/names", "/developer",
                 "/faucet", "/agreement", f"/address/{SOMEBODY}", f"/address/{OTHER}", f"/tx/{coinbase}",
                 f"/wallet?q={urllib.parse.quote(self.descriptor, safe='')}", "/search?q=bcrt1q", "/transactions",
@@ -89,6 +90,7 @@ class Busy:
             page("/charts", point=".plot"),
             *(page(f"/tx/{txid}", 404 if txid == "11" * 32 else 200) for txid in txs),
             page(f"/tx/{self.waiting}?lang=zh"),
+            page(f"/block/{height}?nonce=0&lang=zh", fill={"#nonce input": "1,000"}, press="#nonce button"),
             page("/network"),
             operated(self.network, "?lang=zh"),
             page("/nowhere", 404),

@@ -22,17 +22,19 @@ use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, Tile, TxRow, depth, fact, legend, mono, rich};
 use super::summary::origin_label;
 use super::texts::Texts;
-use super::{proposers, seal};
+use super::{header, proposers, seal};
 use crate::http::state::Explorer;
 
 /// Transactions on one page, and blocks on one.
 const PAGE: u32 = ROWS as u32;
 
-/// Which part of a list is asked for.
+/// What a block's page is asked for.
 #[derive(Deserialize)]
-pub(crate) struct ListStart {
+pub(crate) struct BlockQuery {
     /// The position of the first transaction.
     from: Option<u32>,
+    /// A nonce to try in the header.
+    nonce: Option<String>,
 }
 
 /// The neighbors of a block.
@@ -68,6 +70,9 @@ struct BlockPage {
     brief: Vec<Fact>,
     facts: Vec<Fact>,
     more: Vec<Fact>,
+    header: Html,
+    /// Whether the details are unfolded, for the result of their form.
+    is_open: bool,
     seal: Vec<Fact>,
     fill: String,
     map: Html,
@@ -94,9 +99,9 @@ pub(crate) async fn block(
     State(explorer): State<Explorer>,
     visit: Visit,
     Path(name): Path<String>,
-    PageQuery(start): PageQuery<ListStart>,
+    PageQuery(query): PageQuery<BlockQuery>,
 ) -> Response {
-    let outcome = show(&explorer, &visit, &name, start.from.unwrap_or(0)).await;
+    let outcome = show(&explorer, &visit, &name, &query).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -123,7 +128,7 @@ pub(super) async fn find(
     }
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> PageResult {
+async fn show(explorer: &Explorer, visit: &Visit, name: &str, query: &BlockQuery) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
     let mut snapshot = explorer.snapshot().await?;
     let Some(record) = find(&mut snapshot, name).await? else {
@@ -133,19 +138,9 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
     let title = format!("{} {}", t.block, record.height);
     let mut seal = seal::facts(explorer, coinbase.first(), t).await;
     let proposer = (!seal.is_empty()).then(|| seal.remove(0));
-    let reward = coinbase.first().and_then(TxView::reward);
-    let payee = reward
-        .as_ref()
-        .filter(|it| it.sat() > 0)
-        .and_then(Reward::payee);
-    let mut payee = payee.map(|output| rich(t.paid_to, owner(&output, &explorer.names, t)));
-    let mut brief = vec![rich(
-        t.time,
-        html::date_and_age(i64::from(record.header.time), now, t),
-    )];
-    brief.extend(proposer.or_else(|| payee.take()));
-    brief.extend(reward.map(|it| reward_facts(&it, t)).unwrap_or_default());
-    brief.push(rich(t.fees, html::amount(record.fees_sat)));
+    seal.extend(seal::certifiers(explorer, &mut snapshot, &record, t).await?);
+    let (brief, payee) = brief(explorer, &record, coinbase.first(), proposer, t);
+    let is_mined = explorer.follower.network().is_none_or(|it| !it.is_sealed);
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
             .in_section("blocks")
@@ -155,14 +150,38 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, from: u32) -> Page
         standing: standing(explorer, &mut snapshot, &record, t).await?,
         brief,
         facts: facts(&record, &coinbase, payee, now, t),
-        more: header_facts(explorer, &record, t),
+        more: chain_facts(&record, is_mined, t),
+        header: header::draw(&record.header, is_mined, query.nonce.as_deref(), t),
+        is_open: query.nonce.is_some(),
         seal,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
         map: map(&mut snapshot, &record, t).await?,
         audit: AuditPart::of(&mut snapshot, &record, t).await?,
-        transactions: rows(explorer, &mut snapshot, &record, from, t).await?,
+        transactions: rows(explorer, &mut snapshot, &record, query.from.unwrap_or(0), t).await?,
     };
     Ok(respond(StatusCode::OK, &page))
+}
+
+/// Returns the facts above the transactions, and the reward's payee unless it is among them.
+fn brief(
+    explorer: &Explorer,
+    record: &BlockRecord,
+    coinbase: Option<&TxView>,
+    proposer: Option<Fact>,
+    t: &Texts,
+) -> (Vec<Fact>, Option<Fact>) {
+    let reward = coinbase.and_then(TxView::reward);
+    let payee = reward
+        .as_ref()
+        .filter(|it| it.sat() > 0)
+        .and_then(Reward::payee);
+    let mut payee = payee.map(|output| rich(t.paid_to, owner(&output, &explorer.names, t)));
+    let time = html::date_and_age(i64::from(record.header.time), explorer.clock.now(), t);
+    let mut brief = vec![rich(t.time, time)];
+    brief.extend(proposer.or_else(|| payee.take()));
+    brief.extend(reward.map(|it| reward_facts(&it, t)).unwrap_or_default());
+    brief.push(rich(t.fees, html::amount(record.fees_sat)));
+    (brief, payee)
 }
 
 async fn standing(
@@ -270,32 +289,16 @@ fn facts(
     facts
 }
 
-fn header_facts(explorer: &Explorer, record: &BlockRecord, t: &Texts) -> Vec<Fact> {
-    let header = &record.header;
-    let target = header
-        .bits
-        .to_target()
-        .map_or_else(|_| String::new(), |it| it.to_string());
-    let mut facts = vec![
-        mono(t.version, format!("0x{:08x}", header.version)),
-        fact(t.median_time, text::utc_time(i64::from(record.median_time))),
-        mono(t.merkle_root, header.merkle_root),
-    ];
-    // Sealed blocks have these fields only to keep Bitcoin's format.
-    if explorer
-        .follower
-        .network()
-        .is_none_or(|network| !network.is_sealed)
-    {
-        facts.extend([
-            fact(t.nonce, text::grouped(u64::from(header.nonce))),
-            mono(t.bits, format!("0x{}", header.bits)),
-            fact(t.difficulty, text::difficulty(header.bits.difficulty())),
-            mono(t.target, target),
-            mono(t.chainwork, record.chainwork),
-        ]);
+/// Returns the facts that follow from the header and the chain below it.
+fn chain_facts(record: &BlockRecord, is_mined: bool, t: &Texts) -> Vec<Fact> {
+    let median_time = text::utc_time(i64::from(record.median_time));
+    let mut facts = vec![fact(t.median_time, median_time)];
+    if is_mined {
+        let difficulty = text::difficulty(record.header.bits.difficulty());
+        facts.push(fact(t.difficulty, difficulty));
+        facts.push(mono(t.chainwork, record.chainwork));
     }
-    facts.push(mono(t.header, hex::encode(header.encode())));
+    facts.push(mono(t.header, hex::encode(record.header.encode())));
     facts
 }
 

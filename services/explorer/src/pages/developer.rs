@@ -42,6 +42,9 @@ struct Refused {
     reason: String,
 }
 
+/// The reject code of a transaction with a bad signature, or with another script that fails.
+const SCRIPT_FAILED: &str = "mandatory-script-verify-flag-failed";
+
 #[derive(Template)]
 #[template(path = "developer.html")]
 struct DeveloperPage {
@@ -90,7 +93,11 @@ pub(crate) async fn transaction(
         "test" => test(&explorer, form.text("raw"), visit.language.texts()).await,
         _ => None,
     };
-    let refused = refused.map(|reason| ("transaction", reason));
+    let explanation = visit.language.texts().explain.bad_signature;
+    let refused = refused.map(|reason| match reason.contains(SCRIPT_FAILED) {
+        true => ("transaction", format!("{explanation} ({reason})")),
+        false => ("transaction", reason),
+    });
     let outcome = show(&explorer, &visit, form.text("raw"), refused).await;
     page_or_error(&explorer, &visit, outcome)
 }

@@ -4,16 +4,17 @@ use askama::Template;
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::text;
 
-use super::html::Html;
+use super::html::{self, Html};
 use super::texts::Texts;
 
-/// Bands on each side; what is more is one band.
-const MAX_BANDS: usize = 24;
+/// Bands of inputs, and of outputs; what is more is one band.
+const MAX_BANDS: usize = 8;
 const WIDTH: f64 = 640.0;
-/// Height of all value together, and of the gap between two bands.
-const BODY: f64 = 90.0;
-const GAP: f64 = 9.0;
+/// Heights in pixels: of all value together, of the gap between two bands, of the thinnest band, and of a label.
+const BODY: f64 = 48.0;
+const GAP: f64 = 3.0;
 const LEAST: f64 = 1.5;
+const LINE: f64 = 14.0;
 
 /// A band: its share and what it is.
 struct Band {
@@ -27,8 +28,10 @@ struct Curve {
     class: &'static str,
     width: String,
     path: String,
+    /// The height of its outer end, where the label is.
+    edge: String,
     label: String,
-    coins: String,
+    amount: String,
 }
 
 /// The whole drawing.
@@ -37,46 +40,37 @@ struct Curve {
 struct Flow {
     height: String,
     label: &'static str,
-    curves: Vec<Curve>,
+    left: Vec<Curve>,
+    right: Vec<Curve>,
 }
 
 /// Draws a transaction; nothing where it has no value to show.
 pub(crate) fn draw(view: &TxView, t: &Texts) -> Html {
-    let outputs: i64 = view.output_sat();
     let is_coinbase = view.transaction.is_coinbase();
-    let mut left: Vec<Band> = view
-        .prevouts
-        .iter()
-        .flatten()
-        .enumerate()
-        .map(|(i, output)| Band::of(output.value.sat(), "in", format!("#{i}")))
-        .collect();
-    if is_coinbase {
-        left = vec![Band::of(outputs, "new", t.new_coins.to_owned())];
-    }
-    let mut right: Vec<Band> = view
-        .transaction
-        .outputs()
-        .iter()
-        .enumerate()
-        .map(|(i, output)| Band::of(output.value.sat(), "out", format!("#{i}")))
-        .collect();
+    let left = if is_coinbase {
+        let label = t.explain.flow_new.to_owned();
+        vec![Band::of(view.output_sat(), "new", label)]
+    } else {
+        let spent = view.prevouts.iter().enumerate();
+        let spent = spent.filter_map(|(index, it)| Some((index, it.as_ref()?.value.sat())));
+        bands(&Vec::from_iter(spent), "in")
+    };
+    let paid = view.transaction.outputs().iter().map(|it| it.value.sat());
+    let mut right = bands(&Vec::from_iter(paid.enumerate()), "out");
     if !is_coinbase && view.fee_sat > 0 {
         right.push(Band::of(view.fee_sat, "fee", t.fee.to_owned()));
     }
-    let total = left.iter().map(|band| band.sat).sum::<i64>().max(1);
+    let sum = |bands: &[Band]| bands.iter().map(|band| band.sat).sum::<i64>();
+    let total = sum(&left).max(sum(&right));
     if left.is_empty() || right.is_empty() || total <= 1 {
         return Html::default();
     }
-    let (left, right) = (fold(left), fold(right));
-    let rows = left.len().max(right.len());
-    let height = BODY + GAP * rows as f64 + 24.0;
-    let mut curves = side(&left, total, height, true);
-    curves.extend(side(&right, total, height, false));
+    let height = extent(&left, total).max(extent(&right, total)).ceil();
     Html::of(&Flow {
         height: format!("{height:.0}"),
         label: t.flow,
-        curves,
+        left: side(&left, total, height, true),
+        right: side(&right, total, height, false),
     })
 }
 
@@ -84,43 +78,63 @@ impl Band {
     fn of(sat: i64, class: &'static str, label: String) -> Self {
         Self { sat, class, label }
     }
+
+    fn thickness(&self, total: i64) -> f64 {
+        (self.sat as f64 / total as f64 * BODY).max(LEAST)
+    }
+
+    /// Returns the height that the band and its label take at the edge.
+    fn slot(&self, total: i64) -> f64 {
+        self.thickness(total).max(LINE) + GAP
+    }
 }
 
-/// Joins what is more than the drawing holds into one band.
-fn fold(mut bands: Vec<Band>) -> Vec<Band> {
-    if bands.len() > MAX_BANDS {
-        let rest = bands.split_off(MAX_BANDS - 1);
-        let sat = rest.iter().map(|band| band.sat).sum();
-        bands.push(Band::of(sat, rest[0].class, format!("+{}", rest.len())));
+/// Makes a band of each numbered amount, and one of those that the drawing does not hold.
+fn bands(amounts: &[(usize, i64)], class: &'static str) -> Vec<Band> {
+    let single = match amounts.len() {
+        count @ ..=MAX_BANDS => count,
+        _ => MAX_BANDS - 1,
+    };
+    let (single, rest) = amounts.split_at(single);
+    let bands = single.iter();
+    let mut bands = Vec::from_iter(bands.map(|(i, sat)| Band::of(*sat, class, format!("#{i}"))));
+    if let [(first, _), .., (last, _)] = rest {
+        let sat = rest.iter().map(|(_, sat)| sat).sum();
+        bands.push(Band::of(sat, class, format!("#{first}–{last}")));
     }
     bands
+}
+
+fn extent(bands: &[Band], total: i64) -> f64 {
+    bands.iter().map(|band| band.slot(total)).sum()
 }
 
 /// Draws the bands of one side, from the outer edge to the middle.
 fn side(bands: &[Band], total: i64, height: f64, is_left: bool) -> Vec<Curve> {
     let inner = WIDTH / 2.0;
     let (outer, bend, back) = if is_left {
-        (8.0, 158.0, inner - 90.0)
+        (0.0, 150.0, inner - 90.0)
     } else {
-        (WIDTH - 8.0, WIDTH - 158.0, inner + 90.0)
+        (WIDTH, WIDTH - 150.0, inner + 90.0)
     };
-    let thick = |band: &Band| (band.sat as f64 / total as f64 * BODY).max(LEAST);
-    let used: f64 = bands.iter().map(thick).sum::<f64>() + GAP * (bands.len() - 1) as f64;
-    let mut at_edge = (height - used) / 2.0;
+    let mut at_edge = (height - extent(bands, total)) / 2.0;
     let mut at_middle = (height - BODY) / 2.0;
     let curves = bands.iter().map(|band| {
-        let width = thick(band);
-        let (edge, middle) = (at_edge + width / 2.0, at_middle + width / 2.0);
-        at_edge += width + GAP;
+        let (width, slot) = (band.thickness(total), band.slot(total));
+        let (edge, middle) = (at_edge + slot / 2.0, at_middle + width / 2.0);
+        at_edge += slot;
         at_middle += band.sat as f64 / total as f64 * BODY;
+        let coins = text::coins(band.sat);
+        let coins = coins.trim_end_matches('0').trim_end_matches('.');
         Curve {
             class: band.class,
             width: format!("{width:.2}"),
             path: format!(
                 "M{outer} {edge:.2} C{bend} {edge:.2} {back} {middle:.2} {inner} {middle:.2}"
             ),
+            edge: format!("{edge:.2}"),
             label: band.label.clone(),
-            coins: text::coins(band.sat),
+            amount: format!("{coins} {}", html::unit()),
         }
     });
     curves.collect()

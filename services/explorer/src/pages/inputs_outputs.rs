@@ -13,6 +13,7 @@ use synod_seal::{StakeKind, StakeProgram};
 
 use super::html::{self, Html};
 use super::parts::{Fact, ROWS, fact, mono, rich};
+use super::signers;
 use super::texts::Texts;
 use crate::http::esplora::body::{address_of, inner_scripts};
 use crate::http::state::Explorer;
@@ -118,7 +119,9 @@ fn input_facts(
     explorer: &Explorer,
     t: &Texts,
 ) -> Vec<Fact> {
-    let mut facts = vec![mono(t.sequence, format!("0x{:08x}", input.sequence))];
+    let signers = prevout.map(|it| signers::facts(input, it.script_pubkey.as_bytes(), t));
+    let mut facts = signers.unwrap_or_default();
+    facts.push(mono(t.sequence, format!("0x{:08x}", input.sequence)));
     if is_coinbase {
         facts.push(fact(
             t.coinbase_text,
@@ -344,7 +347,8 @@ fn asm(script: &[u8]) -> String {
     }
 }
 
-fn shown_hex(bytes: &[u8]) -> String {
+/// Writes bytes in hex, as many of them as a page shows.
+pub(super) fn shown_hex(bytes: &[u8]) -> String {
     let text = hex::encode(&bytes[..bytes.len().min(MAX_SHOWN)]);
     if bytes.len() > MAX_SHOWN {
         format!("{text}…")

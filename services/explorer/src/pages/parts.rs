@@ -224,6 +224,19 @@ pub(crate) fn mono(name: &'static str, value: impl ToString) -> Fact {
     }
 }
 
+#[derive(Template)]
+#[template(ext = "html", source = r#"<span class="mono wrap">{{ text }}</span>"#)]
+struct Digits {
+    text: String,
+}
+
+/// A long text of hex or the like, as a part of a value.
+#[expect(clippy::needless_pass_by_value, reason = "callers pass temporaries")]
+pub(super) fn digits(value: impl ToString) -> Html {
+    let text = value.to_string();
+    Html::of(&Digits { text })
+}
+
 /// A fact whose value is HTML.
 pub(crate) fn rich(name: &'static str, value: Html) -> Fact {
     Fact { name, value }

@@ -1,14 +1,20 @@
-//! The seal section of a block page: proposer and slot.
+//! The seal section of a block page: who has sealed the block, and who has certified it.
 
-use synod_explorer_index::explore::TxView;
+use askama::Template;
+use synod_explorer_index::explore::{ExploreError, TxView};
 use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
-use synod_seal::{Mode, Seal, SealKey, find_seal};
+use synod_primitives::hex;
+use synod_seal::{Certificate, Mode, Seal, SealKey, find_seal};
+use tokio::time::timeout;
 
-use super::html;
+use super::html::{self, Html};
 use super::parts::{Fact, fact, mono, rich};
 use super::proposers::{fetch_roster, signer_id};
 use super::texts::Texts;
+use crate::consensus_health::NODE_TIMEOUT;
 use crate::http::state::Explorer;
 
 /// Returns the facts of the seal in a block's coinbase, the proposer first; none where there is no seal.
@@ -16,16 +22,73 @@ pub(super) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Te
     let Some(seal) = coinbase.and_then(|view| find_seal(&view.transaction).ok()) else {
         return Vec::new();
     };
-    if seal.mode == Mode::Bootstrap {
-        return vec![
+    let mut facts = if seal.mode == Mode::Bootstrap {
+        vec![
             fact(t.proposer, t.bootstrap_key),
             mono(t.sealing_key, seal.key),
-        ];
+        ]
+    } else if seal.mode.has_members() {
+        member_facts(&seal, &explorer.names, t)
+    } else {
+        validator_facts(explorer, &seal, t).await
+    };
+    facts.push(mono(t.explain.signature, hex::encode(seal.signature)));
+    facts
+}
+
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"<ul class="items">{% for member in members %}<li>{{ member }}</li>{% endfor %}</ul>"#
+)]
+struct MemberList {
+    members: Vec<Html>,
+}
+
+/// Lists the members whose signatures prove an active block final; `None` while there are none.
+pub(super) async fn certifiers(
+    explorer: &Explorer,
+    snapshot: &mut Snapshot,
+    record: &BlockRecord,
+    t: &Texts,
+) -> Result<Option<Fact>, ExploreError> {
+    let has_members = explorer
+        .follower
+        .network()
+        .is_some_and(|it| it.has_members());
+    if !has_members || record.stale.is_some() {
+        return Ok(None);
     }
-    if seal.mode.has_members() {
-        return member_facts(&seal, &explorer.names, t);
-    }
-    let delegate = signer_id(&seal);
+    let next = snapshot.coinbases_up_to(record.height + 1, 1).await?.pop();
+    let next = next.and_then(|(_, coinbase)| find_seal(&coinbase).ok());
+    let stored = next.as_ref().and_then(|it| it.sections.certificate());
+    let certificate = match stored.filter(|it| it.hash == record.hash) {
+        Some(certificate) => Some(certificate.clone()),
+        None => fetch_certificate(explorer, record).await,
+    };
+    Ok(certificate.map(|certificate| {
+        let keys = certificate
+            .signatures
+            .iter()
+            .map(|(key, _)| key.to_string());
+        let members = keys.map(|key| match explorer.names.of(&key) {
+            Some(name) => html::labeled(&name, html::short(&key)),
+            None => html::short(&key),
+        });
+        let members = members.collect();
+        rich(t.explain.certified_by, Html::of(&MemberList { members }))
+    }))
+}
+
+/// Asks the node for a certificate that is not in the next block's seal, as that of the last block.
+async fn fetch_certificate(explorer: &Explorer, record: &BlockRecord) -> Option<Certificate> {
+    let found = timeout(NODE_TIMEOUT, explorer.node.finality_proof(record.hash)).await;
+    Certificate::decode(found.ok()?.ok()?.proof.as_bytes()).ok()
+}
+
+/// Returns the facts of a seal under `pos` or `dpos`.
+async fn validator_facts(explorer: &Explorer, seal: &Seal, t: &Texts) -> Vec<Fact> {
+    let delegate = signer_id(seal);
     let name = match explorer.names.of(&delegate) {
         // Only the node knows the name that a validator has registered.
         None => fetch_roster(explorer)

@@ -28,6 +28,7 @@ macro_rules! catalogue {
     };
 }
 
+mod explain;
 mod general;
 mod lists;
 mod network;

@@ -18,6 +18,7 @@ use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::flow;
 use super::html::{self, Html};
 use super::inputs_outputs::{InputItem, OutputItem, lock_time, output_path};
+use super::merkle_path;
 use super::naming::Naming;
 use super::page::{Page, Visit, respond};
 use super::parts::{Fact, ROWS, depth, fact, mono, rich};
@@ -85,6 +86,7 @@ struct TransactionPage {
     facts: Vec<Fact>,
     more: Vec<Fact>,
     flow: Html,
+    merkle_path: Html,
     ends: Ends,
     rivals: Conflicts,
     write: Option<WriteCard>,
@@ -162,6 +164,7 @@ async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -
         facts: named.into_iter().chain(channel).chain(facts).collect(),
         more: more(&view, dropped, t),
         flow: flow::draw(&view, t),
+        merkle_path: merkle_path::draw(&mut snapshot, &view, t).await?,
         relatives: Relatives::of(&snapshot, &view, t),
         ends: ends(explorer, &view, &spends, &settlement, rows, t),
         rivals,
@@ -308,9 +311,6 @@ fn more(view: &TxView, dropped: Option<Dropped>, t: &Texts) -> Vec<Fact> {
             t.not_replaceable
         };
         facts.push(fact(t.replaceable, words));
-    }
-    if let TxStatus::Confirmed { number, .. } = view.status {
-        facts.push(fact(t.position, number.position()));
     }
     if transaction.has_witness() {
         facts.push(mono("wtxid", transaction.wtxid()));

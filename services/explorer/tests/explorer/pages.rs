@@ -2,6 +2,7 @@
 
 mod consensus;
 mod engines;
+mod explained;
 mod home;
 mod links;
 mod lists;

@@ -1,12 +1,13 @@
 //! The texts of the chain's pages, and those that all pages share.
 
+use super::explain::ExplainTexts;
 use super::lists::ListTexts;
 use super::network::NetworkTexts;
 use super::records::RecordTexts;
 use super::stake::StakeTexts;
 
 catalogue! {
-    Texts { lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, staking: StakeTexts }
+    Texts { explain: ExplainTexts, lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, staking: StakeTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";

@@ -12,7 +12,7 @@ use crate::support::{Chain, FakeNode, Running, p2wpkh, pay, start_with};
 const COIN: i64 = 100_000_000;
 
 /// Serves a chain that is final up to block 8 under stake. The keys 1 and 2 are named `key-1` and `key-2`.
-async fn serve(engine: &'static str, chain: Chain) -> (Running, FakeNode, TempDir) {
+pub(super) async fn serve(engine: &'static str, chain: Chain) -> (Running, FakeNode, TempDir) {
     let final_height = chain.height().min(8);
     let node = FakeNode::serve(chain).await;
     match engine {

@@ -108,7 +108,11 @@ impl Chain {
         let seal = seal.encode();
         let mut commitment = vec![0x6a, 0x24, 0xaa, 0x21, 0xa9, 0xed];
         commitment.extend([0; 32]);
-        commitment.extend([0x4c, u8::try_from(seal.len()).expect("a short seal")]);
+        let length = u16::try_from(seal.len()).expect("a short seal");
+        commitment.extend(match length.to_le_bytes() {
+            [low, 0] => vec![0x4c, low],
+            [low, high] => vec![0x4d, low, high],
+        });
         commitment.extend(seal);
         let mut builder = self.next_block(p2wpkh(1), b"sealed").with_all(transactions);
         builder.coinbase_outputs = outputs;
