@@ -28,7 +28,7 @@ pub fn refused(refusal: Refusal) -> ApiError {
     };
     let mut error = ApiError::new(status, &refusal.code, refusal.detail);
     if let Some(name) = refusal.script_error {
-        error = error.with_script_error(name);
+        error = with_script_error(error, &name);
     }
     if let Some(at) = refusal.at {
         error = error.at(HashHex::from_internal(at.to_bytes()));
@@ -41,9 +41,32 @@ pub fn refused(refusal: Refusal) -> ApiError {
 pub fn rejected(rejected: &Rejected) -> ApiError {
     let error = ApiError::unprocessable(rejected.code(), rejected.to_string());
     match rejected.script_error() {
-        Some(script) => error.with_script_error(script.name()),
+        Some(script) => with_script_error(error, script.name()),
         None => error,
     }
+}
+
+/// Names a script error, and explains it in plain words if it can concern a signature.
+fn with_script_error(error: ApiError, name: &str) -> ApiError {
+    let error = error.with_script_error(name);
+    let hint = match name {
+        "NULLFAIL" | "SCHNORR_SIG" | "CHECKSIGVERIFY" | "CHECKMULTISIGVERIFY" => {
+            "A signature does not match: the transaction was changed after signing, or was signed with another key."
+        }
+        // Without the policy's flags, a failed signature check only leaves false on the stack.
+        "EVAL_FALSE" => {
+            "An input does not unlock its coin. Usually its signature does not match: the transaction was changed \
+             after signing, or was signed with another key."
+        }
+        "SIG_DER" | "SIG_HASHTYPE" | "SIG_HIGH_S" | "SCHNORR_SIG_SIZE" | "SCHNORR_SIG_HASHTYPE" => {
+            "A signature is damaged, or is not in the standard encoding; sign the transaction again."
+        }
+        "EQUALVERIFY" | "WITNESS_PROGRAM_MISMATCH" | "WITNESS_PROGRAM_WITNESS_EMPTY" => {
+            "An input lacks its signature, or has a public key, script or secret that does not belong to its coin."
+        }
+        _ => return error,
+    };
+    error.with_hint(hint)
 }
 
 /// Converts the rejection of an orphan, which is not in the mempool but held until its parents

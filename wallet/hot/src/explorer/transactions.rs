@@ -16,7 +16,11 @@ const MAX_SPENDER_LOOKUPS: usize = 25;
 const TXIDS_PER_QUERY: usize = 50;
 
 /// The reject reasons of nodes, each with what to do about it.
-const ADVICE: [(&[&str], &str); 13] = [
+const ADVICE: [(&[&str], &str); 14] = [
+    (
+        &["mandatory-script-verify-flag-failed"],
+        "an input does not unlock its coin, usually because its signature does not match: the transaction was changed after signing, or was signed with another key",
+    ),
     (
         &["bad-stake-registration"],
         "a network with stake rules version 1 has no commissions, since proposers keep all rewards: leave the commission at 0; on any network, bond at least the minimum",
