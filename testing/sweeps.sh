@@ -96,6 +96,9 @@ sweep engines 'the tests that CI runs under one stake engine and one member engi
 sweep simulated-faults 'random faults and slow periods in simulated networks of each engine' \
     "$consensus lab/" \
     'SYNOD_SWEEP_SEED=$seed SYNOD_SEARCH_RUNS=$(scaled 300) SYNOD_SLOW_RUNS=$(scaled 10) crate synod-lab --test lab -- random_faults random_slow_periods'
+sweep varied-exercises 'each exercise and each plan of the manual, with one value or step changed' \
+    'lab/ docs/agreement.md docs/consensus.md' \
+    'SYNOD_VARIED_PERCENT=$(scaled 100) crate synod-lab --test lab -- varied_'
 sweep small-networks 'every small pos and dpos network, as validators join, fail and unbond' \
     'crates/consensus/pos/ crates/consensus/dpos/ crates/consensus/registry/tests/ crates/chain/seal/src/rewards crates/chain/seal/src/departure' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_SMALL_PERCENT=$(scaled 100) crate synod-registry --test small_networks -- --nocapture have_all_properties'

@@ -76,6 +76,14 @@ impl Disk {
         self.lock().is_full = is_full;
     }
 
+    pub(crate) fn is_full(&self) -> bool {
+        self.lock().is_full
+    }
+
+    pub(crate) fn sync_time(&self) -> Micros {
+        self.lock().sync_time
+    }
+
     /// Returns whether a batch waits for disk space.
     pub(crate) fn has_failed_write(&self) -> bool {
         self.lock().failed.is_some()

@@ -60,6 +60,10 @@ pub(crate) struct Machine {
     pub(crate) proposer: Option<ByzantineProposer>,
     /// Whether it has equivocated, or tried to.
     pub(crate) has_equivocated: bool,
+    /// Whether it has lost its disk.
+    pub(crate) was_wiped: bool,
+    /// Its height when it last went down.
+    pub(crate) stored_height: u32,
     pub(crate) neighbours: Vec<u32>,
     /// The latest deadline of each engine timer, with its generation number.
     pub(crate) timers: BTreeMap<TimerId, (u64, Timer)>,
@@ -119,6 +123,8 @@ impl Machine {
             rival: None,
             proposer: None,
             has_equivocated: false,
+            was_wiped: false,
+            stored_height: 0,
             neighbours,
             timers: BTreeMap::new(),
             greeting: None,
@@ -196,6 +202,7 @@ impl Machine {
 
     /// Kills the process without a clean shutdown.
     pub(crate) fn kill(&mut self) {
+        self.stored_height = self.last_height();
         self.node = None;
         self.disk.end_process();
         self.blocked_until = 0;
@@ -207,5 +214,13 @@ impl Machine {
 
     pub(crate) fn height(&self) -> u32 {
         self.node.as_ref().map_or(0, |it| it.view().height.0)
+    }
+
+    /// Returns its height, or while it is down the last one that it had.
+    pub(crate) fn last_height(&self) -> u32 {
+        match self.node {
+            Some(_) => self.height(),
+            None => self.stored_height,
+        }
     }
 }

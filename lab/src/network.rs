@@ -10,6 +10,7 @@ mod invariants;
 mod leader;
 mod operator;
 mod outputs;
+mod promises;
 mod relay;
 mod stake;
 mod status;
@@ -316,11 +317,16 @@ impl Network {
     /// Runs until all payments are made, those of the running nodes are final and the plan is over, or an
     /// invariant is violated.
     pub fn finish(&mut self) -> Report {
-        self.finish_with(|_| {})
+        self.finish_with(|_| {}, |_, _| true)
     }
 
-    /// As [`Network::finish`], and calls `on_event` between any two events.
-    pub(crate) fn finish_with(&mut self, mut on_event: impl FnMut(&Self)) -> Report {
+    /// As [`Network::finish`], and calls `on_event` between any two events. Payments that never become final are a
+    /// violation only for the nodes that `is_owed_progress` accepts.
+    pub(crate) fn finish_with(
+        &mut self,
+        mut on_event: impl FnMut(&Self),
+        is_owed_progress: impl Fn(&Self, u32) -> bool,
+    ) -> Report {
         let mut is_sound = |it: &Self| {
             on_event(it);
             it.broken.is_empty()
@@ -336,10 +342,13 @@ impl Network {
         let is_open = |it: &Self| is_sound(it) && it.machines.iter().any(has_open);
         let timeout = self.setup.timeout;
         if self.run_while(quiet_from + timeout, is_open) {
-            let waiting = self.machines.iter().filter(|it| has_open(it));
-            let open = waiting.map(|it| it.open_payments.len()).sum();
+            let nodes = (0..).zip(&self.machines);
+            let waiting = nodes.filter(|(at, it)| has_open(it) && is_owed_progress(self, *at));
+            let open = waiting.map(|(_, it)| it.open_payments.len()).sum();
             let waited_s = timeout / 1_000_000;
-            self.record_violation(Violation::Stuck { open, waited_s });
+            if open > 0 {
+                self.record_violation(Violation::Stuck { open, waited_s });
+            }
         }
         self.check_supply();
         self.report()
@@ -349,7 +358,7 @@ impl Network {
     #[must_use]
     pub fn report(&self) -> Report {
         let bootstrap = self.base.blocks.len() as u64;
-        let tip = self.machines.iter().map(Machine::height).max();
+        let tip = self.machines.iter().map(Machine::last_height).max();
         Report {
             payments: self.payments.all.clone(),
             traffic: self.traffic,

@@ -62,7 +62,7 @@ pub(crate) struct Message {
     pub(crate) to: u32,
     pub(crate) name: &'static str,
     pub(crate) detail: String,
-    /// It is a heartbeat or a relayed transaction, which would bury the protocol.
+    /// It is a heartbeat, a relayed transaction or a copy for another member, which would bury the protocol.
     pub(crate) is_background: bool,
     /// When it reaches the receiver; `None` if it is lost on the way.
     pub(crate) arrival_us: Option<Micros>,

@@ -29,14 +29,14 @@ pub struct Partition {
     pub apart_s: u64,
     /// How many nodes were on each side.
     pub sides: [u32; 2],
-    /// Blocks that each side added during the partition.
+    /// Blocks that each side added to the chain that all nodes had when the partition began.
     pub added: [u32; 2],
     /// Those that were final, or had six confirmations, before it healed.
     pub settled: [u32; 2],
     /// Blocks that each side reverted after it healed.
     pub reverted: [u32; 2],
-    /// Payments in those blocks that had been final, or had their confirmations. Unless their coins are spent
-    /// again, a later block includes them.
+    /// Payments that had been final, or had their confirmations, in a reverted block, and that the other side had not
+    /// confirmed. Unless their coins are spent again, a later block includes them.
     pub undone: u32,
     /// Whether all had the same chain in the end.
     pub agrees: bool,
@@ -57,44 +57,79 @@ pub fn partition(engine: &'static EngineKind, nodes: u8, first: u32, seed: u64) 
     run_while(&mut network, before, &mut progress, |_| true);
     let all = u32::from(nodes);
     let ends = [0, all - 1];
-    let heights = |it: &Network| ends.map(|at| it.height(at));
-    let fork = heights(&network);
+    let shared = shared_blocks(&network);
     let sides = vec![(0..first).collect(), (first..all).collect()];
     network.apply(&Step::Split(sides));
     run_while(&mut network, apart_until, &mut progress, |_| true);
-    let apart = heights(&network);
-    let settled = ends.map(|at| network.settled_height(at));
-    let blocks = ends.map(|at| contents(&network, at));
-    let payments = network.payments().filter(|(_, it)| it.final_at.is_some());
-    let paid: HashSet<Txid> = payments.map(|(txid, _)| txid).collect();
+    let branches = ends.map(|at| Branch::of(&network, at, shared));
     network.apply(&Step::Heal);
     run_while(&mut network, until, &mut progress, |_| true);
     let kept: Vec<BlockHash> = contents(&network, 0).into_iter().map(|it| it.0).collect();
-    let left = blocks.map(|side| {
-        side.into_iter()
-            .filter(|(hash, _)| !kept.contains(hash))
-            .collect::<Vec<_>>()
-    });
-    let undone = left.iter().flatten().flat_map(|(_, txids)| txids);
+    let is_lost = |(hash, _): &&Contents| !kept.contains(hash);
     // The last blocks may still be propagating.
-    let common = &kept[..kept.len().saturating_sub(3)];
+    let common = kept.len().saturating_sub(3);
     Partition {
         apart_s: (apart_until - before) / 1_000_000,
         sides: [first, all - first],
-        added: [0, 1].map(|side| apart[side].saturating_sub(fork[side])),
-        settled: [0, 1].map(|side| settled[side].saturating_sub(fork[side])),
-        reverted: [0, 1].map(|side| left[side].len() as u32),
-        undone: undone.filter(|it| paid.contains(it)).count() as u32,
-        agrees: (1..all).all(|at| {
-            let chain = contents(&network, at).into_iter().map(|it| it.0);
-            chain.take(common.len()).eq(common.iter().copied())
-        }),
+        added: branches.each_ref().map(|it| it.blocks.len() as u32),
+        settled: branches.each_ref().map(|it| it.settled as u32),
+        reverted: branches
+            .each_ref()
+            .map(|it| it.blocks.iter().filter(is_lost).count() as u32),
+        undone: count_undone(&branches, &kept),
+        agrees: shared_blocks(&network) >= common,
     }
 }
 
+/// A block, and its transactions without the coinbase.
+type Contents = (BlockHash, Vec<Txid>);
+
+/// The blocks of one side above those that all nodes had when the partition began.
+struct Branch {
+    blocks: Vec<Contents>,
+    /// How many of them are final, or have their confirmations.
+    settled: usize,
+}
+
+impl Branch {
+    fn of(network: &Network, at: u32, shared: usize) -> Self {
+        let blocks: Vec<Contents> = contents(network, at).into_iter().skip(shared).collect();
+        let unsettled = network.height(at) - network.settled_height(at);
+        let settled = blocks.len().saturating_sub(unsettled as usize);
+        Self { blocks, settled }
+    }
+}
+
+/// Counts the payments that were in a settled block that is lost, and in no block that is kept.
+fn count_undone(branches: &[Branch; 2], kept: &[BlockHash]) -> u32 {
+    let settled = branches.iter().flat_map(|it| &it.blocks[..it.settled]);
+    let mut undone: HashSet<&Txid> = settled.flat_map(|(_, txids)| txids).collect();
+    let blocks = branches.iter().flat_map(|it| &it.blocks);
+    let surviving = blocks.filter(|(hash, _)| kept.contains(hash));
+    for txid in surviving.flat_map(|(_, txids)| txids) {
+        undone.remove(txid);
+    }
+    undone.len() as u32
+}
+
+/// Counts the blocks that all nodes have. A block that is on its way when the partition begins reaches one side only.
+fn shared_blocks(network: &Network) -> usize {
+    let first = network.blocks(0);
+    let shared = (1..network.count()).map(|at| {
+        let pairs = first.iter().zip(network.blocks(at));
+        pairs.take_while(|(a, b)| a.hash() == b.hash()).count()
+    });
+    shared.min().unwrap_or(first.len())
+}
+
 /// Returns the blocks of a node's chain with their transactions.
-fn contents(network: &Network, at: u32) -> Vec<(BlockHash, Vec<Txid>)> {
+fn contents(network: &Network, at: u32) -> Vec<Contents> {
     let blocks = network.blocks(at).into_iter();
-    let txids = |it: &Block| it.transactions().iter().map(Transaction::txid).collect();
+    let txids = |it: &Block| {
+        it.transactions()[1..]
+            .iter()
+            .map(Transaction::txid)
+            .collect()
+    };
     blocks.map(|it| (it.hash(), txids(it))).collect()
 }

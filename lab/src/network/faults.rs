@@ -1,5 +1,7 @@
 //! Applies the steps of a fault plan.
 
+use std::fmt::Display;
+
 use synod_engine::Input;
 use synod_seal::MemberChange;
 
@@ -21,13 +23,33 @@ impl Network {
 
     pub(super) fn apply_planned(&mut self, step: &Step) {
         let resolved = step.resolve(self.count(), || self.leader());
-        let text = resolved.as_ref().map(|it| self.describe_step(step, it));
-        if let (Some(resolved), Some(text)) = (&resolved, &text) {
-            self.trace_step(text);
-            self.apply_resolved(resolved);
+        let text = resolved.map(|resolved| {
+            let mut text = self.describe_step(step, &resolved);
+            self.trace_step(&text);
+            let stakers = match &resolved {
+                Step::Stake(nodes, _) => self.existing(nodes),
+                _ => Vec::new(),
+            };
+            let before = Vec::from_iter(stakers.iter().map(|at| (*at, self.mempool_count(*at))));
+            self.apply_resolved(&resolved);
+            let idle = before
+                .iter()
+                .filter(|(at, count)| self.mempool_count(*at) == *count);
+            let idle = Vec::from_iter(idle.map(|(at, _)| *at));
+            if !idle.is_empty() {
+                let marked = no_effect(&text, &idle, "it is down, or has nothing valid to send");
+                self.correct_traced_step(&text, &marked);
+                text = marked;
+            }
             self.trace_nodes();
-        }
+            text
+        });
         self.applied_steps.push(text);
+    }
+
+    fn mempool_count(&self, at: u32) -> Option<usize> {
+        let mempool = self.node(at)?.mempool();
+        mempool.read().ok().map(|it| it.len())
     }
 
     /// Formats a step with the nodes that it was resolved to: `kill leader (kill 2)`.
@@ -36,11 +58,27 @@ impl Network {
     fn describe_step(&self, step: &Step, resolved: &Step) -> String {
         let nodes = self.existing(&resolved.nodes());
         let running = nodes.iter().filter(|at| self.node(**at).is_some()).count();
+        let unable = Vec::from_iter(nodes.iter().copied().filter(|at| !self.can_pay(*at)));
+        let is_member = |node: &u32| {
+            let members = self.highest_node().and_then(|at| self.member_nodes(at));
+            members.map(|it| it.contains(node))
+        };
         match resolved {
+            Step::Pay(_) if !unable.is_empty() => {
+                no_effect(step, &unable, "it is down, silenced or Byzantine")
+            }
+            Step::Add(node) if is_member(node) == Some(true) => {
+                format!("{step} (no effect, already a member)")
+            }
+            Step::Remove(node) if is_member(node) == Some(false) => {
+                format!("{step} (no effect, not a member)")
+            }
             Step::Start(_) if running == nodes.len() => {
                 format!("{step} (no effect, already running)")
             }
-            Step::Kill(_) if running == 0 => format!("{step} (no effect, already down)"),
+            Step::Kill(_) | Step::FillDisk(_) if running == 0 => {
+                format!("{step} (no effect, already down)")
+            }
             _ if step == resolved => step.to_string(),
             _ => format!("{step} ({resolved})"),
         }
@@ -264,5 +302,12 @@ impl Network {
         let machine = &mut self.machines[at as usize];
         machine.kill();
         machine.disk = Disk::new(self.setup.can_lose_power);
+        (machine.stored_height, machine.was_wiped) = (0, true);
     }
+}
+
+/// Marks a step that does nothing on some of its nodes.
+fn no_effect(step: &impl Display, nodes: &[u32], cause: &str) -> String {
+    let nodes = Vec::from_iter(nodes.iter().map(u32::to_string)).join(",");
+    format!("{step} (no effect on {nodes}: {cause})")
 }

@@ -1,6 +1,7 @@
-//! Finds the node that leads, for the steps that name `leader`.
+//! Finds the node that leads, for the steps that name `leader`, and the nodes of members and validators.
 
-use synod_engine::MemberOverview;
+use synod_engine::{MemberOverview, ValidatorOverview};
+use synod_seal::DelegateHash;
 
 use super::Network;
 
@@ -16,6 +17,34 @@ impl Network {
 
     pub(crate) fn member_overview(&self, at: u32) -> Option<MemberOverview> {
         self.node(at)?.chain().engine().members(self.clock(at))
+    }
+
+    pub(crate) fn validator_overview(&self, at: u32) -> Option<ValidatorOverview> {
+        self.node(at)?.chain().engine().validators(self.clock(at))
+    }
+
+    /// Returns the nodes whose keys are members for a node, in ascending order.
+    pub(crate) fn member_nodes(&self, at: u32) -> Option<Vec<u32>> {
+        let members = self.member_overview(at)?.members;
+        let is_member = |node: &u32| {
+            let machine = &self.machines[*node as usize];
+            members.iter().any(|it| machine.signer(&it.key).is_some())
+        };
+        Some((0..self.count()).filter(is_member).collect())
+    }
+
+    /// Returns the first node that has a validator's key.
+    pub(crate) fn node_of(&self, delegate: DelegateHash) -> Option<u32> {
+        (0..self.count()).find(|at| {
+            let mut keys = self.machines[*at as usize].signers.iter();
+            keys.any(|it| it.public.delegate_hash() == delegate)
+        })
+    }
+
+    /// Returns a running node with the longest chain.
+    pub(crate) fn highest_node(&self) -> Option<u32> {
+        let running = (0..self.count()).filter(|at| self.node(*at).is_some());
+        running.max_by_key(|at| self.height(*at))
     }
 
     fn leading_member(&self) -> Option<u32> {
@@ -35,8 +64,7 @@ impl Network {
 
     fn next_proposer(&self) -> Option<u32> {
         let running = || (0..self.count()).filter(|at| self.node(*at).is_some());
-        let highest = running().max_by_key(|at| self.height(*at))?;
-        let engine = self.node(highest)?.chain().engine();
+        let engine = self.node(self.highest_node()?)?.chain().engine();
         let turns = engine.validators(self.time())?.turns;
         turns.iter().find_map(|turn| {
             running().find(|at| {

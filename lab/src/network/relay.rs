@@ -276,7 +276,7 @@ impl Network {
         self.admit(sender, None, &transaction);
     }
 
-    fn can_pay(&self, at: u32) -> bool {
+    pub(super) fn can_pay(&self, at: u32) -> bool {
         let machine = &self.machines[at as usize];
         machine.node.is_some() && !machine.is_silent && !self.is_byzantine(at)
     }

@@ -81,8 +81,7 @@ impl Network {
         if let Some(overview) = self.member_overview(at) {
             return (member_role(&overview, key, campaign), overview.term);
         }
-        let engine = self.node(at).map(|it| it.chain().engine());
-        let Some(overview) = engine.and_then(|it| it.validators(self.clock(at))) else {
+        let Some(overview) = self.validator_overview(at) else {
             return (Role::Miner, 0);
         };
         let tip = self
@@ -105,9 +104,16 @@ impl Network {
     }
 
     fn faults_of(&self, at: u32) -> Vec<String> {
-        let (machine, links) = (&self.machines[at as usize], &self.links);
-        let unreached = (0..self.count()).filter(|to| *to != at && !links.reaches(at, *to));
+        let unreached = (0..self.count()).filter(|to| *to != at && !self.links.reaches(at, *to));
         let unreached: Vec<String> = unreached.map(|it| it.to_string()).collect();
+        let cut = (!unreached.is_empty()).then(|| format!("cut off from {}", unreached.join(",")));
+        cut.into_iter().chain(self.own_faults(at)).collect()
+    }
+
+    /// Names the faults of a node, apart from cut links.
+    pub(super) fn own_faults(&self, at: u32) -> Vec<String> {
+        let (machine, links) = (&self.machines[at as usize], &self.links);
+        let sync_time = Duration(machine.disk.sync_time());
         let delay = links.slow.get(&at).filter(|it| **it > 0);
         let clock = Duration(machine.clock_ahead.unsigned_abs());
         let direction = if machine.clock_ahead > 0 {
@@ -116,12 +122,13 @@ impl Network {
             "behind"
         };
         let measured = [
-            (!unreached.is_empty()).then(|| format!("cut off from {}", unreached.join(","))),
+            (sync_time.0 > 0).then(|| format!("disk syncs in {sync_time}")),
             delay.map(|it| format!("delayed by {}", Duration(*it))),
             (links.lost > 0).then(|| format!("{}% packet loss", links.lost as f64 / 10.0)),
             (clock.0 > 0).then(|| format!("clock {clock} {direction}")),
         ];
         let flags = [
+            (machine.disk.is_full(), "disk full"),
             (machine.is_silent, "silenced"),
             (machine.withheld.is_some(), "withholding"),
             (machine.rival.is_some(), "equivocating"),

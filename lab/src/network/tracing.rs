@@ -122,6 +122,21 @@ impl Network {
         });
     }
 
+    /// Replaces the text of the step that has just been recorded.
+    pub(super) fn correct_traced_step(&mut self, former: &str, corrected: &str) {
+        self.trace(|network, tracer| {
+            let events = tracer.trace.events.iter_mut().rev();
+            let mut recent = events.take_while(|it| it.at_us == network.now);
+            let step = recent.find_map(|it| match &mut it.event {
+                TraceEvent::Step { text } if *text == former => Some(text),
+                _ => None,
+            });
+            if let Some(text) = step {
+                corrected.clone_into(text);
+            }
+        });
+    }
+
     /// Records a message that is sent now, and when it arrives if the link delivers it.
     pub(super) fn trace_message(
         &mut self,
@@ -139,12 +154,12 @@ impl Network {
                 network.record_node(tracer, from, network.now);
             }
             // A member that knows no route to another sends to all peers, which ignore what is not for them.
-            if label
-                .to
-                .is_some_and(|key| network.machines[to as usize].signer(&key).is_none())
-            {
-                return;
-            }
+            let receiver = &network.machines[to as usize];
+            let is_stray = label.to.is_some_and(|key| receiver.signer(&key).is_none());
+            let label = match is_stray {
+                true => MessageLabel::new("copy", format!("{} for another member", label.name)),
+                false => label,
+            };
             let block = label.block.map(|it| format!("block {}", short_hash(it)));
             let details = [label.detail]
                 .into_iter()
@@ -156,7 +171,7 @@ impl Network {
                 to,
                 name: label.name,
                 detail: details.collect::<Vec<_>>().join(", "),
-                is_background: is_payment || label.purpose == MessagePurpose::Heartbeat,
+                is_background: is_payment || is_stray || label.purpose == MessagePurpose::Heartbeat,
                 arrival_us,
                 lost: arrival_us.is_none().then(|| network.cause_of_loss(link)),
             };

@@ -4,7 +4,7 @@ use clap::Parser;
 use synod_lab::commands::Output;
 use synod_lab::commands::attack::{self, AttackCommand};
 
-const ENGLISH: &str = include_str!("../../../docs/agreement.md");
+pub(crate) const ENGLISH: &str = include_str!("../../../docs/agreement.md");
 const CHINESE: &str = include_str!("../../../docs/agreement.zh.md");
 
 #[derive(Parser)]
@@ -13,10 +13,14 @@ struct Cli {
     command: AttackCommand,
 }
 
-fn run(command: &str) -> Result<Output, String> {
+pub(crate) fn parse(command: &str) -> Result<AttackCommand, String> {
     let words = command.split_whitespace().skip(1);
     let cli = Cli::try_parse_from(words).map_err(|it| it.to_string())?;
-    attack::run(&cli.command).map_err(|it| it.to_string())
+    Ok(cli.command)
+}
+
+pub(crate) fn run(command: &str) -> Result<Output, String> {
+    attack::run(&parse(command)?).map_err(|it| it.to_string())
 }
 
 /// Returns the rows of each exercise: a command or none for the one above, the label of a line, and its value.

@@ -11,3 +11,5 @@ mod replay;
 mod restarts;
 mod slow_periods;
 mod stake;
+mod varied_exercises;
+mod varied_plans;

@@ -15,7 +15,7 @@ struct Cli {
     command: SimCommand,
 }
 
-fn replay(run: &str, options: &[&str]) -> Result<Output, CommandError> {
+pub(crate) fn replay(run: &str, options: &[&str]) -> Result<Output, CommandError> {
     let words = [&["sim", "replay", run], options].concat();
     sim::run(&Cli::try_parse_from(words).expect("valid arguments").command)
 }
@@ -26,7 +26,7 @@ fn trace(run: &str, options: &[&str]) -> Vec<Value> {
     events(&output).to_vec()
 }
 
-fn events(output: &Output) -> &[Value] {
+pub(crate) fn events(output: &Output) -> &[Value] {
     output.data["trace"]["events"].as_array().expect("events")
 }
 

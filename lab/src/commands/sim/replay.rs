@@ -1,5 +1,7 @@
 //! `synod sim replay`: plays one run, and shows its timeline or its trace.
 
+mod summary;
+
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,13 +9,13 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use serde_json::json;
 
+use self::summary::summarize;
 use crate::commands::{CommandError, Output};
 use crate::progress::Progress;
 use crate::trace::{Trace, render_page};
-use crate::{Case, Micros, Network, ParseCaseError, Report};
+use crate::{Case, Micros, Network, ParseCaseError, Report, Step};
 
-/// The most violations that are shown.
-const MAX_VIOLATIONS: usize = 10;
+const SECOND: Micros = 1_000_000;
 
 /// Arguments of `synod sim replay`.
 #[derive(Args)]
@@ -55,7 +57,7 @@ pub(super) fn run(args: &ReplayArgs) -> Result<Output, CommandError> {
     setup.traced = (args.trace || args.html.is_some()).then_some(period);
     let mut network = Network::new(&case.base(), setup);
     let (timeline, report) = play(case, &mut network)?;
-    let mut output = summarize(case, &timeline, &report);
+    let mut output = summarize(case, &network, &timeline, &report);
     if let Some(trace) = network.take_trace() {
         add_trace(args, &trace, &mut output)?;
     }
@@ -112,45 +114,47 @@ fn play(case: &Case, network: &mut Network) -> Result<(String, Report), CommandE
         };
         timeline += &line(network, applied);
     }
-    let report = network.finish_with(show_progress);
+    let report = finish(case, network, show_progress);
     Ok((timeline + &line(network, "end"), report))
+}
+
+/// Runs on until the payments are final or cannot become so, and the last steps have shown their effects.
+fn finish(case: &Case, network: &mut Network, mut on_event: impl FnMut(&Network)) -> Report {
+    let is_owed_progress = |network: &Network, at: u32| network.obstacle(at).is_none();
+    let report = network.finish_with(&mut on_event, is_owed_progress);
+    let steps = case.plan.0.iter();
+    let end = steps.map(|(at, step)| at + effect_time(case, step)).max();
+    let Some(end) = end.filter(|it| *it > network.now() && report.broken.is_empty()) else {
+        return report;
+    };
+    network.run_while(end, |it| {
+        on_event(it);
+        it.broken().is_empty()
+    });
+    // A recorded digest covers a run up to its last step and its payments, and stays valid.
+    Report {
+        digest: report.digest,
+        ..network.finish_with(on_event, is_owed_progress)
+    }
+}
+
+/// Returns how long a step takes to show its effect: an election, ten blocks, or the epochs until stake counts.
+fn effect_time(case: &Case, step: &Step) -> Micros {
+    match step {
+        Step::Stake(..) => 150 * SECOND,
+        _ if case.engine.has_members => 3 * SECOND,
+        _ => 20 * SECOND,
+    }
 }
 
 /// Formats one line of the timeline, with the height of each node.
 fn line(network: &Network, what: &str) -> String {
     let heights: Vec<String> = (0..network.count())
-        .map(|at| match network.height(at) {
-            0 => "down".to_owned(),
-            height => height.to_string(),
+        .map(|at| match network.node(at) {
+            None => "down".to_owned(),
+            Some(_) => network.height(at).to_string(),
         })
         .collect();
     let seconds = network.now() as f64 / 1e6;
     format!("{seconds:8.3} s  heights {}  {what}\n", heights.join(" "))
-}
-
-fn summarize(case: &Case, timeline: &str, report: &Report) -> Output {
-    let paid = report.payments.iter().filter(|it| it.final_at.is_some());
-    let paid = paid.count();
-    let mut text = format!(
-        "{case}\n\n{timeline}\n{paid} of {} payments are final; {} blocks, {} messages; digest {}",
-        report.payments.len(),
-        report.active,
-        report.traffic.votes + report.traffic.blocks,
-        report.digest,
-    );
-    let mut broken = Vec::new();
-    for (at, violation) in report.broken.iter().take(MAX_VIOLATIONS) {
-        let name = violation.name();
-        text += &format!("\n{:.3} s  {name}: {violation}", *at as f64 / 1e6);
-        broken.push(json!({"at_ms": at / 1_000, "name": name, "message": violation.to_string()}));
-    }
-    let data = json!({
-        "run": case.to_string(),
-        "payments": report.payments.len(),
-        "final_payments": paid,
-        "blocks": report.active,
-        "digest": report.digest.to_string(),
-        "broken": broken,
-    });
-    Output { data, text }
 }
