@@ -22,9 +22,9 @@ BUILDS = ("cargo run -- ", "cargo build")
 
 # Pages that begin with nothing, whose sections go on from each other.
 STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md", "docs/wallet-restore.md", "docs/webhooks.md"]
-STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")]
-# Pages about a program that is built on its own; its tests type them.
-TYPED_ELSEWHERE = ["docs/lightning.md"]
+STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")] + ["docs/tour.md"]
+# Pages about a program that is built on its own; its tests type them. The Chinese tour has the English one's commands (test_tour.py).
+TYPED_ELSEWHERE = ["docs/lightning.md", "docs/tour.zh.md"]
 # Its sections are alternatives, which test_replace_machine.py types.
 REPLACEMENT = "docs/replace-machine.md"
 # Its commands need other containers and machines; testnet_image.py types those that need Docker.
@@ -51,6 +51,13 @@ def typed(page):
             assert is_typed(commands[-1].text), f"{page}:{number}: output of a command that no test types"
             commands[-1] = commands[-1]._replace(output=f"{commands[-1].output or ''}{line}\n")
         elif language in ("", "sh"):
+            if "<<'END'" in text + line:
+                # A here-document is one command.
+                text += line if line == "END" else f"{line}\n"
+                if line == "END":
+                    commands.append(Command(page, number, section, None, text, lines[number].startswith("```")))
+                    text = ""
+                continue
             text += line.removesuffix("\\")
             if line.endswith("\\"):
                 continue

@@ -23,7 +23,7 @@ TOO_EARLY = {
 
 @pytest.fixture
 def reader(tmp_path, page):
-    reader = Reader(tmp_path, is_installed=page not in ("README.md", "docs/processes.md"))
+    reader = Reader(tmp_path, is_installed=page not in ("README.md", "docs/processes.md", "docs/tour.md"))
     try:
         yield reader
         reader.leave()
