@@ -78,3 +78,16 @@ def test_a_changed_payment_is_explained_and_the_real_one_names_its_key(user, kin
     txid = user.run(f"{wallet} tx broadcast {kind}.signed")
     steps = get(f"{user.explorer}/tx/{txid}").text.partition("From key to address")[2].partition("</dd>")[0]
     assert address in steps
+
+
+def test_only_blocks_that_members_decided_name_their_certifiers(tmp_path):
+    user = Newcomer(tmp_path)
+    try:
+        explorer = user.data("up --detach --ephemeral --ports auto --engine bft --mine manual")["explorer"]["url"]
+        user.run("mine")
+        genesis, bootstrap, decided = (get(f"{explorer}/block/{it}").text for it in (0, 1, user.data("block")["height"]))
+    finally:
+        user.run("down", code=None)
+    assert "Certified by" in decided
+    assert "Certified by" not in bootstrap
+    assert "Certified by" not in genesis and "signed this block" not in genesis

@@ -138,7 +138,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, query: &BlockQuery
     let title = format!("{} {}", t.block, record.height);
     let mut seal = seal::facts(explorer, coinbase.first(), t).await;
     let proposer = (!seal.is_empty()).then(|| seal.remove(0));
-    seal.extend(seal::certifiers(explorer, &mut snapshot, &record, t).await?);
+    seal.extend(seal::certifiers(explorer, &mut snapshot, &record, coinbase.first(), t).await?);
     let (brief, payee) = brief(explorer, &record, coinbase.first(), proposer, t);
     let is_mined = explorer.follower.network().is_none_or(|it| !it.is_sealed);
     let page = BlockPage {

@@ -11,7 +11,7 @@ use super::texts::Texts;
 const MAX_BANDS: usize = 8;
 const WIDTH: f64 = 640.0;
 /// Heights in pixels: of all value together, of the gap between two bands, of the thinnest band, and of a label.
-const BODY: f64 = 48.0;
+const BODY: f64 = 36.0;
 const GAP: f64 = 3.0;
 const LEAST: f64 = 1.5;
 const LINE: f64 = 14.0;

@@ -46,17 +46,17 @@ struct MemberList {
 }
 
 /// Lists the members whose signatures prove an active block final; `None` while there are none.
+///
+/// No member has voted on the genesis block or a bootstrap block, although the node proves them with a later certificate.
 pub(super) async fn certifiers(
     explorer: &Explorer,
     snapshot: &mut Snapshot,
     record: &BlockRecord,
+    coinbase: Option<&TxView>,
     t: &Texts,
 ) -> Result<Option<Fact>, ExploreError> {
-    let has_members = explorer
-        .follower
-        .network()
-        .is_some_and(|it| it.has_members());
-    if !has_members || record.stale.is_some() {
+    let seal = coinbase.and_then(|view| find_seal(&view.transaction).ok());
+    if !seal.is_some_and(|it| it.mode.has_members()) || record.stale.is_some() {
         return Ok(None);
     }
     let next = snapshot.coinbases_up_to(record.height + 1, 1).await?.pop();

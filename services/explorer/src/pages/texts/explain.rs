@@ -35,7 +35,7 @@ catalogue! {
     certified_by: "Certified by", "认证成员";
 
     path_title: "Merkle path to the block's header", "通往区块头的默克尔路径";
-    path_text: "Each row is hashed (SHA-256, twice) into the highlighted value below it. The last value is in the block's header, so the header fixes this transaction.", "每一行的两个值经两次 SHA-256 得到下一行中高亮的值。最后一个值写在区块头里，因此区块头锁定了这笔交易。";
+    path_text: "Each row is hashed (SHA-256, twice) into the highlighted value below it. The last value is in the block's header, so a change to this transaction would change the header. Values are shown with their bytes reversed.", "每一行的两个值经两次 SHA-256 得到下一行中高亮的值。最后一个值写在区块头里，因此改动这笔交易就会改变区块头。各个值按字节倒序显示。";
     path_alone: "This is the block's only transaction, so its id is the Merkle root.", "这是区块中唯一的交易，因此它的交易 ID 就是默克尔根。";
     path_start: "This transaction", "本交易";
     path_computed: "Hash of the row above", "上一行的哈希";
