@@ -9,7 +9,6 @@ use crate::output::CommandOutput;
 pub(crate) fn run(
     command: impl FnOnce() -> Result<Output, CommandError>,
 ) -> Result<CommandOutput, Failure> {
-    let convert = |output: Output| CommandOutput::new(output.data, output.text);
     caught_panics::hide(command).map(convert).map_err(|error| {
         let message = error.to_string();
         match error {
@@ -23,4 +22,12 @@ pub(crate) fn run(
             }
         }
     })
+}
+
+/// Converts a result of the lab. A terminal also shows its `details`, a line each.
+fn convert(output: Output) -> CommandOutput {
+    let details = output.data["details"].as_array().into_iter().flatten();
+    let lines = details.filter_map(|it| it.as_str());
+    let full = Vec::from_iter([output.text.as_str()].into_iter().chain(lines)).join("\n");
+    CommandOutput::new(output.data, output.text).on_terminal(|_| full)
 }

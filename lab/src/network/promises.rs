@@ -22,28 +22,45 @@ impl Network {
     /// Returns the remaining fault that excuses the protocol from finalizing a running node's payments.
     pub(crate) fn obstacle(&self, at: u32) -> Option<String> {
         let faults = self.own_faults(at);
-        if !faults.is_empty() {
-            return Some(format!("node {at} has a fault ({})", faults.join(", ")));
-        }
-        let group = self.working_group(at);
+        let obstacle = if faults.is_empty() {
+            let working = self.linked_group(at, |it| self.own_faults(it).is_empty());
+            self.shortage(at, &working, "fault-free")?
+        } else {
+            format!("node {at} has a fault ({})", faults.join(", "))
+        };
+        // Too few running nodes are a certain cause, while a fault may be harmless, as a delay of 1 ms is.
+        let running = self.linked_group(at, |_| true);
+        self.shortage(at, &running, "running").or(Some(obstacle))
+    }
+
+    /// Explains why a node's group cannot finalize blocks, if it cannot. `kind` describes the group's nodes.
+    fn shortage(&self, at: u32, group: &[u32], kind: &str) -> Option<String> {
+        let subject = format!("node {at} and the {kind} nodes connected to it");
         if group.iter().all(|it| self.machines[*it as usize].was_wiped) {
-            return Some(format!(
-                "node {at} and the working nodes connected to it have all lost their disks"
-            ));
+            return Some(format!("{subject} have all lost their disks"));
         }
-        let weight = self.weight(at, &group);
+        let weight = self.weight(at, group);
         if weight.total == 0 {
             // A successor has to be able to take over.
             let is_bond = |step: &Step| matches!(step, Step::Stake(_, Bond(_) | Rebond));
             let has_successor = self.setup.plan.0.iter().any(|(_, step)| is_bond(step));
             return (!has_successor).then(|| "all validators have unbonded".to_owned());
         }
+        let reason = match group.iter().all(|it| self.can_vote(*it)) {
+            true => "",
+            false => " (a member that has lost its disk does not vote)",
+        };
         (weight.held < weight.quorum).then(|| {
             format!(
-                "node {at} and the working nodes connected to it have {} of {} {}, and need {}",
+                "{subject} have {} of {} {}, and need {}{reason}",
                 weight.held, weight.total, weight.unit, weight.quorum
             )
         })
+    }
+
+    fn can_vote(&self, at: u32) -> bool {
+        self.member_overview(at)
+            .is_none_or(|it| !it.has_lost_memory)
     }
 
     /// Explains that more nodes were Byzantine or lost their disks than the protocol tolerates, if they did.
@@ -60,7 +77,7 @@ impl Network {
         let name = engine.name;
         if engine.is_sealed() && byzantine > tolerated {
             return Some(format!(
-                "{name} tolerates {tolerated} Byzantine nodes of {}, and this run has {byzantine}",
+                "{byzantine} of {} nodes equivocated, and {name} tolerates {tolerated}",
                 nodes.len()
             ));
         }
@@ -75,10 +92,10 @@ impl Network {
         })
     }
 
-    /// Returns a node and the running nodes without a fault that it and each other reach in both directions.
-    fn working_group(&self, at: u32) -> Vec<u32> {
+    /// Returns the running nodes that `counts` accepts, and that reach a node and each other in both directions.
+    fn linked_group(&self, at: u32, counts: impl Fn(u32) -> bool) -> Vec<u32> {
         let is_linked = |a, b| a == b || (self.links.reaches(a, b) && self.links.reaches(b, a));
-        let works = |it: u32| self.node(it).is_some() && self.own_faults(it).is_empty();
+        let works = |it: u32| self.node(it).is_some() && counts(it);
         let near = Vec::from_iter((0..self.count()).filter(|it| works(*it) && is_linked(at, *it)));
         let is_meshed = |it: &u32| near.iter().all(|other| is_linked(*it, *other));
         near.iter().copied().filter(is_meshed).collect()
@@ -86,12 +103,7 @@ impl Network {
 
     /// Weighs a group by the members or validators that a node knows.
     fn weight(&self, at: u32, group: &[u32]) -> Weight {
-        let can_vote = |it: &&u32| {
-            !self
-                .member_overview(**it)
-                .is_some_and(|it| it.has_lost_memory)
-        };
-        let voters = group.iter().filter(can_vote);
+        let voters = group.iter().filter(|it| self.can_vote(**it));
         let signers = voters.flat_map(|it| &self.machines[*it as usize].signers);
         let keys: Vec<DelegateHash> = signers.map(|it| it.public.delegate_hash()).collect();
         if let Some(overview) = self.member_overview(at) {

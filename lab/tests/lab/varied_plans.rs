@@ -69,7 +69,8 @@ fn check(run: &str) {
     };
     let (data, events) = (&output.data, events(&output));
     let count = |value: &Value| value.as_u64().expect("a count");
-    let notes = data["notes"].as_array().expect("notes").iter();
+    let notes = ["notes", "details"].map(|it| data[it].as_array().expect("a list"));
+    let notes = notes.into_iter().flatten();
     let explained =
         notes.filter_map(|it| it.as_str()?.split_once(" not final")?.0.parse::<u64>().ok());
     let accounted = count(&data["final_payments"]) + explained.sum::<u64>();
@@ -134,6 +135,10 @@ fn payments_that_wait_for_a_quorum_violate_nothing() {
             "raft nodes=2: 8s wipe all; 9s start all",
             "lost their disks",
         ),
+        (
+            "raft nodes=3: 8s wipe 0,1; 9s start all",
+            "and need 2 (a member that has lost its disk does not vote)",
+        ),
     ] {
         let text = text(run);
         assert!(text.contains(cause), "{text}");
@@ -156,7 +161,7 @@ fn a_fork_by_too_many_byzantine_members_is_called_beyond_the_promise() {
     let Err(CommandError::Violation(_, output)) = replay(run, &[]) else {
         panic!("two Byzantine members of four fork the chain");
     };
-    let note = "bft tolerates 1 Byzantine nodes of 4, and this run has 2";
+    let note = "2 of 4 nodes equivocated, and bft tolerates 1";
     assert!(output.text.contains(note), "{}", output.text);
 }
 
@@ -176,8 +181,8 @@ fn a_step_after_the_last_payment_shows_its_effect() {
             "node 1 has 36000 sat (active)",
         ),
     ] {
-        let text = text(run);
-        assert!(text.contains(effect), "{text}");
+        let details = replay(run, &[]).expect("no violation").data["details"].to_string();
+        assert!(details.contains(effect), "{details}");
     }
 }
 

@@ -91,3 +91,23 @@ def test_only_blocks_that_members_decided_name_their_certifiers(tmp_path):
     assert "Certified by" in decided
     assert "Certified by" not in bootstrap
     assert "Certified by" not in genesis and "signed this block" not in genesis
+
+
+# The last lines of 0.8.0, whose runs had shown the effects of these steps.
+@pytest.mark.parametrize("run, figures", [
+    ("pow: 8s kill 1; 20s start 1", "9 blocks, 90 messages; digest b014b2d54acfee9d"),
+    ("dpos: 8s kill 1; 20s start 1", "14 blocks, 133 messages; digest 9845a76f5498092b"),
+    ("raft: 8s remove 1", "21 blocks, 1582 messages; digest 0f4660d0e6dedddd"),
+])
+def test_a_replay_keeps_its_piped_summary(user, run, figures):
+    assert user.run(f"sim replay '{run}'").endswith(f"\n20 of 20 payments are final; {figures}")
+
+
+def test_a_replay_lists_the_changed_members_on_a_terminal(user):
+    assert user.on_terminal("sim replay 'raft: 8s remove 1'").endswith("\nMembers at the end: 0,2,3.\n")
+
+
+@pytest.mark.parametrize("fault", ["clock all 1s", "lose 1%", "slow 2 1ms"])
+def test_a_replay_blames_a_missing_quorum_before_a_harmless_fault(user, fault):
+    text = user.run(f"sim replay 'raft nodes=4: 6s {fault}; 8s kill 0,1'")
+    assert text.count("not final, as expected") == text.count("have 2 of 4 votes, and need 3") == 2

@@ -121,9 +121,12 @@ fn play(case: &Case, network: &mut Network) -> Result<(String, Report), CommandE
 /// Runs on until the payments are final or cannot become so, and the last steps have shown their effects.
 fn finish(case: &Case, network: &mut Network, mut on_event: impl FnMut(&Network)) -> Report {
     let is_owed_progress = |network: &Network, at: u32| network.obstacle(at).is_none();
+    let blocks_before = network.report().active;
     let report = network.finish_with(&mut on_event, is_owed_progress);
+    let new_blocks = report.active.saturating_sub(blocks_before);
     let steps = case.plan.0.iter();
-    let end = steps.map(|(at, step)| at + effect_time(case, step)).max();
+    let ends = steps.map(|(at, step)| at + effect_time(case, step, new_blocks));
+    let end = ends.max();
     let Some(end) = end.filter(|it| *it > network.now() && report.broken.is_empty()) else {
         return report;
     };
@@ -139,11 +142,14 @@ fn finish(case: &Case, network: &mut Network, mut on_event: impl FnMut(&Network)
 }
 
 /// Returns how long a step takes to show its effect: an election, ten blocks, or the epochs until stake counts.
-fn effect_time(case: &Case, step: &Step) -> Micros {
-    match step {
-        Step::Stake(..) => 150 * SECOND,
-        _ if case.engine.has_members => 3 * SECOND,
-        _ => 20 * SECOND,
+///
+/// A fault needs no time if blocks have followed the last step (`new_blocks`), since they show how the network copes.
+fn effect_time(case: &Case, step: &Step, new_blocks: u64) -> Micros {
+    match (step, case.engine.has_members, new_blocks) {
+        (Step::Stake(..), ..) => 150 * SECOND,
+        (Step::Add(_) | Step::Remove(_), ..) | (_, true, 0) => 3 * SECOND,
+        (_, false, 0..3) => 20 * SECOND,
+        _ => 0,
     }
 }
 

@@ -19,11 +19,17 @@ pub(super) fn summarize(case: &Case, network: &Network, timeline: &str, report: 
         report.traffic.votes + report.traffic.blocks,
         report.digest,
     );
-    let mut notes = waiting(network, report);
-    notes.extend(final_roster(case, network));
+    let mut notes = waiting(network, report, |at| {
+        network.node(at).and_then(|_| network.obstacle(at))
+    });
     for note in &notes {
         text += &format!("\n{note}");
     }
+    let mut details = waiting(network, report, |at| {
+        let is_down = network.node(at).is_none();
+        is_down.then(|| format!("node {at} went down before it saw them final"))
+    });
+    details.extend(final_roster(case, network));
     let mut broken = Vec::new();
     for (at, violation) in report.broken.iter().take(MAX_VIOLATIONS) {
         let name = violation.name();
@@ -43,20 +49,22 @@ pub(super) fn summarize(case: &Case, network: &Network, timeline: &str, report: 
         "digest": report.digest.to_string(),
         "broken": broken,
         "notes": notes,
+        // Only a terminal adds these to the text, since scripts read the figures from its last line.
+        "details": details,
     });
     Output { data, text }
 }
 
-/// Explains, for each node, the payments that are not final although no invariant demands it.
-fn waiting(network: &Network, report: &Report) -> Vec<String> {
+/// Explains the payments that are not final, for each node for which `cause` gives a reason.
+fn waiting(
+    network: &Network,
+    report: &Report,
+    cause: impl Fn(u32) -> Option<String>,
+) -> Vec<String> {
     let note = |at: u32| {
         let own = report.payments.iter().filter(|it| it.sender == at);
         let open = own.filter(|it| it.final_at.is_none()).count();
-        let cause = match network.node(at) {
-            _ if open == 0 => return None,
-            None => format!("node {at} went down before it saw them final"),
-            Some(_) => network.obstacle(at)?,
-        };
+        let cause = cause(at).filter(|_| open > 0)?;
         Some(format!("{open} not final, as expected: {cause}."))
     };
     (0..network.count()).filter_map(note).collect()
