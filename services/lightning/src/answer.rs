@@ -58,7 +58,11 @@ impl From<ClientError> for Failure {
         match error {
             ClientError::Problem(problem) if problem.status < 500 => {
                 let message = problem.detail.trim_end_matches('.');
-                let mut failure = Self::new(Exit::Refused, &problem.code, message);
+                let exit = match problem.code.as_str() {
+                    "broadcast-pending" => Exit::Timeout,
+                    _ => Exit::Refused,
+                };
+                let mut failure = Self::new(exit, &problem.code, message);
                 failure.hint = problem.hint.map(|it| it.trim_end_matches('.').to_owned());
                 failure
             }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow};
 use axum::Router;
 use axum::middleware::map_response_with_state;
-use synod_api::ExplorerClient;
 use synod_service::{
     AccessPolicy, App, DataDir, EventLog, Health, Limits, Metrics, Shutdown, Token, serve,
 };
@@ -14,13 +13,15 @@ use tokio::net::TcpListener;
 use tokio::sync::broadcast;
 use tokio::time::sleep;
 
+use crate::chain::Chain;
 use crate::config::Settings;
 use crate::confirmed::Confirmed;
 use crate::events::take_events;
 use crate::follow::follow;
 use crate::http;
+use crate::invoices::Invoices;
+use crate::keys::Seed;
 use crate::metrics::LightningMetrics;
-use crate::penalty::Penalties;
 use crate::publish::Publisher;
 use crate::reconnect::reconnect;
 use crate::relay::watch::watch;
@@ -53,7 +54,6 @@ pub(crate) async fn run(
     shutdown: Shutdown,
 ) -> Result<()> {
     let token = Token::load_or_create(&data.join("token"))?;
-    let explorer = ExplorerClient::new(&settings.explorer).context("the explorer")?;
     let (health, metrics) = (Health::default(), Metrics::default());
     let own = LightningMetrics::register(&metrics);
     let outer = take_peer_port(settings.peer_listen)?;
@@ -62,10 +62,12 @@ pub(crate) async fn run(
     if !start(&node, &state.relay, outer, reserved, &shutdown).await? {
         return Ok(());
     }
+    let recovered = state.invoices.recover();
+    recovered.map_err(|error| anyhow!("the invoices cannot be saved: {error}"))?;
     let router = router(&state, &settings, &token, &health, &metrics);
-    let check = health.check("chain");
+    let (check, chain) = (health.check("chain"), state.chain.clone());
     let tasks = [
-        tokio::spawn(follow(Arc::clone(&node), explorer, check, shutdown.clone())),
+        tokio::spawn(follow(chain.clone(), check, shutdown.clone())),
         tokio::spawn(reconnect(
             Arc::clone(&node),
             state.relay.clone(),
@@ -79,6 +81,8 @@ pub(crate) async fn run(
     for task in tasks {
         task.await?;
     }
+    // Correctness: the node must not stop in the middle of a sync that a request has begun.
+    let _paused = chain.pause().await;
     let stopped = tokio::task::spawn_blocking(move || node.stop()).await?;
     stopped.map_err(|error| anyhow!("the node did not shut down cleanly: {error}"))?;
     // The library has written its last record.
@@ -107,10 +111,11 @@ fn open(
     let (reserved, publisher) = (listen_on_loopback()?, listen_on_loopback()?);
     let (inner, explorer) = (reserved.local_addr()?, publisher.local_addr()?);
     let node = Arc::new(build(settings, data, Arc::clone(&store), inner, explorer)?);
-    let penalties = Penalties::new(&settings.esplora(), Arc::clone(&store));
+    let node_key = Seed::load_or_create(data.path())?.node_key()?;
     let state = State {
         confirmed: Confirmed::at_start(Arc::clone(&store), &node.list_channels())?,
-        penalties: penalties.context("the explorer")?,
+        chain: Chain::new(Arc::clone(&node), settings).context("the explorer")?,
+        invoices: Invoices::new(Arc::clone(&node), Arc::clone(&store), node_key),
         peer_address: settings.peer_listen.to_string(),
         saved: relay.saved().clone(),
         happened: broadcast::Sender::new(WAITING_EVENTS),

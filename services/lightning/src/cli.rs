@@ -85,6 +85,7 @@ async fn execute(cli: Cli) -> Result<Option<Answer>, Failure> {
     }
     let data = data.unwrap_or_else(|| PathBuf::from(DEFAULT_DATA));
     let service = || Service::of(&data);
+    let with_ticker = || async { service()?.select_ticker().await };
     let answer = match cli.command {
         Command::Id => {
             data_directory::create(&data).map_err(anyhow::Error::from)?;
@@ -96,17 +97,17 @@ async fn execute(cli: Cli) -> Result<Option<Answer>, Failure> {
             Answer::new(serde_json::Value::Null, document)
         }
         Command::Node => commands::node(&service()?).await,
-        Command::Balance => money::balance(&service()?).await,
+        Command::Balance => money::balance(&with_ticker().await?).await,
         Command::Address => money::address(&service()?).await,
-        Command::Send(args) => money::send(&service()?, &args).await,
-        Command::Channels => channels::list(&service()?).await,
-        Command::Open(args) => channels::open(&service()?, &args).await,
+        Command::Send(args) => money::send(&with_ticker().await?, &args).await,
+        Command::Channels => channels::list(&with_ticker().await?).await,
+        Command::Open(args) => channels::open(&with_ticker().await?, &args).await,
         Command::Close(args) => channels::close(&service()?, &args).await,
-        Command::Invoice(args) => payments::invoice(&service()?, args).await,
-        Command::Pay(args) => payments::pay(&service()?, args).await,
+        Command::Invoice(args) => payments::invoice(&with_ticker().await?, args).await,
+        Command::Pay(args) => payments::pay(&with_ticker().await?, args).await,
         Command::Settle(args) => payments::settle(&service()?, &args).await,
         Command::Cancel(args) => payments::cancel(&service()?, &args).await,
-        Command::Payments => payments::list(&service()?).await,
+        Command::Payments => payments::list(&with_ticker().await?).await,
         Command::Run(_) => return Ok(None),
     };
     answer.map(Some)

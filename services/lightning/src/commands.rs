@@ -4,14 +4,17 @@ pub(crate) mod channels;
 pub(crate) mod money;
 pub(crate) mod payments;
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, IsTerminal as _};
 use std::path::Path;
 
-use synod_api::payment_text::{BareNumber, PaymentTextError, parse_amount};
+use serde::de::DeserializeOwned;
+use synod_api::client::Method;
+use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount};
 use synod_api::{AmountSat, LightningClient};
 use synod_service::Token;
 
 use crate::answer::{Answer, Exit, Failure};
+use crate::bodies::NodeBody;
 
 /// The file in the data directory that says where the service answers.
 pub(crate) const URL_FILE: &str = "url";
@@ -46,32 +49,61 @@ impl Service {
         let client = LightningClient::new(url.trim())?.with_token(token.reveal())?;
         Ok(Self { client })
     }
+
+    /// Reads a route, with the fields that the client's types lack.
+    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        let body = self.client.call(Method::GET, path, None, None).await?;
+        Ok(serde_json::from_value(body).map_err(anyhow::Error::from)?)
+    }
+
+    /// Makes this thread parse and show amounts in the network's coin.
+    ///
+    /// # Errors
+    /// The service does not respond.
+    pub(crate) async fn select_ticker(self) -> Result<Self, Failure> {
+        let node: NodeBody = self.get("/v1/node").await?;
+        Ticker::select(node.more.ticker.and_then(|it| it.parse().ok()));
+        Ok(self)
+    }
 }
 
 /// Prints the address that other nodes connect to.
 pub(crate) async fn node(service: &Service) -> Result<Answer, Failure> {
-    let node = service.client.node().await?;
-    let text = node.address.clone();
+    let node: NodeBody = service.get("/v1/node").await?;
+    let text = node.body.address.clone();
     Answer::new(node, text)
 }
 
+/// Checks the form of an amount on the command line. Its unit may be the network's ticker, which is not known yet.
+fn typed_amount(text: &str) -> Result<String, PaymentTextError> {
+    let unit = text
+        .trim()
+        .trim_start_matches(|it: char| !it.is_alphabetic());
+    let parse = || parse_amount(text, BareNumber::Satoshis);
+    Ticker::with(unit.parse().ok(), parse).map(|_| text.to_owned())
+}
+
 /// Reads an amount; a number without a unit is in satoshis, as in the wallet.
-fn amount(text: &str) -> Result<AmountSat, PaymentTextError> {
-    parse_amount(text, BareNumber::Satoshis)
+fn amount(text: &str) -> Result<AmountSat, Failure> {
+    let parsed = parse_amount(text, BareNumber::Satoshis);
+    parsed.map_err(|error| Failure::new(Exit::Usage, "usage", error))
 }
 
-/// Writes an amount in bitcoin.
-fn btc(sat: u64) -> String {
-    format!("{}.{:08} BTC", sat / SAT_PER_BTC, sat % SAT_PER_BTC)
+/// Writes an amount in coins.
+fn coins(sat: u64) -> String {
+    coins_of_msat(sat * 1000)
 }
 
-/// Writes an amount of a channel in bitcoin, to the thousandth of a satoshi where it has some.
-fn btc_of_msat(msat: u64) -> String {
+/// Writes an amount of a channel in coins, to the thousandth of a satoshi where it has some. The unit is the network's
+/// ticker on a terminal; scripts read `BTC`.
+fn coins_of_msat(msat: u64) -> String {
+    let ticker = Ticker::current().filter(|_| std::io::stdout().is_terminal());
+    let unit = Ticker::with(ticker, Ticker::unit);
     let (sat, rest) = (msat / 1000, msat % 1000);
     let (whole, part) = (sat / SAT_PER_BTC, sat % SAT_PER_BTC);
     match rest {
-        0 => btc(sat),
-        rest => format!("{whole}.{part:08}{rest:03} BTC"),
+        0 => format!("{whole}.{part:08} {unit}"),
+        rest => format!("{whole}.{part:08}{rest:03} {unit}"),
     }
 }
 
@@ -81,8 +113,8 @@ mod tests {
 
     #[test]
     fn amounts_are_shown_in_bitcoin() {
-        assert_eq!(btc_of_msat(100_000_000), "0.00100000 BTC");
-        assert_eq!(btc_of_msat(1_001), "0.00000001001 BTC");
-        assert_eq!(btc(2_100_000_000_000_000), "21000000.00000000 BTC");
+        assert_eq!(coins_of_msat(100_000_000), "0.00100000 BTC");
+        assert_eq!(coins_of_msat(1_001), "0.00000001001 BTC");
+        assert_eq!(coins(2_100_000_000_000_000), "21000000.00000000 BTC");
     }
 }

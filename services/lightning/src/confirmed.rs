@@ -14,13 +14,11 @@ use lightning::io::Error;
 use lightning::util::persist::KVStoreSync;
 use tokio::time::sleep;
 
-use crate::store::WitnessedStore;
+use crate::store::{NOTES, WitnessedStore};
 
-/// The store's namespace of the service's own notes.
-const NOTES: &str = "synod";
-/// Within it, the closed channels whose state may be published: no later one can follow it.
+/// Among the store's notes, the closed channels whose state may be published: no later one can follow it.
 const PUBLISHED: &str = "published";
-/// Within it, the closed channels whose state was held back.
+/// Among them, the closed channels whose state was held back.
 const HELD_BACK: &str = "held_back";
 /// How often is looked while an open channel is not confirmed.
 const INTERVAL: Duration = Duration::from_millis(100);

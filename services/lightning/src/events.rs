@@ -20,7 +20,9 @@ pub(crate) async fn take_events(state: State, metrics: LightningMetrics) {
             event = state.node.next_event_async() => event,
             () = state.shutdown.stopping() => return,
         };
-        if let Some((topic, name, kind)) = told(event) {
+        if is_accepted(&state, &event).await
+            && let Some((topic, name, kind)) = told(event)
+        {
             state.saved.wait().await;
             metrics.count(name);
             let publish = state.events.publish(topic, name, |id| LightningEvent {
@@ -38,6 +40,24 @@ pub(crate) async fn take_events(state: State, metrics: LightningMetrics) {
             tracing::error!("an event will be emitted again after the next start");
         }
     }
+}
+
+/// Holds a payment that has arrived for a hold invoice; false if it was returned instead. Other events are true.
+async fn is_accepted(state: &State, event: &Event) -> bool {
+    let Event::PaymentClaimable {
+        payment_hash: hash,
+        claimable_amount_msat: msat,
+        claim_deadline: deadline,
+        ..
+    } = *event
+    else {
+        return true;
+    };
+    let held = state.ask_invoices(move |it| it.hold(hash, msat, deadline));
+    held.await.flatten().unwrap_or_else(|error| {
+        tracing::error!(%error, "cannot hold a payment");
+        false
+    })
 }
 
 /// Translates an event; none for those that say nothing new.

@@ -1,13 +1,13 @@
 //! Syncs the node as soon as the explorer has news.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use ldk_node::Node;
 use synod_api::sync::StateQuery;
 use synod_api::{ClientError, ExplorerClient};
 use synod_service::{Check, Shutdown};
 use tokio::time::sleep;
+
+use crate::chain::Chain;
 
 /// How long one request waits for another state of the explorer. The node looks after that time in any case, since it
 /// repeats transactions that did not arrive.
@@ -16,26 +16,26 @@ const WAIT_MS: u64 = 30_000;
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Follows the chain until a stop is asked for.
-pub(crate) async fn follow(
-    node: Arc<Node>,
-    explorer: ExplorerClient,
-    check: Check,
-    shutdown: Shutdown,
-) {
+pub(crate) async fn follow(chain: Chain, check: Check, shutdown: Shutdown) {
     let mut known = None;
     loop {
+        let before = known.take();
         let told = tokio::select! {
-            told = next_state(&explorer, known.take()) => told,
+            told = next_state(&chain.explorer, before.clone()) => told,
             () = shutdown.stopping() => return,
         };
         // Correctness: a look that has begun is waited for, since the node must not stop in the middle of it.
         let seen = match told {
-            Ok(state) => look(&node).await.map(|()| state),
+            Ok(state) => {
+                let repeats = before.as_ref() == Some(&state);
+                chain.sync(state.clone(), repeats).await.map(|()| state)
+            }
             Err(error) => Err(error.to_string()),
         };
         match seen {
             Ok(state) => {
                 known = Some(state);
+                chain.update_ticker().await;
                 check.pass();
             }
             Err(reason) => {
@@ -60,12 +60,4 @@ async fn next_state(
         after: known,
     };
     Ok(explorer.state(&query).await?.state)
-}
-
-/// Brings the node up to what the explorer shows.
-async fn look(node: &Arc<Node>) -> Result<(), String> {
-    let node = Arc::clone(node);
-    let synced = tokio::task::spawn_blocking(move || node.sync_wallets()).await;
-    let synced = synced.map_err(|error| error.to_string())?;
-    synced.map_err(|error| error.to_string())
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use ldk_node::bitcoin::Network;
 use ldk_node::bitcoin::bip32::Xpriv;
-use ldk_node::lightning::sign::{KeysManager, NodeSigner as _, Recipient};
+use ldk_node::bitcoin::secp256k1::{Secp256k1, SecretKey};
+use ldk_node::lightning::sign::KeysManager;
 use synod_service::{create_secret, read_secret};
 
 /// The file of the seed in the data directory.
@@ -42,13 +43,19 @@ impl Seed {
     /// # Errors
     /// The seed makes no keys, which no random one does.
     pub(crate) fn node_id(&self) -> Result<String> {
+        let key = self.node_key()?;
+        Ok(key.public_key(&Secp256k1::signing_only()).to_string())
+    }
+
+    /// Returns the key with which the node signs its invoices.
+    ///
+    /// # Errors
+    /// As [`Self::node_id`].
+    pub(crate) fn node_key(&self) -> Result<SecretKey> {
         let master = Xpriv::new_master(Network::Regtest, &self.0)?;
         // The node's library takes the same steps when it starts.
         let keys = KeysManager::new(&master.private_key.secret_bytes(), 0, 0, true);
-        let id = keys.get_node_id(Recipient::Node);
-        Ok(id
-            .map_err(|()| anyhow!("cannot derive keys from the seed"))?
-            .to_string())
+        Ok(keys.get_node_secret_key())
     }
 }
 

@@ -11,6 +11,9 @@
 
 mod answer;
 mod app;
+mod balance;
+mod bodies;
+mod chain;
 mod cli;
 mod commands;
 mod config;
@@ -18,11 +21,12 @@ mod confirmed;
 mod events;
 mod follow;
 mod http;
+mod invoices;
 mod keys;
 mod log;
 mod metrics;
 mod panic;
-mod penalty;
+mod poll;
 mod proxy;
 mod publish;
 mod reconnect;

@@ -83,6 +83,11 @@ impl Relay {
         self.behind(inner).unwrap_or_else(|| inner.clone())
     }
 
+    /// Returns whether an inner address leads to another node, rather than being the source of its connection.
+    pub(crate) fn is_outgoing(&self, inner: &SocketAddress) -> bool {
+        self.addresses().outgoing.contains_key(inner)
+    }
+
     /// Returns who is behind an address; none where it is not the relay's.
     fn behind(&self, inner: &SocketAddress) -> Option<SocketAddress> {
         let addresses = self.addresses();

@@ -7,9 +7,10 @@ use synod_api::lightning::LightningEventKind;
 use synod_service::{ApiError, EventLog, Shutdown};
 use tokio::sync::broadcast;
 
+use crate::chain::Chain;
 use crate::confirmed::Confirmed;
 use crate::http::problems::ChannelProblem;
-use crate::penalty::Penalties;
+use crate::invoices::Invoices;
 use crate::relay::Relay;
 use crate::saved::Saved;
 use crate::store::WitnessedStore;
@@ -24,7 +25,8 @@ pub(crate) struct State {
     pub(crate) relay: Relay,
     pub(crate) saved: Saved,
     pub(crate) confirmed: Confirmed,
-    pub(crate) penalties: Penalties,
+    pub(crate) chain: Chain,
+    pub(crate) invoices: Invoices,
     pub(crate) events: EventLog,
     /// The same events, for requests that wait for one.
     pub(crate) happened: broadcast::Sender<LightningEventKind>,
@@ -43,6 +45,18 @@ impl State {
         let node = Arc::clone(&self.node);
         let asked = tokio::task::spawn_blocking(move || question(&node));
         asked.await.map_err(ApiError::internal)
+    }
+
+    /// As [`Self::ask`], for the node's invoices.
+    ///
+    /// # Errors
+    /// The node's library panicked.
+    pub(crate) async fn ask_invoices<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&Invoices) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let invoices = self.invoices.clone();
+        self.ask(move |_| question(&invoices)).await
     }
 
     /// Finds an open channel by this node's name of it.

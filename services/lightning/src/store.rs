@@ -32,6 +32,8 @@ use crate::relay::Relay;
 use crate::saved::Saved;
 use crate::witness::Witness;
 
+/// The namespace of the service's own notes.
+pub(crate) const NOTES: &str = "synod";
 /// Where the library's record of all channels is stored.
 const RECORD: Key<'static> = ("", "", CHANNEL_MANAGER_PERSISTENCE_KEY);
 /// The longest wait of a state for the record; then it is saved without. The library gives up sending a transaction, which

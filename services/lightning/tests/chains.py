@@ -15,9 +15,9 @@ STEP = 6
 
 
 class Chain(Network):
-    def __init__(self, folder, engine):
+    def __init__(self, folder, engine, *options):
         self.engine = engine
-        super().__init__(folder, *CHAINS[engine])
+        super().__init__(folder, *CHAINS[engine], *options)
 
     @property
     def height(self):

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use clap::Args;
 use serde_json::json;
-use synod_api::AmountSat;
 use synod_api::lightning::{ChannelState, LightningChannel, OpenChannel};
 
-use super::{Service, amount, btc_of_msat};
+use super::{Service, amount, coins_of_msat, typed_amount};
 use crate::answer::{Answer, Exit, Failure};
+use crate::bodies::{ChannelBody, ChannelFields, ChannelsBody};
 
 /// Options of `open`.
 #[derive(Args)]
@@ -16,11 +16,11 @@ pub(crate) struct OpenArgs {
     /// The peer, NODE_ID@HOST:PORT, as its `synod-lightning node` prints it
     peer: String,
     /// The amount to fund the channel with, such as 0.1btc or 10000sat
-    #[arg(value_parser = amount)]
-    amount: AmountSat,
+    #[arg(value_parser = typed_amount)]
+    amount: String,
     /// The part of that amount which becomes the peer's initial balance
-    #[arg(long, value_name = "AMOUNT", value_parser = amount)]
-    push: Option<AmountSat>,
+    #[arg(long, value_name = "AMOUNT", value_parser = typed_amount)]
+    push: Option<String>,
     /// Do not announce the channel, so that no payments are routed through it
     #[arg(long)]
     private: bool,
@@ -42,11 +42,11 @@ pub(crate) struct CloseArgs {
 
 /// Shows the channels.
 pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
-    let found = service.client.channels().await?;
+    let found: ChannelsBody = service.get("/v1/channels").await?;
     let mut text = String::new();
     for channel in &found.channels {
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{}", line(channel));
+        let _ = writeln!(text, "{}", line(&channel.body, channel.more.closing));
     }
     if found.channels.is_empty() {
         text =
@@ -55,8 +55,9 @@ pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
     Answer::new(found, text)
 }
 
-fn line(channel: &LightningChannel) -> String {
+fn line(channel: &LightningChannel, is_closing: bool) -> String {
     let state = match channel.state {
+        _ if is_closing => "closing".to_owned(),
         ChannelState::Opening => {
             let (has, needs) = (channel.confirmations, channel.confirmations_required);
             format!("opening, {has} of {needs} confirmations")
@@ -65,9 +66,9 @@ fn line(channel: &LightningChannel) -> String {
         ChannelState::Offline => "the peer is not connected".to_owned(),
     };
     let (pays, gets) = (channel.payable_msat, channel.receivable_msat);
-    let (pays, gets) = (btc_of_msat(pays), btc_of_msat(gets));
+    let (pays, gets) = (coins_of_msat(pays), coins_of_msat(gets));
     let peer = channel.peer.get(..10).unwrap_or_default();
-    let most = btc_of_msat(channel.largest_payment_msat);
+    let most = coins_of_msat(channel.largest_payment_msat);
     let id = &channel.id;
     format!("{id}  with {peer}  can pay {pays} (at most {most} at once), receive {gets}  {state}")
 }
@@ -76,13 +77,14 @@ fn line(channel: &LightningChannel) -> String {
 pub(crate) async fn open(service: &Service, args: &OpenArgs) -> Result<Answer, Failure> {
     let wanted = OpenChannel {
         peer: args.peer.clone(),
-        amount_sat: args.amount,
-        push_sat: args.push,
+        amount_sat: amount(&args.amount)?,
+        push_sat: args.push.as_deref().map(amount).transpose()?,
         private: args.private,
     };
-    let channel = service.client.open_channel(&wanted).await?;
-    let text = line(&channel);
-    Answer::new(channel, text)
+    let body = service.client.open_channel(&wanted).await?;
+    let text = line(&body, false);
+    let more = ChannelFields { closing: false };
+    Answer::new(ChannelBody { body, more }, text)
 }
 
 /// Closes a channel.
@@ -104,7 +106,15 @@ pub(crate) async fn close(service: &Service, args: &CloseArgs) -> Result<Answer,
     } else {
         client.close_channel(&channel.id, false).await?;
     }
+    let listed = client.channels().await?.channels;
     let text = match (args.force, channel.delay_blocks) {
+        _ if channel.funding.is_none() => {
+            "The channel was abandoned before it was funded.".to_owned()
+        }
+        (false, _) if listed.iter().any(|it| it.id == channel.id) => {
+            "The channel will close once its payments in flight have ended and the peer has signed."
+                .to_owned()
+        }
         (true, Some(delay)) => {
             format!("The latest state was broadcast; the funds are available after {delay} blocks.")
         }

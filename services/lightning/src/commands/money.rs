@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 
 use clap::Args;
-use synod_api::AmountSat;
-use synod_api::lightning::{LightningBalance, OnchainPayment, PendingState};
+use synod_api::lightning::{OnchainPayment, PendingBalance, PendingState};
 
-use super::{Service, amount, btc, btc_of_msat};
-use crate::answer::{Answer, Exit, Failure};
+use super::{Service, amount, coins, coins_of_msat};
+use crate::answer::{Answer, Failure};
+use crate::bodies::BalanceBody;
 
 /// Options of `send`.
 #[derive(Args)]
@@ -20,43 +20,59 @@ pub(crate) struct SendArgs {
 
 /// Shows what the node has.
 pub(crate) async fn balance(service: &Service) -> Result<Answer, Failure> {
-    let balance = service.client.balance().await?;
+    let balance: BalanceBody = service.get("/v1/balance").await?;
     let text = table(&balance);
     Answer::new(balance, text)
 }
 
-fn table(balance: &LightningBalance) -> String {
+fn table(BalanceBody { body, more }: &BalanceBody) -> String {
     let mut text = String::new();
     let mut row = |name: &str, amount: String, more: &str| {
         // Writing to a string does not fail.
         let _ = writeln!(text, "{name:<14} {amount:>18}  {more}");
     };
-    let (payable, receivable) = (balance.payable_msat, balance.receivable_msat);
-    row("channels", btc_of_msat(payable), "can be paid to others");
-    row("", btc_of_msat(receivable), "can be received");
-    row(
-        "on the chain",
-        btc(balance.spendable_sat.to_sat()),
-        "can be spent or put into channels",
-    );
-    if balance.reserved_sat > AmountSat::ZERO {
+    let (payable, receivable) = (body.payable_msat, body.receivable_msat);
+    row("channels", coins_of_msat(payable), "can be paid to others");
+    row("", coins_of_msat(receivable), "can be received");
+    if more.channel_reserve_msat > 0 {
+        let reserve = coins_of_msat(more.channel_reserve_msat);
         row(
             "",
-            btc(balance.reserved_sat.to_sat()),
-            "is reserved for closing channels",
+            reserve,
+            "is yours, but cannot be paid: mainly the channels' reserve",
         );
     }
-    for pending in &balance.pending {
+    let (spendable, reserved) = (body.spendable_sat.to_sat(), body.reserved_sat.to_sat());
+    let unconfirmed = body
+        .onchain_sat
+        .to_sat()
+        .saturating_sub(spendable + reserved);
+    row(
+        "on the chain",
+        coins(spendable),
+        "can be spent or put into channels",
+    );
+    for (sat, why) in [
+        (reserved, "is reserved for closing channels"),
+        (unconfirmed, "is waiting for a block"),
+    ] {
+        if sat > 0 {
+            row("", coins(sat), why);
+        }
+    }
+    for pending in &body.pending {
         let from = pending.height.map(|it| format!(", from height {it}"));
-        let why = reason(pending.state);
-        let why = format!("{why}{}", from.unwrap_or_default());
-        row("under way", btc(pending.amount_sat.to_sat()), &why);
+        let why = format!("{}{}", reason(pending), from.unwrap_or_default());
+        row("under way", coins(pending.amount_sat.to_sat()), &why);
     }
     text
 }
 
-fn reason(state: PendingState) -> &'static str {
-    match state {
+fn reason(pending: &PendingBalance) -> &'static str {
+    match pending.state {
+        PendingState::Waiting if pending.height.is_none() => {
+            "from a closed channel, until a block confirms the close"
+        }
         PendingState::Waiting => "from a closed channel, in the dispute period",
         PendingState::RefundAfterTimeout => "a payment that is refunded when it expires",
         PendingState::ClaimBySecret => "a payment that is being claimed with its preimage",
@@ -77,10 +93,7 @@ pub(crate) async fn address(service: &Service) -> Result<Answer, Failure> {
 pub(crate) async fn send(service: &Service, args: &SendArgs) -> Result<Answer, Failure> {
     let amount_sat = match args.amount.as_str() {
         "all" => None,
-        text => {
-            let amount = amount(text);
-            Some(amount.map_err(|error| Failure::new(Exit::Usage, "usage", error))?)
-        }
+        text => Some(amount(text)?),
     };
     let payment = OnchainPayment {
         address: args.address.clone(),

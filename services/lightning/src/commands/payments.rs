@@ -5,11 +5,13 @@ use std::io::Read as _;
 
 use clap::Args;
 use serde_json::json;
-use synod_api::lightning::{CreateInvoice, LightningPayment, PayInvoice, PaymentState};
-use synod_api::{AmountSat, HashHex};
+use synod_api::HashHex;
+use synod_api::lightning::{CreateInvoice, PayInvoice, PaymentState};
 
-use super::{Service, amount, btc_of_msat};
+use super::{Service, amount, coins_of_msat, typed_amount};
 use crate::answer::{Answer, Exit, Failure};
+use crate::bodies::{PaymentBody, PaymentsBody};
+use crate::invoices::InvoiceState;
 
 /// The most bytes of standard input that are read: a secret in hex, and the end of its line.
 const MAX_SECRET_INPUT: u64 = 70;
@@ -18,8 +20,8 @@ const MAX_SECRET_INPUT: u64 = 70;
 #[derive(Args)]
 pub(crate) struct InvoiceArgs {
     /// The amount, such as 0.001btc or 10000sat; the payer chooses, when absent
-    #[arg(value_parser = amount)]
-    amount: Option<AmountSat>,
+    #[arg(value_parser = typed_amount)]
+    amount: Option<String>,
     /// A description for the payer
     #[arg(long, default_value = "")]
     description: String,
@@ -37,8 +39,8 @@ pub(crate) struct PayArgs {
     /// The invoice
     invoice: String,
     /// The amount, where the invoice has none
-    #[arg(value_parser = amount)]
-    amount: Option<AmountSat>,
+    #[arg(value_parser = typed_amount)]
+    amount: Option<String>,
     /// How long to wait for the result; the payment continues afterwards
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = synod_service::seconds_in(0..=300_u16))]
     wait: u16,
@@ -51,14 +53,14 @@ pub(crate) struct HeldArgs {
     payment_hash: HashHex,
 }
 
-fn msat(amount: AmountSat) -> u64 {
-    amount.to_sat() * 1000
+fn msat(typed: Option<&str>) -> Result<Option<u64>, Failure> {
+    Ok(typed.map(amount).transpose()?.map(|it| it.to_sat() * 1000))
 }
 
 /// Prints a new invoice.
 pub(crate) async fn invoice(service: &Service, args: InvoiceArgs) -> Result<Answer, Failure> {
     let wanted = CreateInvoice {
-        amount_msat: args.amount.map(msat),
+        amount_msat: msat(args.amount.as_deref())?,
         description: args.description,
         expiry_s: args.expiry,
         payment_hash: args.hold,
@@ -72,14 +74,14 @@ pub(crate) async fn invoice(service: &Service, args: InvoiceArgs) -> Result<Answ
 pub(crate) async fn pay(service: &Service, args: PayArgs) -> Result<Answer, Failure> {
     let wanted = PayInvoice {
         invoice: args.invoice,
-        amount_msat: args.amount.map(msat),
+        amount_msat: msat(args.amount.as_deref())?,
         wait_s: Some(args.wait),
     };
     let payment = service.client.pay(&wanted).await?;
     match payment.state {
         PaymentState::Succeeded => {
-            let paid = btc_of_msat(payment.amount_msat.unwrap_or(0));
-            let fee = btc_of_msat(payment.fee_msat.unwrap_or(0));
+            let paid = coins_of_msat(payment.amount_msat.unwrap_or(0));
+            let fee = coins_of_msat(payment.fee_msat.unwrap_or(0));
             let text = format!("Paid {paid}, and {fee} in routing fees.");
             Answer::new(payment, text)
         }
@@ -117,16 +119,22 @@ fn secret(input: &[u8]) -> Option<HashHex> {
     HashHex::parse(text.trim()).ok()
 }
 
-/// Gives a held payment back.
+/// Cancels a hold invoice, and gives a held payment back.
 pub(crate) async fn cancel(service: &Service, args: &HeldArgs) -> Result<Answer, Failure> {
+    let path = format!("/v1/payments/{}", args.payment_hash);
+    // If there is no such invoice, the next request says so.
+    let before = service.get::<PaymentBody>(&path).await.ok();
     service.client.cancel(args.payment_hash).await?;
-    let text = "The payment is being returned.";
+    let text = match before.and_then(|it| it.more.invoice_state) {
+        Some(InvoiceState::Held) => "The payment is being returned.",
+        _ => "The invoice is cancelled; any payment of it will be returned.",
+    };
     Answer::new(json!({"payment_hash": args.payment_hash}), text)
 }
 
 /// Shows the last payments.
 pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
-    let found = service.client.payments().await?;
+    let found: PaymentsBody = service.get("/v1/payments").await?;
     let mut text = String::new();
     for payment in &found.payments {
         // Writing to a string does not fail.
@@ -138,7 +146,24 @@ pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
     Answer::new(found, text)
 }
 
-fn line(payment: &LightningPayment) -> String {
+fn line(
+    PaymentBody {
+        body: payment,
+        more,
+    }: &PaymentBody,
+) -> String {
+    let amount = payment
+        .amount_msat
+        .map_or("any amount".to_owned(), coins_of_msat);
+    let without_money = match more.invoice_state {
+        Some(InvoiceState::Unpaid) => Some("unpaid"),
+        Some(InvoiceState::Expired) => Some("expired"),
+        Some(InvoiceState::Cancelled) => Some("cancelled"),
+        Some(InvoiceState::Held | InvoiceState::Paid) | None => None,
+    };
+    if let Some(state) = without_money {
+        return format!("{}  {state:<7}  invoice for {amount}", payment.id);
+    }
     let state = match payment.state {
         PaymentState::Pending => "pending",
         PaymentState::Succeeded => "done",
@@ -150,8 +175,5 @@ fn line(payment: &LightningPayment) -> String {
         (true, true) => "paid on the chain",
         (false, true) => "received on the chain",
     };
-    let amount = payment
-        .amount_msat
-        .map_or("any amount".to_owned(), btc_of_msat);
     format!("{}  {state:<7}  {way} {amount}", payment.id)
 }

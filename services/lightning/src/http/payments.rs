@@ -10,6 +10,8 @@ use synod_api::lightning::{LightningPayment, PaymentState};
 use synod_service::ApiError;
 
 use super::problems::InvoiceProblem;
+use crate::bodies::{PaymentBody, PaymentFields};
+use crate::invoices::{InvoiceState, Invoices};
 
 /// 21 million coins.
 const MAX_MSAT: u64 = 2_100_000_000_000_000_000;
@@ -23,8 +25,16 @@ pub(super) fn check_amount(msat: Option<u64>) -> Result<(), ApiError> {
     Err(InvoiceProblem::BadAmount.error(detail))
 }
 
+/// Returns the id by which the API knows a payment.
+fn id(payment: &PaymentDetails) -> HashHex {
+    match &payment.kind {
+        PaymentKind::Onchain { txid, .. } => HashHex::from_internal(*txid.as_ref()),
+        _ => HashHex::from_bytes(payment.id.0),
+    }
+}
+
 /// Describes a payment.
-fn body(payment: &PaymentDetails) -> LightningPayment {
+fn body(invoices: &Invoices, payment: &PaymentDetails) -> PaymentBody {
     let is_outgoing = payment.direction == PaymentDirection::Outbound;
     let (is_onchain, preimage) = match &payment.kind {
         PaymentKind::Onchain { .. } => (true, None),
@@ -36,15 +46,18 @@ fn body(payment: &PaymentDetails) -> LightningPayment {
     };
     // Security: the secret of an incoming payment that is still in flight takes it from everybody on its way.
     let proof = preimage.filter(|_| is_outgoing);
-    let id = match &payment.kind {
-        PaymentKind::Onchain { txid, .. } => HashHex::from_internal(*txid.as_ref()),
-        _ => HashHex::from_bytes(payment.id.0),
+    let invoice_state = invoices.state(payment);
+    let reason = match invoice_state {
+        Some(InvoiceState::Expired) => Some("the invoice expired"),
+        Some(InvoiceState::Cancelled) => Some("the invoice was cancelled"),
+        _ => None,
     };
-    LightningPayment {
-        id,
+    let body = LightningPayment {
+        id: id(payment),
         outgoing: is_outgoing,
         onchain: is_onchain,
         state: match payment.status {
+            _ if reason.is_some() => PaymentState::Failed,
             PaymentStatus::Pending => PaymentState::Pending,
             PaymentStatus::Succeeded => PaymentState::Succeeded,
             PaymentStatus::Failed => PaymentState::Failed,
@@ -52,7 +65,9 @@ fn body(payment: &PaymentDetails) -> LightningPayment {
         amount_msat: payment.amount_msat,
         fee_msat: payment.fee_paid_msat,
         preimage: proof.map(|it| HashHex::from_bytes(it.0)),
-        reason: None,
+        reason: reason.map(str::to_owned),
         time: payment.latest_update_timestamp,
-    }
+    };
+    let more = PaymentFields { invoice_state };
+    PaymentBody { body, more }
 }

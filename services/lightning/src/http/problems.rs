@@ -1,6 +1,7 @@
 //! Error responses.
 
 use ldk_node::NodeError;
+use ldk_node::bitcoin::Txid;
 use synod_api::problem::code;
 use synod_service::ApiError;
 
@@ -15,6 +16,14 @@ synod_service::problems! {
         Offline = 409 => "peer-offline",
         /// The other side was not connected since the node started, so the node's state of the channel may be an old one
         Unconfirmed = 409 => "state-unconfirmed",
+        /// The peer is reconnecting or a payment is being added, so a close cannot begin at this moment
+        Busy = 409 => "channel-busy",
+    }
+
+    /// Why it is not known whether a transaction takes effect.
+    BroadcastProblem {
+        /// The node has sent the transaction, but the explorer does not show it; it may still arrive
+        Unseen = 409 => "broadcast-pending",
     }
 
     /// Why a node is not reached.
@@ -43,14 +52,22 @@ synod_service::problems! {
         Paid = 409 => "already-paid",
         /// There is no way to the receiver with enough money in its channels
         NoRoute = 409 => "no-route",
-        /// The secret is another one than the hash's, or no payment is pending
+        /// The secret is another one than the hash's, or no payment is held
         NotHeld = 409 => "not-held",
+        /// It is no hold invoice, or its payment is in a closed channel
+        NotCancellable = 409 => "not-cancellable",
+        /// The hash belongs to a payment, or to an invoice other than an unpaid hold invoice
+        HashInUse = 409 => "hash-in-use",
+        /// A node cannot pay its own invoice
+        OwnInvoice = 409 => "own-invoice",
     }
 
     /// Why a payment on the chain is refused.
     OnchainProblem {
         /// The text is no address of this network
         BadAddress = 422 => "bad-address",
+        /// The amount is too small for an output
+        Dust = 422 => "bad-amount",
     }
 }
 
@@ -60,6 +77,19 @@ pub(crate) fn unexpected(error: NodeError) -> ApiError {
         NodeError::NotRunning => ApiError::unavailable("The node is stopping."),
         other => ApiError::internal(other),
     }
+}
+
+/// Says that nothing can be spent on the chain without the explorer.
+pub(crate) fn no_explorer() -> ApiError {
+    ApiError::unavailable("The explorer does not respond, so no transaction can be sent.")
+}
+
+/// Says that a transaction was sent and has not arrived.
+pub(crate) fn unseen(txid: Txid) -> ApiError {
+    let detail = format!("The transaction {txid} was sent, but the explorer does not show it yet.");
+    BroadcastProblem::Unseen
+        .error(detail)
+        .with_hint("Look it up before you try again.")
 }
 
 /// Says that the coins on the chain do not suffice.

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use synod_service::{ApiError, Path, Query};
 
-use crate::http::problems::{ChannelProblem, unexpected};
+use crate::http::problems::{BroadcastProblem, ChannelProblem, unexpected};
 use crate::state::State;
 
 /// What the caller knows of the service's data.
@@ -34,6 +34,7 @@ pub(crate) struct Trust {
     responses(
         (status = 202, description = "The latest state was broadcast."),
         ChannelProblem,
+        BroadcastProblem,
     ),
 )]
 pub(crate) async fn force_close(
@@ -53,6 +54,10 @@ pub(crate) async fn force_close(
     if let Some(funding) = channel.funding_txo {
         let noted = state.confirmed.note_closed(funding, true);
         noted.map_err(ApiError::internal)?;
+        if !state.chain.wait_for_close(funding).await {
+            let detail = "The channel is closed, but the explorer does not show its state yet; the node keeps sending it.";
+            return Err(BroadcastProblem::Unseen.error(detail));
+        }
     }
     Ok(StatusCode::ACCEPTED)
 }

@@ -6,11 +6,12 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 
 use super::body;
+use crate::bodies::ChannelsBody;
 use crate::state::State;
 
 /// List channels
 ///
-/// Those that are open or opening; what closed ones still hold is in `GET /v1/balance`.
+/// Those that are opening, open or closing; what closed ones still hold is in `GET /v1/balance`.
 #[utoipa::path(
     get,
     path = "/v1/channels",
@@ -23,11 +24,11 @@ use crate::state::State;
 pub(crate) async fn list(
     Extract(state): Extract<State>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Paged<LightningChannels>>, ApiError> {
+) -> Result<Json<Paged<ChannelsBody>>, ApiError> {
     let mut channels = state.node.list_channels();
     channels.sort_by_key(|it| it.channel_id.0);
     let page = query.select(channels, ALL, |it| it.channel_id.0)?;
-    Ok(Json(page.into_body(|channels| LightningChannels {
+    Ok(Json(page.into_body(|channels| ChannelsBody {
         channels: channels.iter().map(body).collect(),
     })))
 }

@@ -11,8 +11,12 @@ use tokio::sync::broadcast;
 use tokio::time::timeout;
 
 use super::body;
+use crate::bodies::ChannelBody;
 use crate::http::peers::{parse_peer, unreachable};
-use crate::http::problems::{ChannelProblem, FundsProblem, PeerProblem, insufficient, unexpected};
+use crate::http::problems::{
+    BroadcastProblem, ChannelProblem, FundsProblem, PeerProblem, insufficient, no_explorer,
+    unexpected, unseen,
+};
 use crate::state::{State, channel_name};
 
 /// How long the other side has to agree to a channel.
@@ -20,7 +24,7 @@ const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Open a channel
 ///
-/// Responds when both sides have signed and the funding transaction was sent. The channel can be used once that has the
+/// Responds when both sides have signed and the explorer has the funding transaction. The channel can be used once that has the
 /// confirmations that the channel requires.
 #[utoipa::path(
     post,
@@ -34,16 +38,18 @@ const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
         ChannelProblem,
         PeerProblem,
         FundsProblem,
+        BroadcastProblem,
     ),
 )]
 pub(crate) async fn open(
     Extract(state): Extract<State>,
     Json(wanted): Json<OpenChannel>,
-) -> Result<(StatusCode, Json<LightningChannel>), ApiError> {
+) -> Result<(StatusCode, Json<ChannelBody>), ApiError> {
     let (peer, address) = parse_peer(&wanted.peer)?;
     let address = state.relay.inner_address(&address);
     let sat = wanted.amount_sat.to_sat();
     let push_msat = wanted.push_sat.map(|it| it.to_sat().saturating_mul(1000));
+    let _turn = state.chain.turn_to_spend().await.ok_or_else(no_explorer)?;
     // Before the channel begins, so that no event is missed.
     let happened = state.happened.subscribe();
     let opened = state.ask(move |node| match wanted.private {
@@ -58,14 +64,27 @@ pub(crate) async fn open(
         ),
         other => unexpected(other),
     })?;
-    let id = channel_name(id.0);
-    match timeout(ACCEPT_TIMEOUT, outcome(happened, &id)).await {
+    let name = channel_name(id.0);
+    match timeout(ACCEPT_TIMEOUT, outcome(happened, &name)).await {
         Ok(Some(reason)) => Err(ChannelProblem::Refused.error(format!("{reason}."))),
-        Ok(None) => Ok((StatusCode::CREATED, Json(body(&state.channel(&id)?)))),
+        Ok(None) => Ok((StatusCode::CREATED, Json(funded(&state, &name).await?))),
         Err(_) => {
+            // Otherwise the channel would be funded whenever the peer accepts it.
+            let abandoned = state.ask(move |node| node.force_close_channel(&id, peer, None));
+            abandoned.await?.map_err(unexpected)?;
             Err(ChannelProblem::Refused.error("The peer did not accept the channel in time."))
         }
     }
+}
+
+/// Describes a channel once its funding transaction has arrived.
+async fn funded(state: &State, id: &str) -> Result<ChannelBody, ApiError> {
+    if let Some(funding) = state.channel(id)?.funding_txo
+        && !state.chain.wait_for_transaction(funding.txid).await
+    {
+        return Err(unseen(funding.txid));
+    }
+    Ok(body(&state.channel(id)?))
 }
 
 /// Waits until a channel is funded, or until it was closed; returns why it was.

@@ -2,17 +2,17 @@
 
 use axum::extract::State as Extract;
 use axum::http::StatusCode;
-use ldk_node::NodeError;
 use ldk_node::lightning::types::payment::PaymentHash;
 use synod_api::HashHex;
 use synod_service::{ApiError, Path};
 
-use crate::http::problems::{InvoiceProblem, unexpected};
+use crate::http::problems::InvoiceProblem;
 use crate::state::State;
 
 /// Cancel a hold invoice
 ///
-/// The payer is refunded at once. The invoice can no longer be paid.
+/// A payment that is held goes back to the payer as soon as the channel's peer is connected, and so does any later one.
+/// Refused for an invoice that is paid, and for one without `payment_hash`, whose payment the node accepts by itself.
 #[utoipa::path(
     post,
     path = "/v1/invoices/{payment_hash}/cancel",
@@ -21,7 +21,7 @@ use crate::state::State;
     security(("bearer" = [])),
     params(("payment_hash" = HashHex, Path, description = "The payment's hash")),
     responses(
-        (status = 202, description = "The payment is being returned."),
+        (status = 202, description = "The invoice is cancelled."),
         InvoiceProblem,
     ),
 )]
@@ -30,12 +30,6 @@ pub(crate) async fn cancel(
     Path(hash): Path<HashHex>,
 ) -> Result<StatusCode, ApiError> {
     let hash = PaymentHash(hash.to_bytes());
-    let failed = state.ask(move |node| node.bolt11_payment().fail_for_hash(hash));
-    failed.await?.map_err(|error| match error {
-        NodeError::InvalidPaymentHash => {
-            InvoiceProblem::NotFound.error("There is no invoice with this hash.")
-        }
-        other => unexpected(other),
-    })?;
+    state.ask_invoices(move |it| it.cancel(hash)).await??;
     Ok(StatusCode::ACCEPTED)
 }

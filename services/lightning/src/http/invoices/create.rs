@@ -1,7 +1,5 @@
 //! `POST /v1/invoices`.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
 use axum::extract::State as Extract;
 use axum::http::StatusCode;
 use ldk_node::Node;
@@ -12,7 +10,7 @@ use synod_api::lightning::{CreateInvoice, LightningInvoice};
 use synod_service::{ApiError, Json};
 
 use crate::http::payments::check_amount;
-use crate::http::problems::{InvoiceProblem, unexpected};
+use crate::http::problems::InvoiceProblem;
 use crate::state::State;
 
 /// Seconds for which an invoice can be paid where nothing else is said.
@@ -22,7 +20,8 @@ const MAX_EXPIRY_S: u32 = 31_536_000;
 
 /// Create an invoice
 ///
-/// Returns the text that the payer needs. With `payment_hash` a payment stays pending until its secret is known.
+/// Returns the text that the payer needs. With `payment_hash` a payment stays pending until its secret is known;
+/// a hash can be used again only while its invoice is unpaid and not cancelled.
 #[utoipa::path(
     post,
     path = "/v1/invoices",
@@ -49,33 +48,30 @@ pub(crate) async fn create(
         InvoiceProblem::Malformed.error("The description of an invoice has at most 639 bytes.")
     })?;
     let description = Bolt11InvoiceDescription::Direct(description);
-    let (amount, hash) = (wanted.amount_msat, wanted.payment_hash);
-    let made = state.ask(move |node| make(node, amount, hash, (&description, expiry_s)));
-    let invoice = made.await?.map_err(unexpected)?;
+    let amount = wanted.amount_msat;
+    let hash = wanted.payment_hash.map(|it| PaymentHash(it.to_bytes()));
+    // The library counts the expiry from the last block that it has seen.
+    state.chain.catch_up_with_blocks().await;
+    let make = move |node: &Node| make(node, amount, hash, (&description, expiry_s));
+    let invoice = state
+        .ask_invoices(move |it| it.create(hash, make))
+        .await??;
     let expires = invoice.duration_since_epoch() + invoice.expiry_time();
     let body = LightningInvoice {
         payment_hash: HashHex::from_bytes(*invoice.payment_hash().as_ref()),
         invoice: invoice.to_string(),
         expires: expires.as_secs(),
     };
-    debug_assert!(Duration::from_secs(body.expires) >= now(), "it begins now");
     Ok((StatusCode::CREATED, Json(body)))
-}
-
-fn now() -> Duration {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default()
 }
 
 fn make(
     node: &Node,
     amount_msat: Option<u64>,
-    hash: Option<HashHex>,
+    hash: Option<PaymentHash>,
     (description, expiry_s): (&Bolt11InvoiceDescription, u32),
 ) -> Result<Bolt11Invoice, ldk_node::NodeError> {
     let payments = node.bolt11_payment();
-    let hash = hash.map(|it| PaymentHash(it.to_bytes()));
     match (amount_msat, hash) {
         (Some(msat), None) => payments.receive(msat, description, expiry_s),
         (None, None) => payments.receive_variable_amount(description, expiry_s),

@@ -1,21 +1,28 @@
 //! `POST /v1/invoices/{payment_hash}/settle`.
 
+use std::time::Duration;
+
 use axum::extract::State as Extract;
 use axum::http::StatusCode;
-use ldk_node::lightning::ln::channelmanager::PaymentId;
 use ldk_node::lightning::types::payment::{PaymentHash, PaymentPreimage};
-use ldk_node::payment::PaymentStatus;
-use ldk_node::{Node, NodeError};
 use synod_api::HashHex;
 use synod_api::lightning::SettleInvoice;
 use synod_service::{ApiError, Json, Path};
 
-use crate::http::problems::{InvoiceProblem, unexpected};
+use crate::http::problems::InvoiceProblem;
+use crate::invoices::InvoiceState;
+use crate::poll::within;
 use crate::state::State;
+
+/// How long a payment that was just sent may take to arrive.
+const ARRIVAL_LIMIT: Duration = Duration::from_secs(3);
+/// How long the library may take to record a claim.
+const CLAIM_LIMIT: Duration = Duration::from_secs(10);
 
 /// Settle a hold invoice
 ///
-/// Revealing the secret settles the payment along its whole route.
+/// Revealing the secret settles the payment along its whole route. Refused if no payment is held or arrives within three
+/// seconds.
 #[utoipa::path(
     post,
     path = "/v1/invoices/{payment_hash}/settle",
@@ -25,7 +32,7 @@ use crate::state::State;
     params(("payment_hash" = HashHex, Path, description = "The payment's hash")),
     request_body = SettleInvoice,
     responses(
-        (status = 202, description = "The payment is being settled."),
+        (status = 202, description = "The payment is claimed; the payer learns that once the peer is connected."),
         InvoiceProblem,
     ),
 )]
@@ -36,24 +43,23 @@ pub(crate) async fn settle(
 ) -> Result<StatusCode, ApiError> {
     let hash = PaymentHash(hash.to_bytes());
     let preimage = PaymentPreimage(secret.preimage.to_bytes());
-    let claimed = state.ask(move |node| claim(node, hash, preimage)).await?;
-    claimed.map_err(|error| match error {
-        NodeError::InvalidPaymentPreimage => {
-            InvoiceProblem::NotHeld.error("The secret's SHA-256 does not match the payment hash.")
-        }
-        NodeError::InvalidPaymentHash | NodeError::InvalidAmount => {
-            InvoiceProblem::NotHeld.error("No payment with this hash is pending.")
-        }
-        other => unexpected(other),
-    })?;
-    Ok(StatusCode::ACCEPTED)
-}
-
-/// Takes the whole payment; the library checks that it is not less than the invoice's amount.
-fn claim(node: &Node, hash: PaymentHash, preimage: PaymentPreimage) -> Result<(), NodeError> {
-    let known = node.payment(&PaymentId(hash.0));
-    let held = known.filter(|it| it.status == PaymentStatus::Pending);
-    let held = held.ok_or(NodeError::InvalidPaymentHash)?;
-    let amount = held.amount_msat.unwrap_or(0);
-    node.bolt11_payment().claim_for_hash(hash, amount, preimage)
+    if PaymentHash::from(preimage) != hash {
+        let detail = "The secret's SHA-256 does not match the payment hash.";
+        return Err(InvoiceProblem::NotHeld.error(detail));
+    }
+    // The library returns a held payment by itself at a certain height.
+    state.chain.catch_up_with_blocks().await;
+    let found = || async { state.ask_invoices(move |it| it.find(hash)).await.ok()? };
+    let has_arrived = || async { found().await != Some((InvoiceState::Unpaid, true)) };
+    within(ARRIVAL_LIMIT, has_arrived).await;
+    state.ask_invoices(move |it| it.settle(preimage)).await??;
+    let has_ended = || async { !matches!(found().await, Some((InvoiceState::Held, _))) };
+    within(CLAIM_LIMIT, has_ended).await;
+    match found().await {
+        Some((InvoiceState::Paid, _)) => Ok(StatusCode::ACCEPTED),
+        Some((InvoiceState::Held, _)) => Err(ApiError::unavailable(
+            "The node has not recorded the claim yet; see GET /v1/payments/{id}.",
+        )),
+        _ => Err(InvoiceProblem::NotHeld.error("The payment has just gone back to the payer.")),
+    }
 }

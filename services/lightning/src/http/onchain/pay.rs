@@ -9,12 +9,14 @@ use synod_api::HashHex;
 use synod_api::lightning::{OnchainPaid, OnchainPayment};
 use synod_service::{ApiError, Json};
 
-use crate::http::problems::{FundsProblem, OnchainProblem, insufficient, unexpected};
+use crate::http::problems::{
+    BroadcastProblem, FundsProblem, OnchainProblem, insufficient, no_explorer, unexpected, unseen,
+};
 use crate::state::State;
 
 /// Send an on-chain payment
 ///
-/// The reserve for closing open channels is kept.
+/// Responds when the explorer has the transaction. The reserve for closing open channels is kept.
 #[utoipa::path(
     post,
     path = "/v1/onchain/payments",
@@ -26,6 +28,7 @@ use crate::state::State;
         (status = 201, description = "The payment was sent.", body = OnchainPaid),
         OnchainProblem,
         FundsProblem,
+        BroadcastProblem,
     ),
 )]
 pub(crate) async fn pay(
@@ -38,6 +41,12 @@ pub(crate) async fn pay(
         .and_then(|it| it.require_network(Network::Regtest).ok());
     let detail = "The text is not an address of this network.";
     let address = address.ok_or_else(|| OnchainProblem::BadAddress.error(detail))?;
+    let least = address.script_pubkey().minimal_non_dust().to_sat();
+    if wanted.amount_sat.is_some_and(|it| it.to_sat() < least) {
+        let detail = format!("A payment to this address needs at least {least} satoshis.");
+        return Err(OnchainProblem::Dust.error(detail));
+    }
+    let _turn = state.chain.turn_to_spend().await.ok_or_else(no_explorer)?;
     let sent = state.ask(move |node| {
         let payments = node.onchain_payment();
         match wanted.amount_sat {
@@ -49,6 +58,9 @@ pub(crate) async fn pay(
         NodeError::InsufficientFunds => insufficient(),
         other => unexpected(other),
     })?;
+    if !state.chain.wait_for_transaction(txid).await {
+        return Err(unseen(txid));
+    }
     let txid = HashHex::from_internal(*txid.as_ref());
     Ok((StatusCode::CREATED, Json(OnchainPaid { txid })))
 }

@@ -8,11 +8,13 @@ use synod_service::page::{CursorGone, MAX_LIMIT, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 
 use super::body;
+use crate::bodies::PaymentsBody;
 use crate::state::State;
 
 /// List payments
 ///
-/// Paid and received, also on the chain; the most recently changed first, 1000 per page by default.
+/// Paid and received, also on the chain; the most recently changed first, 1000 per page by default. Each invoice is
+/// listed too: `invoice_state` says whether anything has arrived for it.
 #[utoipa::path(
     get,
     path = "/v1/payments",
@@ -25,13 +27,16 @@ use crate::state::State;
 pub(crate) async fn list(
     Extract(state): Extract<State>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Paged<LightningPayments>>, ApiError> {
+) -> Result<Json<Paged<PaymentsBody>>, ApiError> {
     let mut payments = state.ask(ldk_node::Node::list_payments).await?;
     payments.sort_by_key(|it| (Reverse(it.latest_update_timestamp), it.id.0));
     let page = query.select(payments, MAX_LIMIT, |it| {
         (it.latest_update_timestamp, it.id.0)
     })?;
-    Ok(Json(page.into_body(|payments| LightningPayments {
-        payments: payments.iter().map(body).collect(),
-    })))
+    let described = state.ask_invoices(move |invoices| {
+        page.into_body(|payments| PaymentsBody {
+            payments: payments.iter().map(|it| body(invoices, it)).collect(),
+        })
+    });
+    described.await.map(Json)
 }

@@ -6,6 +6,7 @@ use axum::extract::State as Extract;
 use ldk_node::bitcoin::Network;
 use ldk_node::lightning::ln::channelmanager::PaymentId;
 use ldk_node::lightning_invoice::Bolt11Invoice;
+use ldk_node::payment::{PaymentDirection, PaymentStatus};
 use ldk_node::{Node, NodeError};
 use synod_api::HashHex;
 use synod_api::lightning::{
@@ -16,11 +17,16 @@ use tokio::sync::broadcast;
 use tokio::time::timeout;
 
 use super::{body, check_amount};
+use crate::balance::Lines;
+use crate::bodies::PaymentBody;
 use crate::http::problems::{InvoiceProblem, unexpected};
+use crate::poll::within;
 use crate::state::State;
 
 /// Seconds to wait for the end of a payment where nothing else is said.
 const WAIT_S: u16 = 60;
+/// How long the first peer may take to commit to a payment.
+const COMMIT_LIMIT: Duration = Duration::from_secs(2);
 
 /// Pay an invoice
 ///
@@ -41,28 +47,47 @@ const WAIT_S: u16 = 60;
 pub(crate) async fn pay(
     Extract(state): Extract<State>,
     Json(wanted): Json<PayInvoice>,
-) -> Result<Json<LightningPayment>, ApiError> {
+) -> Result<Json<PaymentBody>, ApiError> {
     check_amount(wanted.amount_msat)?;
     let invoice = parse(&wanted.invoice)?;
     let hash = HashHex::from_bytes(*invoice.payment_hash().as_ref());
     let wait = wanted.wait_s.unwrap_or(WAIT_S).min(MAX_PAYMENT_WAIT_S);
+    // The library would replace the invoice's record with that of the payment.
+    let known = state.node.payment(&PaymentId(hash.to_bytes()));
+    if known.is_some_and(|it| it.direction == PaymentDirection::Inbound) {
+        let detail = "This node has an invoice with the same hash, and cannot pay itself.";
+        return Err(InvoiceProblem::OwnInvoice.error(detail));
+    }
+    state.chain.catch_up_with_blocks().await;
     // Before the payment begins, so that its end is not missed.
     let happened = state.happened.subscribe();
     let amount = wanted.amount_msat;
     let sent = state.ask(move |node| send(node, &invoice, amount)).await?;
-    let id = sent.map_err(refusal)?;
+    let id = sent.map_err(|error| refusal(&state.node, error))?;
     let ended = timeout(Duration::from_secs(wait.into()), end(happened, hash)).await;
     if ended.is_ok() {
         state.saved.wait_for_last_states().await;
+    } else {
+        within(COMMIT_LIMIT, || is_committed(&state, id)).await;
     }
     let missing = || ApiError::internal("a payment that was sent is not known");
     let payment = state.node.payment(&id).ok_or_else(missing)?;
-    let mut payment = body(&payment);
+    let mut payment = body(&state.invoices, &payment);
     if let Ok(Some(reason)) = ended {
-        payment.state = PaymentState::Failed;
-        payment.reason = Some(reason);
+        payment.body.state = PaymentState::Failed;
+        payment.body.reason = Some(reason);
     }
     Ok(Json(payment))
+}
+
+/// Returns whether a payment has ended, or the balance shows it in flight.
+async fn is_committed(state: &State, id: PaymentId) -> bool {
+    let asked = state.ask(move |node| {
+        let is_pending = node.payment(&id).map(|it| it.status) == Some(PaymentStatus::Pending);
+        let mut lines = Lines::of(&node.list_balances()).0.into_iter();
+        !is_pending || lines.any(|it| it.hash.is_some_and(|hash| hash.0 == id.0))
+    });
+    asked.await.unwrap_or(true)
 }
 
 /// Reads an invoice, with or without the scheme of links.
@@ -95,12 +120,17 @@ fn send(
     }
 }
 
-fn refusal(error: NodeError) -> ApiError {
+fn refusal(node: &Node, error: NodeError) -> ApiError {
     match error {
         NodeError::DuplicatePayment => InvoiceProblem::Paid
             .error("The invoice is already paid, or its payment is in flight."),
         NodeError::InvalidAmount => InvoiceProblem::BadAmount
             .error("Give an amount if and only if the invoice has none."),
+        NodeError::PaymentSendingFailed if !node.list_channels().iter().any(|it| it.is_usable) => {
+            InvoiceProblem::NoRoute.error(
+                "The node has no channel that is ready: confirmed, with its peer connected, and not closing.",
+            )
+        }
         NodeError::PaymentSendingFailed => InvoiceProblem::NoRoute
             .error("There is no route to the recipient with enough liquidity.")
             .with_hint(

@@ -6,6 +6,7 @@ use synod_api::lightning::LightningPayment;
 use synod_service::{ApiError, Json, Path};
 
 use super::body;
+use crate::bodies::PaymentBody;
 use crate::http::problems::InvoiceProblem;
 use crate::state::State;
 
@@ -27,9 +28,11 @@ use crate::state::State;
 pub(crate) async fn show(
     Extract(state): Extract<State>,
     Path(id): Path<HashHex>,
-) -> Result<Json<LightningPayment>, ApiError> {
+) -> Result<Json<PaymentBody>, ApiError> {
     let payments = state.ask(ldk_node::Node::list_payments).await?;
-    let found = payments.iter().map(body).find(|it| it.id == id);
+    let found = payments.into_iter().find(|it| super::id(it) == id);
     let missing = || InvoiceProblem::NotFound.error("There is no payment with this id.");
-    found.map(Json).ok_or_else(missing)
+    let found = found.ok_or_else(missing)?;
+    let described = state.ask_invoices(move |it| body(it, &found));
+    described.await.map(Json)
 }
