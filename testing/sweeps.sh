@@ -21,6 +21,9 @@ exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/re
 sweep lightning 'a channel, the generated client and the page of the Lightning service' \
     'services/lightning/ synod/src/up/lightning openapi/lightning.json' \
     'services/lightning/test.sh -k "both_sides_close_a_channel and pow or generated_client or test_page or shared_port"'
+sweep lightning-states 'each Lightning command in each state of an invoice, a channel and a row of nodes' \
+    'services/lightning/ synod/src/up/lightning' \
+    'services/lightning/test.sh -k "test_invoices or test_balance or test_row"'
 sweep regtest-suites 'third-party test suites against the drop-in bitcoind and electrs' \
     'testing/compat/ services/rpc/ synod/src/compat services/explorer/src/electrum' \
     'testing/compat/run.sh'

@@ -79,7 +79,7 @@ def row(regtest, tmp_path):
 
 
 def test_a_kill_right_after_a_payment_closes_no_channel(row):
-    wait_for("a payment", row.try_to_pay)
+    assert row.pay()
     for kill in range(KILLS):
         node = row.nodes[kill % 3]
         node.kill()

@@ -7,12 +7,10 @@ import subprocess
 import pytest
 from documented import ROOT, named, typed
 from network import free_port
-from nodes import lightning_program, wait_for
+from nodes import lightning_program
 from reader import Reader
 
 PAGE = "docs/lightning.md"
-# The exit code of what the node refuses, also what comes before the block or the payment that it needs.
-REFUSED = 5
 
 
 class LightningReader(Reader):
@@ -47,12 +45,8 @@ class LightningReader(Reader):
 
     def channel(self, data):
         """The first usable channel that a node shows."""
-
-        def first():
-            _, shown = self.shell.run(f"synod-lightning {data} channels")
-            return re.search(r"^(\w+) .* ready$", shown, re.M)
-
-        return wait_for("a usable channel", first)[1]
+        _, shown = self.shell.run(f"synod-lightning {data} channels")
+        return re.search(r"^(\w+) .* ready$", shown, re.M)[1]
 
 
 @pytest.fixture
@@ -78,13 +72,8 @@ def test_the_commands_of_the_page_work_one_after_the_other(reader):
     for command in typed(PAGE):
         code, text = promised(command.line)
         where = f"{PAGE}:{command.line}: {command.text}"
-
-        def works():
-            ended, output = reader.type(command.text)
-            assert ended in (code, REFUSED), f"{where}\nended with {ended}:\n{output}"
-            return ended == code and re.search(text, output) and [output]
-
-        [output] = wait_for(where, works)
+        ended, output = reader.type(command.text)
+        assert ended == code and re.search(text, output), f"{where}\nended with {ended}:\n{output}"
         print(f"$ {command.text}\n{output.rstrip()}")
 
 

@@ -52,15 +52,7 @@ def test_everybody_may_read_the_channels_once_they_are_announced(tmp_path):
     try:
         nodes = network.endpoints["lightning"]
         assert get(f"{nodes[0]['url']}/v1/graph").json == {"nodes": [], "channels": []}
-
-        def is_confirmed(node):
-            channels = get(f"{node['url']}/v1/channels", headers=bearer(node["token"])).json["channels"]
-            return all(it["confirmations"] for it in channels)
-
-        # A node drops the other side's half of an announcement that comes before it has seen the first confirmation.
-        network.mine(1)
-        wait_for("the first confirmation", lambda: all(map(is_confirmed, nodes)))
-        network.mine(5)
+        network.mine(6)
 
         def whole():
             graph = get(f"{nodes[0]['url']}/v1/graph").json

@@ -32,7 +32,7 @@ pub enum NodeCommand {
     /// Resume a paused node.
     Resume(NodeArgs),
     /// Stop a node abruptly: open requests get no response. It still closes its files cleanly, since it
-    /// is a part of the network's process; for a crash kill that process.
+    /// is a part of the network's process; for a crash kill that process. A Lightning node does crash.
     Kill(NodeArgs),
     /// Make the explorer follow a node; wallets, the faucet and commands then use its side of a partition.
     Follow(NodeArgs),
@@ -41,7 +41,7 @@ pub enum NodeCommand {
 /// Arguments of the commands for one node.
 #[derive(Args)]
 pub struct NodeArgs {
-    /// The node's name, such as node-2.
+    /// The node's name, such as node-2 or lightning-2.
     name: String,
     #[command(flatten)]
     network: NetworkArgs,

@@ -223,7 +223,13 @@ async fn explorer_state(explorer: &ExplorerClient) -> Result<(Value, String), Cl
 }
 
 async fn lightning_state(url: &str) -> Result<(Value, String), ClientError> {
-    let node = LightningClient::new(url)?.node().await?;
+    let node = match LightningClient::new(url)?.node().await {
+        // It is a process of its own, whose port closes with it. The shared port reports that as a bad gateway.
+        Err(error) if matches!(error, ClientError::Connect(_)) || error.status() == Some(502) => {
+            return Ok((json!({"state": NodeState::Stopped}), "stopped".to_owned()));
+        }
+        node => node?,
+    };
     let (height, usable) = (node.height, node.usable_channels);
     let data = json!({"height": height, "usable_channels": usable, "peers": node.connected_peers});
     Ok((data, format!("height {height}, usable channels: {usable}")))

@@ -44,7 +44,8 @@ pub(super) async fn add(State(state): State<ControlState>) -> Result<Json<Networ
 #[utoipa::path(
     put, path = "/control/v1/nodes/{name}/state", tag = "nodes", operation_id = "setNodeState",
     summary = "Stop, freeze or start a node",
-    description = "The response is sent when it is done. A node starts on its port and its files.",
+    description = "The response is sent when it is done. A node starts on its port and its files. A Lightning node, such as \
+                   `lightning-2`, can be stopped and started too; then the response lists the Lightning nodes.",
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The node's name", example = "node-2")),
     request_body = SetNodeState,

@@ -2,11 +2,13 @@
 //!
 //! Each is a process of the program `synod-lightning`, which is built on its own: it brings a second SQLite, and most
 //! networks do without it. Neighbours trust each other's channels before they are confirmed, since one user has all of
-//! them; so they can pay as soon as the channels are open, however blocks are produced.
+//! them; so they need not wait for six blocks.
 
 mod channels;
 mod process;
 mod program;
+mod routes;
+mod row;
 
 use std::path::Path;
 
@@ -14,8 +16,10 @@ use anyhow::{Context as _, Result};
 use synod_api::LightningClient;
 use synod_api::endpoints::{EndpointsFile, LightningEndpoint, TokenEndpoint};
 use synod_api::{LIGHTNING_PEER_PORT, LIGHTNING_PORT};
+use synod_service::Token;
 
-use self::process::Settings;
+use self::process::{Process, Settings};
+pub(super) use self::row::Row;
 use super::args::{Ports, UpArgs};
 use super::group::Group;
 use super::listeners::{PORT_STEP, bind_single, port_of};
@@ -33,6 +37,8 @@ pub(super) struct LightningContext<'a> {
     pub(super) explorer_url: &'a str,
     /// URL and token.
     pub(super) wallet: &'a TokenEndpoint,
+    /// URL and token of each node of the chain.
+    pub(super) nodes: &'a [TokenEndpoint],
     /// URL and token, where there is a miner.
     pub(super) miner: Option<&'a TokenEndpoint>,
 }
@@ -58,14 +64,11 @@ fn count(args: &UpArgs, data: &Path) -> u16 {
 ///
 /// # Errors
 /// The program is not built, a port is taken, or a channel cannot be opened.
-pub(super) async fn start(
-    context: &LightningContext<'_>,
-    group: &mut Group,
-) -> Result<Vec<LightningEndpoint>> {
+pub(super) async fn start(context: &LightningContext<'_>, group: &mut Group) -> Result<Row> {
     let folder = context.data.join(FOLDER);
     let count = count(context.args, context.data);
     if count == 0 {
-        return Ok(Vec::new());
+        return Ok(Row::default());
     }
     let program = program::find()?;
     let folders: Vec<_> = (1..=count).map(|it| folder.join(it.to_string())).collect();
@@ -73,7 +76,7 @@ pub(super) async fn start(
     for folder in &folders {
         ids.push(program::node_id(&program, folder).await?);
     }
-    let mut nodes = Vec::new();
+    let mut row = Row::default();
     for (index, folder) in folders.into_iter().enumerate() {
         let neighbours = [index.wrapping_sub(1), index + 1];
         let neighbours = neighbours.iter().filter_map(|it| ids.get(*it).cloned());
@@ -83,32 +86,38 @@ pub(super) async fn start(
         super::token::of_service(context.data, &folder.join("token"))?;
         let settings = Settings {
             name: name.clone(),
-            folder,
+            folder: folder.clone(),
             port,
             peer_port,
             explorer_url: context.explorer_url.to_owned(),
             trusted: neighbours.collect(),
             http: context.args.http_settings(),
         };
-        let TokenEndpoint { url, token } = process::start(&program, &settings, group).await?;
-        let address = format!("{}@127.0.0.1:{peer_port}", ids[index]);
-        nodes.push(LightningEndpoint {
+        let process = Process::new(&program, settings, group);
+        process.start().await?;
+        let token = Token::load_or_create(&folder.join("token"))?;
+        row.endpoints.push(LightningEndpoint {
             name,
-            url,
-            token,
-            address,
-            data: settings.folder.display().to_string(),
+            url: process.url(),
+            token: token.reveal().to_owned(),
+            address: format!("{}@127.0.0.1:{peer_port}", ids[index]),
+            data: folder.display().to_string(),
         });
+        row.processes.push(process);
     }
-    channels::open(context, &nodes)
-        .await
-        .context("payment channels")?;
-    Ok(nodes)
+    let opened = channels::open(context, &row.endpoints).await;
+    opened.context("payment channels")?;
+    Ok(row)
 }
 
 /// Makes a client of a node.
 fn client(node: &LightningEndpoint) -> Result<LightningClient> {
     Ok(LightningClient::new(&node.url)?.with_token(&node.token)?)
+}
+
+/// Returns the public key of a node.
+fn node_id(node: &LightningEndpoint) -> &str {
+    node.address.split('@').next().unwrap_or_default()
 }
 
 /// Counts the nodes of earlier starts.

@@ -7,7 +7,7 @@ mod links;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use self::faulty_link::FaultyLink;
 use self::handover::NodeChoice;
+use super::lightning::Row;
 use super::node_task::{DesiredState, Reply};
 use crate::failure::{Exit, Failure};
 use crate::polling;
@@ -40,6 +41,8 @@ pub(crate) struct NodeControl {
     choices: tokio::sync::Mutex<Vec<NodeChoice>>,
     /// The index of the node that the explorer prefers.
     followed: AtomicUsize,
+    /// The Lightning nodes, once they have started.
+    pub(super) lightning: OnceLock<Row>,
 }
 
 /// A node with the channel to its task.
@@ -84,6 +87,7 @@ impl NodeControl {
             faulty_links: Mutex::default(),
             choices: tokio::sync::Mutex::default(),
             followed: AtomicUsize::new(0),
+            lightning: OnceLock::new(),
         }
     }
 
@@ -133,17 +137,23 @@ impl NodeControl {
     }
 
     fn find(&self, name: &str) -> Result<usize, Failure> {
+        self.find_among(name, &[])
+    }
+
+    /// Finds a node of the chain. `others` are further names that the caller accepts.
+    fn find_among(&self, name: &str, others: &[String]) -> Result<usize, Failure> {
         let nodes = self.list().nodes;
         let found = nodes.iter().position(|node| node.name == name);
         found.ok_or_else(|| {
-            let names: Vec<_> = nodes.iter().map(|node| node.name.as_str()).collect();
+            let names = nodes.iter().map(|node| &node.name).chain(others);
+            let names: Vec<_> = names.map(String::as_str).collect();
             let message = format!("there is no node {name}");
             Failure::new(Exit::Refused, "unknown-node", message)
                 .hint(format!("the nodes are {}", names.join(", ")))
         })
     }
 
-    /// Stops, freezes or starts a node, and returns when it is done.
+    /// Stops, freezes or starts a node of the chain or a Lightning node. Returns the nodes of its kind when it is done.
     ///
     /// # Errors
     /// There is no such node, or it does not come up.
@@ -153,7 +163,22 @@ impl NodeControl {
         wanted: SetNodeState,
     ) -> Result<NetworkNodes, Failure> {
         let _changing = self.changing.lock().await;
-        let index = self.find(name)?;
+        let row = self.lightning.get();
+        if let Some((row, index)) = row.and_then(|row| Some((row, row.find(name)?))) {
+            return row.set_state(index, wanted).await;
+        }
+        let lightning = row.iter().flat_map(|it| &it.endpoints);
+        let lightning: Vec<_> = lightning.map(|it| it.name.clone()).collect();
+        let index = self.find_among(name, &lightning)?;
+        self.set_chain_node_state(index, name, wanted).await
+    }
+
+    async fn set_chain_node_state(
+        &self,
+        index: usize,
+        name: &str,
+        wanted: SetNodeState,
+    ) -> Result<NetworkNodes, Failure> {
         let node = self.node(index);
         let was_stopped = self.list().nodes[index].state == NodeState::Stopped;
         let order = match wanted.state {

@@ -240,12 +240,15 @@ impl Services {
             last,
             explorer_url: &self.explorer_url,
             wallet: &self.wallet,
+            nodes: &self.nodes,
             miner: self.miners.first(),
         };
         let started = lightning::start(&context, &mut group).await;
         // They stop after the block producers, and before their dependencies.
         self.groups.insert(1, group);
-        self.lightning = self.stop_on_error(started).await?;
+        let row = self.stop_on_error(started).await?;
+        self.lightning.clone_from(&row.endpoints);
+        self.node_control.lightning.get_or_init(|| row);
         // The second one has both channels of a row of three, and learns of all others.
         if let Some(node) = self.lightning.get(1).or(self.lightning.first()) {
             self.shown_lightning.get_or_init(|| node.url.clone());

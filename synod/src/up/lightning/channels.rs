@@ -5,12 +5,12 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use futures_util::future::try_join_all;
 use synod_api::endpoints::{LightningEndpoint, TokenEndpoint};
-use synod_api::lightning::{ChannelState, OpenChannel};
+use synod_api::lightning::OpenChannel;
 use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_api::{AmountSat, MinerClient, WalletClient};
 use tokio::time::{sleep, timeout};
 
-use super::{LightningContext, client};
+use super::{LightningContext, client, node_id, routes};
 use crate::layout::FAUCET_WALLET;
 
 /// The capacity of a channel: a tenth of a coin.
@@ -30,20 +30,17 @@ pub(super) async fn open(
     context: &LightningContext<'_>,
     nodes: &[LightningEndpoint],
 ) -> Result<()> {
+    connect(nodes).await?;
     let mut missing = Vec::new();
     for (node, next) in nodes.iter().zip(nodes.iter().skip(1)) {
         let node = client(node)?;
-        node.connect(&next.address).await?;
-        let id = next.address.split('@').next().unwrap_or_default();
         let channels = node.channels().await?.channels;
-        if !channels.iter().any(|it| it.peer == id) {
+        if !channels.iter().any(|it| it.peer == node_id(next)) {
             missing.push((node, next.address.clone()));
         }
     }
     let opening = async {
-        if !missing.is_empty() {
-            fund(context, nodes).await?;
-        }
+        fund(context, nodes).await?;
         try_join_all(missing.iter().map(|(node, next)| async move {
             let channel = OpenChannel {
                 peer: next.clone(),
@@ -53,11 +50,24 @@ pub(super) async fn open(
             };
             anyhow::Ok(node.open_channel(&channel).await?)
         }))
-        .await?;
-        try_join_all(nodes.iter().map(usable)).await
+        .await
     };
-    let late = |_| anyhow!("they were not ready in {LIMIT:?}");
-    timeout(LIMIT, opening).await.map_err(late)??;
+    if !missing.is_empty() {
+        let late = |_| anyhow!("they were not ready in {LIMIT:?}");
+        timeout(LIMIT, opening).await.map_err(late)??;
+        routes::confirm(context, nodes).await?;
+    }
+    routes::wait(nodes).await
+}
+
+/// Connects each node to the next one.
+///
+/// # Errors
+/// A node does not respond.
+pub(super) async fn connect(nodes: &[LightningEndpoint]) -> Result<()> {
+    for (node, next) in nodes.iter().zip(nodes.iter().skip(1)) {
+        client(node)?.connect(&next.address).await?;
+    }
     Ok(())
 }
 
@@ -86,16 +96,4 @@ async fn fund(context: &LightningContext<'_>, nodes: &[LightningEndpoint]) -> Re
     }))
     .await?;
     Ok(())
-}
-
-/// Waits until all channels of a node can pay.
-async fn usable(node: &LightningEndpoint) -> Result<()> {
-    let node = client(node)?;
-    loop {
-        let channels = node.channels().await?.channels;
-        if channels.iter().all(|it| it.state == ChannelState::Ready) {
-            return Ok(());
-        }
-        sleep(POLL).await;
-    }
 }

@@ -1,19 +1,18 @@
 //! The process of one Lightning node.
 
-use std::io;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use synod_api::LightningClient;
-use synod_api::endpoints::TokenEndpoint;
-use synod_service::Token;
+use synod_service::Shutdown;
 use synod_service::atomic_file::private;
 use synod_service::config::HttpSettings;
-use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::up::group::Group;
 
@@ -23,6 +22,8 @@ const READY_LIMIT: Duration = Duration::from_secs(60);
 const STOP_LIMIT: Duration = Duration::from_secs(40);
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(20);
+/// How often it is checked whether a node has ended by itself.
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a node is started with.
 pub(super) struct Settings {
@@ -38,65 +39,115 @@ pub(super) struct Settings {
     pub(super) http: HttpSettings,
 }
 
-/// Starts a node and waits until it is ready; returns its URL and token.
-///
-/// # Errors
-/// It ended, or is not ready in time.
-pub(super) async fn start(
-    program: &Path,
-    settings: &Settings,
-    group: &mut Group,
-) -> Result<TokenEndpoint> {
-    let log = settings.folder.with_extension("log");
-    let mut process = spawn(program, settings, &log)?;
-    let input = process.stdin.take();
-    let mut ended = wait(process);
-    let url = format!("http://127.0.0.1:{}", settings.port);
-    let client = LightningClient::new(&url)?;
-    let ready = async {
-        while client.ready().await.is_err() {
-            sleep(POLL).await;
-        }
-    };
-    let broken = || anyhow!("{} is not ready; see {}", settings.name, log.display());
-    tokio::select! {
-        ready = timeout(READY_LIMIT, ready) => ready.map_err(|_| broken())?,
-        _ = &mut ended => return Err(broken()),
-    }
-    let token = Token::load_or_create(&settings.folder.join("token"))?;
-    let (stop, name) = (group.stop.clone(), settings.name.clone());
-    group.spawn(async move {
-        tokio::select! {
-            ended = &mut ended => {
-                return Err(anyhow!("{name} ended: {}; see {}", ended??, log.display()));
-            }
-            () = stop.stopping() => {}
-        }
-        // Closing its standard input makes it stop.
-        drop(input);
-        let ended = timeout(STOP_LIMIT, ended).await;
-        let ended = ended.with_context(|| format!("{name} does not stop"))???;
-        ensure!(
-            ended.success(),
-            "{name} failed when it stopped; see {}",
-            log.display()
-        );
-        Ok(())
-    });
-    Ok(TokenEndpoint {
-        url,
-        token: token.reveal().to_owned(),
-    })
+/// A node that can be stopped and started while its network runs.
+pub(super) struct Process {
+    program: PathBuf,
+    settings: Settings,
+    /// `None` while it does not run. The lock is held during each change.
+    child: Mutex<Option<Child>>,
+    network_stop: Shutdown,
 }
 
-/// Waits for a process to exit, on a detached thread.
-fn wait(mut process: Child) -> oneshot::Receiver<io::Result<ExitStatus>> {
-    let (sender, ended) = oneshot::channel();
-    std::thread::spawn(move || {
-        // The receiver may have been dropped.
-        let _ = sender.send(process.wait());
-    });
-    ended
+impl Process {
+    /// Registers a node, which is not started yet, and stops with the group. The group outlives a node that ends earlier.
+    pub(super) fn new(program: &Path, settings: Settings, group: &mut Group) -> Arc<Self> {
+        let process = Arc::new(Self {
+            program: program.to_owned(),
+            settings,
+            child: Mutex::default(),
+            network_stop: group.stop.clone(),
+        });
+        let watched = Arc::clone(&process);
+        group.spawn(async move {
+            let stop = &watched.network_stop;
+            while timeout(WATCH_INTERVAL, stop.stopping()).await.is_err() {
+                watched.is_running().await;
+            }
+            watched.stop(false).await
+        });
+        process
+    }
+
+    /// Returns the root of its REST API.
+    pub(super) fn url(&self) -> String {
+        format!("http://127.0.0.1:{}", self.settings.port)
+    }
+
+    /// Returns whether it runs, and logs once that it has ended by itself.
+    pub(super) async fn is_running(&self) -> bool {
+        let mut child = self.child.lock().await;
+        self.forget_ended(&mut child);
+        child.is_some()
+    }
+
+    fn forget_ended(&self, child: &mut Option<Child>) {
+        if let Some(Ok(Some(status))) = child.as_mut().map(Child::try_wait) {
+            let (name, log) = (&self.settings.name, self.log());
+            let log = log.display();
+            tracing::warn!("{name} ended: {status}; see {log}, and `synod node start {name}`");
+            *child = None;
+        }
+    }
+
+    /// Starts it unless it runs, and waits until it is ready.
+    ///
+    /// # Errors
+    /// It ended, it is not ready in time, or the network is stopping.
+    pub(super) async fn start(&self) -> Result<()> {
+        let mut child = self.child.lock().await;
+        self.forget_ended(&mut child);
+        let (name, log) = (&self.settings.name, self.log());
+        let (client, since) = (LightningClient::new(&self.url())?, Instant::now());
+        while !self.network_stop.is_stopping() {
+            let running = match &mut *child {
+                Some(running) => running,
+                none => none.insert(spawn(&self.program, &self.settings, &log)?),
+            };
+            if client.ready().await.is_ok() {
+                return Ok(());
+            }
+            let may_get_ready = running.try_wait()?.is_none() && since.elapsed() < READY_LIMIT;
+            ensure!(may_get_ready, "{name} is not ready; see {}", log.display());
+            sleep(POLL).await;
+        }
+        bail!("the network is stopping")
+    }
+
+    /// Stops it, or kills it, and waits until it has ended.
+    ///
+    /// # Errors
+    /// It does not stop in time, or fails when it stops.
+    pub(super) async fn stop(&self, kills: bool) -> Result<()> {
+        let mut child = self.child.lock().await;
+        self.forget_ended(&mut child);
+        let Some(running) = child.as_mut() else {
+            return Ok(());
+        };
+        if kills {
+            running.kill()?;
+        }
+        // Closing its standard input makes it stop.
+        drop(running.stdin.take());
+        let (name, log, since) = (&self.settings.name, self.log(), Instant::now());
+        let status = loop {
+            if let Some(status) = running.try_wait()? {
+                break status;
+            }
+            ensure!(since.elapsed() < STOP_LIMIT, "{name} does not stop");
+            sleep(POLL).await;
+        };
+        *child = None;
+        let log = log.display();
+        ensure!(
+            kills || status.success(),
+            "{name} failed when it stopped; see {log}"
+        );
+        Ok(())
+    }
+
+    fn log(&self) -> PathBuf {
+        self.settings.folder.with_extension("log")
+    }
 }
 
 /// Starts the process. It stops when this one ends in any way: then its input ends.
