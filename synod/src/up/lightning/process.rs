@@ -84,7 +84,7 @@ impl Process {
         if let Some(Ok(Some(status))) = child.as_mut().map(Child::try_wait) {
             let (name, log) = (&self.settings.name, self.log());
             let log = log.display();
-            tracing::warn!("{name} ended: {status}; see {log}, and `synod node start {name}`");
+            tracing::error!("{name} ended: {status}; see {log}, and `synod node start {name}`");
             *child = None;
         }
     }
