@@ -66,6 +66,9 @@ impl From<ClientError> for Failure {
                 failure.hint = problem.hint.map(|it| it.trim_end_matches('.').to_owned());
                 failure
             }
+            ClientError::Connect(_) => Self::new(Exit::Unreachable, "unreachable", error).hint(
+                "the node does not run; start it with `synod-lightning run`, or in a network with `synod node start`",
+            ),
             other => Self::new(Exit::Unreachable, "unreachable", other),
         }
     }

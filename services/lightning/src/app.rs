@@ -22,6 +22,7 @@ use crate::http;
 use crate::invoices::Invoices;
 use crate::keys::Seed;
 use crate::metrics::LightningMetrics;
+use crate::outbox::Outbox;
 use crate::publish::Publisher;
 use crate::reconnect::reconnect;
 use crate::relay::watch::watch;
@@ -112,9 +113,10 @@ fn open(
     let (inner, explorer) = (reserved.local_addr()?, publisher.local_addr()?);
     let node = Arc::new(build(settings, data, Arc::clone(&store), inner, explorer)?);
     let node_key = Seed::load_or_create(data.path())?.node_key()?;
+    let outbox = Outbox(Arc::clone(&store));
     let state = State {
         confirmed: Confirmed::at_start(Arc::clone(&store), &node.list_channels())?,
-        chain: Chain::new(Arc::clone(&node), settings).context("the explorer")?,
+        chain: Chain::new(Arc::clone(&node), outbox, settings).context("the explorer")?,
         invoices: Invoices::new(Arc::clone(&node), Arc::clone(&store), node_key),
         peer_address: settings.peer_listen.to_string(),
         saved: relay.saved().clone(),
@@ -141,6 +143,7 @@ fn surround(
         esplora: settings.esplora(),
         saved: state.saved.clone(),
         confirmed: state.confirmed.clone(),
+        outbox: Outbox(Arc::clone(&state.store)),
         trusts_states: trusts_state || settings.trust_witness,
         metrics: metrics.clone(),
     };

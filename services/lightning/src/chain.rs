@@ -16,6 +16,7 @@ use tokio::sync::{Mutex, MutexGuard, watch};
 use tokio::time::timeout;
 
 use crate::config::Settings;
+use crate::outbox::Outbox;
 use crate::poll::within;
 
 /// How long the explorer has to respond.
@@ -31,6 +32,7 @@ pub(crate) struct Chain {
     node: Arc<Node>,
     pub(crate) explorer: ExplorerClient,
     pub(crate) esplora: AsyncClient,
+    outbox: Outbox,
     /// The explorer's state before the last sync. The lock is held during a sync.
     synced: Arc<Mutex<Option<String>>>,
     spending: Arc<Mutex<()>>,
@@ -42,12 +44,13 @@ impl Chain {
     ///
     /// # Errors
     /// The URL is invalid, or the system's certificates cannot be used.
-    pub(crate) fn new(node: Arc<Node>, settings: &Settings) -> Result<Self> {
+    pub(crate) fn new(node: Arc<Node>, outbox: Outbox, settings: &Settings) -> Result<Self> {
         let esplora = Builder::new(&settings.esplora()).timeout(EXPLORER_LIMIT.as_secs());
         Ok(Self {
             node,
             explorer: ExplorerClient::new(&settings.explorer)?,
             esplora: esplora.build_async()?,
+            outbox,
             synced: Arc::default(),
             spending: Arc::default(),
             ticker: watch::Sender::new(None),
@@ -99,11 +102,26 @@ impl Chain {
         }
     }
 
-    /// Waits for the turn to spend on-chain coins, and catches up; none if the explorer does not respond. The wallet learns
-    /// of its own transactions only from the explorer, so without turns two of them would spend the same coins.
+    /// Waits for the turn to spend on-chain coins, and catches up; none if the explorer cannot pass a transaction on. The
+    /// wallet learns of its own transactions only from the explorer, so without turns two of them would spend the same coins.
     pub(crate) async fn turn_to_spend(&self) -> Option<MutexGuard<'_, ()>> {
         let turn = self.spending.lock().await;
+        // A proxy may hide the route, so only the explorer's own "not ready" counts.
+        let is_ready = || async {
+            let ready = self.explorer.ready().await;
+            !ready.is_err_and(|it| it.status() == Some(503))
+        };
+        if !within(SYNC_LIMIT, is_ready).await || !self.send_again().await {
+            return None;
+        }
         self.catch_up().await.map(|_| turn)
+    }
+
+    /// Sends the transactions that the explorer has not taken yet; false if it still cannot.
+    pub(crate) async fn send_again(&self) -> bool {
+        let sent = self.outbox.send(self).await;
+        sent.inspect_err(|error| tracing::warn!(%error, "a transaction is not sent yet"))
+            .is_ok()
     }
 
     /// Waits until the explorer has a transaction of the wallet, and catches up; false if it does not arrive in time.

@@ -80,7 +80,11 @@ fn typed_amount(text: &str) -> Result<String, PaymentTextError> {
         .trim()
         .trim_start_matches(|it: char| !it.is_alphabetic());
     let parse = || parse_amount(text, BareNumber::Satoshis);
-    Ticker::with(unit.parse().ok(), parse).map(|_| text.to_owned())
+    match Ticker::with(unit.parse().ok(), parse) {
+        // A missing unit is reported later, with the ticker.
+        Ok(_) | Err(PaymentTextError::NoUnit(..)) => Ok(text.to_owned()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Reads an amount; a number without a unit is in satoshis, as in the wallet.

@@ -35,6 +35,7 @@ pub(crate) async fn follow(chain: Chain, check: Check, shutdown: Shutdown) {
         match seen {
             Ok(state) => {
                 known = Some(state);
+                chain.send_again().await;
                 chain.update_ticker().await;
                 check.pass();
             }

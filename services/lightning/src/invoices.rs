@@ -26,6 +26,8 @@ use crate::store::{NOTES, WitnessedStore};
 
 /// The notes of invoices within the store's namespace of notes, by payment hash.
 const INVOICES: &str = "invoices";
+/// The smallest payment that gets an output when its channel is closed (BOLT 3).
+const DUST_LIMIT_MSAT: u64 = 354_000;
 
 /// The state of an invoice. Only `held` is money that is arriving.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -106,7 +108,11 @@ impl Invoices {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs();
         let height = self.node.status().current_best_block.height;
-        Some(self.note(*hash).state(payment.status, now, height))
+        let mut note = self.note(*hash);
+        if note.state(payment.status, now, height) == InvoiceState::Held {
+            note.held.take_if(|it| self.has_become_fee(*it));
+        }
+        Some(note.state(payment.status, now, height))
     }
 
     /// Returns the state of an invoice, and whether it is a hold invoice.
@@ -252,6 +258,25 @@ impl Invoices {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether a payment without an output has left the open channels: then a close has paid it to the miners.
+    fn has_become_fee(&self, held: Held) -> bool {
+        if held.is_settling || held.amount_msat >= DUST_LIMIT_MSAT {
+            return false;
+        }
+        let open = self.node.list_channels();
+        let claims = self.node.list_balances().lightning_balances;
+        let dust = claims.iter().map(|claim| match claim {
+            Claim::ClaimableOnChannelClose {
+                channel_id,
+                inbound_htlc_rounded_msat: without_secret,
+                inbound_claiming_htlc_rounded_msat: with_secret,
+                ..
+            } if open.iter().any(|it| it.channel_id == *channel_id) => without_secret + with_secret,
+            _ => 0,
+        });
+        dust.sum::<u64>() < held.amount_msat
     }
 
     fn is_in_closed_channel(&self, hash: PaymentHash) -> bool {

@@ -25,6 +25,7 @@ mod invoices;
 mod keys;
 mod log;
 mod metrics;
+mod outbox;
 mod panic;
 mod poll;
 mod proxy;

@@ -3,6 +3,7 @@
 //! The library is given a port on loopback as its explorer, and is sent on from there to the real one. A transaction is sent
 //! on when the states that it depends on are on the disk, and a channel's state only where it is not in doubt
 //! ([`crate::confirmed`]). The library sends one that was held back again until the channel is closed, and at each start.
+//! All other transactions are kept in the [`crate::outbox`] until the explorer has taken them.
 
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ use ldk_node::bitcoin::{OutPoint, Transaction};
 
 use crate::confirmed::Confirmed;
 use crate::metrics::LightningMetrics;
+use crate::outbox::Outbox;
 use crate::saved::Saved;
 
 /// What decides about transactions.
@@ -24,6 +26,7 @@ pub(crate) struct Publisher {
     pub(crate) esplora: String,
     pub(crate) saved: Saved,
     pub(crate) confirmed: Confirmed,
+    pub(crate) outbox: Outbox,
     /// True when the operator has said that the states are the last ones.
     pub(crate) trusts_states: bool,
     pub(crate) metrics: LightningMetrics,
@@ -49,7 +52,8 @@ async fn publish(
     hex: String,
 ) -> Result<Redirect, StatusCode> {
     let transaction = deserialize_hex(&hex).map_err(|_| StatusCode::BAD_REQUEST)?;
-    if let Some(funding) = closed_alone(&transaction) {
+    let closed = closed_alone(&transaction);
+    if let Some(funding) = closed {
         let may_publish = publisher.trusts_states || !publisher.confirmed.doubts(funding);
         let noted = publisher.confirmed.note_closed(funding, may_publish);
         noted.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
@@ -65,6 +69,11 @@ async fn publish(
         }
     }
     publisher.saved.wait().await;
+    // Security: a state is sent only past the check above.
+    if closed.is_none() {
+        let kept = publisher.outbox.keep(&transaction);
+        kept.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+    }
     Ok(send_on(Extract(publisher), uri).await)
 }
 

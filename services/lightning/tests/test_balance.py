@@ -178,6 +178,43 @@ def test_a_forced_close(regtest, pair, closer, payment):
     assert alice.pending() == bob.pending() == []
 
 
+def test_a_held_payment_without_an_output_is_gone_with_its_channel(regtest, pair):
+    alice, bob = pair
+    (small, secret), (large, _) = hold(alice, bob, 353), hold(alice, bob, 354)
+    alice.cli("close", alice.channels()[0]["id"], "--force")
+    regtest.synod("mine", "1")
+    assert "channel is closed" in bob.cli("cancel", large, code=REFUSED)
+    assert [it["amount_sat"] for it in bob.pending("secret-unknown")] == [354]
+    bob.cli("settle", small, stdin=secret, code=REFUSED)
+    assert bob.get(f"payments/{small}")["invoice_state"] == "unpaid"
+    assert "is being returned" not in bob.cli("cancel", small)
+
+
+def test_a_close_outlasts_an_outage_of_the_chain_and_nothing_is_spent_meanwhile(tmp_path):
+    chain = Chain(tmp_path, "pow", "--mine", "manual", "--nodes", "1")
+    alice, bob = nodes = [LightningNode(tmp_path, name, chain) for name in ("alice", "bob")]
+    try:
+        fund(chain, COINS, *nodes)
+        open_channels(chain, *nodes, push=PUSH)
+        chain.synod("node", "stop", "node-1")
+        assert "keeps sending" in alice.cli("close", alice.channels()[0]["id"], code=8)
+        assert "not ready" in alice.cli("send", SOMEBODY, "1000sat", code=7)
+        assert "not ready" in alice.cli("open", bob.address, "100000sat", code=7)
+        assert alice.channels() == []
+        check(alice, COINS - PUSH)
+        bob.kill()
+        alice.kill()
+        alice.start()
+        chain.synod("node", "start", "node-1")
+        wait_for("the close to arrive", lambda: alice.pending() == [])
+        mine_and_check(chain, [1], (alice, COINS - PUSH))
+        assert alice.get("balance")["spendable_sat"] == total(alice)
+    finally:
+        for node in nodes:
+            node.kill()
+        assert chain.stop() == 0
+
+
 def test_a_penalty_is_counted_once(regtest, pair):
     mallory, bob = pair
     mallory.stop()

@@ -76,6 +76,7 @@ def test_the_network_outlives_a_lightning_node(tmp_path, count):
             assert "stopped" in network.synod("node", end, "lightning-2").splitlines()[1]
             assert any("lightning-2" in it and "stopped" in it for it in network.synod("status").splitlines())
             network.pay(1, count, code=REFUSED)
+            assert "does not run" in network.run(*network.command(2, "balance"), code=7)
             network.synod("mine", "7")
             assert "stopped" not in network.synod("node", "start", "lightning-2")
             network.pay(1, count)
@@ -105,3 +106,4 @@ def test_a_terminal_shows_the_networks_coin(tmp_path):
             assert "GOLD" in shown and "BTC" not in shown
             assert "BTC" in piped and "GOLD" not in piped
         assert "write 0.1gold" in network.run(*network.command(2, "invoice", "1silver"), code=2)
+        assert "write 0.5gold" in network.run(*network.command(2, "invoice", "0.5"), code=2)

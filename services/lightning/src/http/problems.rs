@@ -22,7 +22,7 @@ synod_service::problems! {
 
     /// Why it is not known whether a transaction takes effect.
     BroadcastProblem {
-        /// The node has sent the transaction, but the explorer does not show it; it may still arrive
+        /// The node has sent the transaction, but the explorer does not show it; the node keeps sending it
         Unseen = 409 => "broadcast-pending",
     }
 
@@ -81,7 +81,7 @@ pub(crate) fn unexpected(error: NodeError) -> ApiError {
 
 /// Says that nothing can be spent on the chain without the explorer.
 pub(crate) fn no_explorer() -> ApiError {
-    ApiError::unavailable("The explorer does not respond, so no transaction can be sent.")
+    ApiError::unavailable("The explorer is not ready, so no transaction can be sent.")
 }
 
 /// Says that a transaction was sent and has not arrived.
@@ -89,7 +89,7 @@ pub(crate) fn unseen(txid: Txid) -> ApiError {
     let detail = format!("The transaction {txid} was sent, but the explorer does not show it yet.");
     BroadcastProblem::Unseen
         .error(detail)
-        .with_hint("Look it up before you try again.")
+        .with_hint("The node sends it again until the explorer takes or refuses it; look it up before you try again.")
 }
 
 /// Says that the coins on the chain do not suffice.

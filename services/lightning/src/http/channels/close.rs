@@ -7,7 +7,7 @@ use synod_service::{ApiError, Path};
 
 use super::is_closing;
 use crate::balance::Lines;
-use crate::http::problems::{ChannelProblem, unexpected};
+use crate::http::problems::{BroadcastProblem, ChannelProblem, unexpected};
 use crate::state::State;
 
 /// Close a channel cooperatively
@@ -24,6 +24,7 @@ use crate::state::State;
     responses(
         (status = 202, description = "The close has started."),
         ChannelProblem,
+        BroadcastProblem,
     ),
 )]
 pub(crate) async fn close(
@@ -45,9 +46,13 @@ pub(crate) async fn close(
             .with_hint("Try again."),
         other => unexpected(other),
     })?;
-    if let Some(funding) = funding.filter(|_| !has_payments) {
-        // If the peer is slower, the list of channels shows that the close goes on.
-        state.chain.wait_for_close(funding).await;
+    // If only the peer is slow, the list of channels shows that the close goes on.
+    if let Some(funding) = funding.filter(|_| !has_payments)
+        && !state.chain.wait_for_close(funding).await
+        && state.channel(&id).is_err()
+    {
+        let detail = "Both sides have closed the channel, but the explorer does not show that yet; the node keeps sending the transaction.";
+        return Err(BroadcastProblem::Unseen.error(detail));
     }
     Ok(StatusCode::ACCEPTED)
 }

@@ -30,6 +30,8 @@ pub(crate) async fn cancel(
     Path(hash): Path<HashHex>,
 ) -> Result<StatusCode, ApiError> {
     let hash = PaymentHash(hash.to_bytes());
+    // A block may have closed the channel of a held payment.
+    state.chain.catch_up_with_blocks().await;
     state.ask_invoices(move |it| it.cancel(hash)).await??;
     Ok(StatusCode::ACCEPTED)
 }

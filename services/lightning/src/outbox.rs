@@ -1,0 +1,66 @@
+//! Transactions that the explorer has not taken yet.
+//!
+//! The library sends a funding, a cooperative close or an on-chain payment only once, and ignores a failure. The funds of a
+//! channel whose close was lost that way would stay locked for good.
+
+use std::sync::Arc;
+
+use esplora_client::Error;
+use ldk_node::bitcoin::Transaction;
+use ldk_node::bitcoin::consensus::encode::{deserialize, serialize};
+use lightning::io;
+use lightning::util::persist::KVStoreSync;
+
+use crate::chain::Chain;
+use crate::store::{NOTES, WitnessedStore};
+
+/// The transactions within the store's namespace of notes, by id.
+const OUTBOX: &str = "outbox";
+/// The witness items that spend a channel: an empty one, two signatures and the script (BOLT 3).
+const FUNDING_WITNESS_ITEMS: usize = 4;
+
+/// The stored transactions. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Outbox(pub(crate) Arc<WitnessedStore>);
+
+impl Outbox {
+    /// Stores a transaction that is about to be sent.
+    ///
+    /// # Errors
+    /// The store refuses it.
+    pub(crate) fn keep(&self, transaction: &Transaction) -> Result<(), io::Error> {
+        let name = transaction.compute_txid().to_string();
+        self.0.write(NOTES, OUTBOX, &name, serialize(transaction))
+    }
+
+    /// Sends each transaction again, and forgets those that the explorer has taken or refused.
+    ///
+    /// # Errors
+    /// The explorer or its node does not respond, or the store cannot be read.
+    pub(crate) async fn send(&self, chain: &Chain) -> anyhow::Result<()> {
+        for name in self.0.list(NOTES, OUTBOX)? {
+            // Another caller may have sent it meanwhile.
+            let Ok(bytes) = self.0.read(NOTES, OUTBOX, &name) else {
+                continue;
+            };
+            if is_decided(chain, &deserialize(&bytes)?).await? {
+                self.0.remove(NOTES, OUTBOX, &name, false)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Sends a transaction. A close that is refused may lack its funding or room in the mempool, so it is undecided while the
+/// channel is unspent.
+async fn is_decided(chain: &Chain, transaction: &Transaction) -> Result<bool, Error> {
+    match chain.esplora.broadcast(transaction).await {
+        Err(Error::HttpResponse { status: 400, .. }) => match transaction.input.as_slice() {
+            [input] if input.witness.len() == FUNDING_WITNESS_ITEMS => {
+                Ok(chain.spender(input.previous_output).await?.is_some())
+            }
+            _ => Ok(true),
+        },
+        sent => sent.map(|()| true),
+    }
+}
