@@ -132,9 +132,9 @@ sweep linearizability 'histories of records under partitions and kills' \
 sweep restarts 'real services of each engine stopped, killed and started in random orders' \
     "$consensus crates/node/sync/ services/validator/src/ services/node/src/app services/node/src/stake" \
     'SYNOD_RESTART_FIRST_SEED=$seed SYNOD_RESTART_SEEDS=$(scaled 5) acceptance test_restarts.py -k random'
-sweep network-life 'networks of synod up stopped, killed, copied, moved, deleted and started side by side; needs root' \
-    'synod/src/up synod/src/process.rs synod/src/control/down.rs crates/node/gossip/src/*handshake testing/acceptance/tests/projects.py' \
-    'SYNOD_LIFE_SEED=$seed SYNOD_LIFE_SEQUENCES=$(scaled 150) acceptance test_network_life.py -k starts_with'
+sweep network-life 'networks of synod up stopped, killed, copied, moved, deleted and started side by side, with jumps of the clock; needs root' \
+    'synod/src/up synod/src/control/time.rs synod/src/process.rs synod/src/control/down.rs crates/node/gossip/src/*handshake testing/acceptance/tests/projects.py' \
+    'SYNOD_LIFE_SEED=$seed SYNOD_LIFE_SEQUENCES=$(scaled 220) acceptance test_network_life.py -k starts_with'
 sweep operator-mistakes 'operators who amend late, forget member lists, restore keys and follow the printed advice' \
     "$operations synod/src/doctor" \
     'SYNOD_OPERATOR_FIRST_SEED=$seed SYNOD_OPERATOR_SEEDS=$(scaled 2) acceptance test_operator_mistakes.py -k random -n 2 --dist load'
@@ -223,6 +223,9 @@ sweep typescript-client "a payment through OpenAPI Generator's TypeScript client
 sweep payout-batches 'every case of the selection of batches and sweeps against the real builder; a scale of 0.1 runs a tenth' \
     'wallet/hot/src/hot/payouts wallet/hot/src/hot/restore/payouts wallet/core/src/wallet/ wallet/core/src/psbt/fees' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_BATCH_PERCENT=$(scaled 100) crate synod-wallet-hot --lib payouts::selection -- --show-output'
+sweep contracts 'every branch of every template, with each lock, wallet, set of coins and clock; a scale of 0.1 runs a tenth' \
+    'wallet/*contract services/wallet/*contract testing/acceptance/tests/contract_values.py' \
+    'SYNOD_SWEEP_SEED=$seed SYNOD_CONTRACT_PERCENT=$(scaled 100) acceptance test_contract_cases.py'
 sweep no-fees '1,000 random payments among 20 wallets without fees, under bft, raft and paxos' \
     'wallet/core/src/wallet/selection wallet/hot/src/hot/payouts/selection crates/chain/mempool/src/policy services/node/src/http/fees' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_FREE_PAYMENTS=$(scaled 1000) acceptance test_no_fees.py -k random'

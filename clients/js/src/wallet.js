@@ -378,10 +378,10 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Spends the coins of a contract, or returns a PSBT if others must sign.
+   * Spends the coins of a contract, or returns a PSBT if others must sign. `recipients` get their amounts, and `to` the rest.
    * @param {schemas.ContractFileBody} contract
    * @param {string} to
-   * @param {{ branch?: string, secrets?: string[] }} [options]
+   * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[] }} [options]
    * @returns {Promise<schemas.SpentContract>}
    */
   spendContract(contract, to, options = {}) {

@@ -1113,6 +1113,8 @@ export interface components {
             transaction?: string | null;
             /** @description The transaction's id. */
             txid: components["schemas"]["HashHex"];
+            /** @description Of a claim with a secret: that the other party's refund is open. A repeated request has none. */
+            warnings?: string[];
         };
         /** @description Something that may need the action of a stake owner. */
         StakeNotice: {

@@ -278,15 +278,19 @@ export class Wallet extends WebhookService {
      */
     compileContract(terms: schemas.CompileContract): Promise<schemas.ContractFileBody>;
     /**
-     * Spends the coins of a contract, or returns a PSBT if others must sign.
+     * Spends the coins of a contract, or returns a PSBT if others must sign. `recipients` get their amounts, and `to` the rest.
      * @param {schemas.ContractFileBody} contract
      * @param {string} to
-     * @param {{ branch?: string, secrets?: string[] }} [options]
+     * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[] }} [options]
      * @returns {Promise<schemas.SpentContract>}
      */
     spendContract(contract: schemas.ContractFileBody, to: string, options?: {
         branch?: string;
         secrets?: string[];
+        recipients?: {
+            address: string;
+            amount_sat: number;
+        }[];
     }): Promise<schemas.SpentContract>;
     /**
      * The address as which it writes records.

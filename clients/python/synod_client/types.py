@@ -230,6 +230,7 @@ class SpentContract(TypedDict):
     psbt: NotRequired[str | None]
     transaction: NotRequired[str | None]
     txid: str
+    warnings: NotRequired[list[str]]
 
 
 class StakeNotice(TypedDict):

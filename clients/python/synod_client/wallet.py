@@ -267,10 +267,21 @@ class Wallet(WebhookService):
         return cast("ContractFileBody", self._service.call("POST", "/v1/contracts", {"keys": keys, **terms}))
 
     def spend_contract(
-        self, contract: ContractFileBody, to: str, *, branch: str | None = None, secrets: Sequence[str] = ()
+        self,
+        contract: ContractFileBody,
+        to: str,
+        *,
+        branch: str | None = None,
+        secrets: Sequence[str] = (),
+        recipients: Mapping[str, int] | None = None,
     ) -> SpentContract:
-        """Spends the coins of a contract, or returns a PSBT if others must sign."""
-        body = {"contract": contract, "to": to, "branch": branch, "secrets": list(secrets)}
+        """Spends the coins of a contract, or returns a PSBT if others must sign.
+
+        `recipients` has amounts by address, and `to` gets the rest.
+        """
+        body: dict[str, object] = {"contract": contract, "to": to, "branch": branch, "secrets": list(secrets)}
+        if recipients:
+            body["recipients"] = [{"address": address, "amount_sat": amount_sat} for address, amount_sat in recipients.items()]
         return cast("SpentContract", self.call("POST", "/contracts/spend", body))
 
     def writer(self) -> str:

@@ -34,6 +34,7 @@ mod stop_at_height;
 mod update_coin_stats;
 pub(crate) mod validate_snapshot;
 
+pub(crate) use maintenance::expire_mempool;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -53,33 +53,40 @@ pub(crate) struct SpendOptions {
 impl SpendOptions {
     /// Returns whether a body asks for a dry run.
     pub(crate) fn is_dry_run(body: &[u8]) -> bool {
-        mentions_field(body) && serde_json::from_slice::<Self>(body).is_ok_and(|it| it.dry_run)
-    }
-
-    /// Takes the options out of a request's body. A body without them stays as it is.
-    fn take(request: Request) -> BoxFuture<'static, Result<(Self, Request), ApiError>> {
-        Box::pin(async move {
-            let (parts, body) = request.into_parts();
-            let mut body = read_body(Request::from_parts(parts.clone(), body)).await?;
-            let mut options = Self::default();
-            if mentions_field(&body) {
-                let whole = Request::from_parts(parts.clone(), body.clone().into());
-                Json(options) = Json::from_request(whole, &()).await?;
-                body = without_field(&body).unwrap_or(body);
-            }
-            Ok((options, Request::from_parts(parts, body.into())))
-        })
+        mentions(body, FIELD) && serde_json::from_slice::<Self>(body).is_ok_and(|it| it.dry_run)
     }
 }
 
-fn mentions_field(body: &[u8]) -> bool {
-    String::from_utf8_lossy(body).contains(FIELD)
+/// Takes a field out of a request's body, and reads it as the only field of a `T`. A body without it stays as it is.
+pub(crate) fn take_field<T: DeserializeOwned + Default + Send + 'static>(
+    request: Request,
+    field: &'static str,
+) -> BoxFuture<'static, Result<(T, Request), ApiError>> {
+    Box::pin(async move {
+        let (parts, body) = request.into_parts();
+        let mut body = read_body(Request::from_parts(parts.clone(), body)).await?;
+        let mut taken = T::default();
+        if mentions(&body, field) {
+            let whole = Request::from_parts(parts.clone(), body.clone().into());
+            Json(taken) = Json::from_request(whole, &()).await?;
+            body = without(&body, field).unwrap_or(body);
+        }
+        Ok((taken, Request::from_parts(parts, body.into())))
+    })
 }
 
-/// Returns the rest of a body that has the field.
+fn mentions(body: &[u8], field: &str) -> bool {
+    String::from_utf8_lossy(body).contains(field)
+}
+
+/// Returns the rest of a body that has `dry_run`.
 pub(crate) fn without_field(body: &[u8]) -> Option<Bytes> {
+    without(body, FIELD)
+}
+
+fn without(body: &[u8], field: &str) -> Option<Bytes> {
     let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
-    fields.remove(FIELD)?;
+    fields.remove(field)?;
     Some(Value::Object(fields).to_string().into())
 }
 
@@ -87,7 +94,7 @@ impl<S: Send + Sync> FromRequest<S> for SpendOptions {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
-        let (options, rest) = Self::take(request).await?;
+        let (options, rest) = take_field(request, FIELD).await?;
         // Released callers may send any body, so other unknown fields stay ignored.
         let detail =
             "The field must be spelled `dry_run` and be at the top level of a JSON body in UTF-8.";
@@ -103,7 +110,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for SpendBody<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
-        let (options, request) = SpendOptions::take(request).await?;
+        let (options, request) = take_field::<SpendOptions>(request, FIELD).await?;
         let Json(body) = Json::from_request(request, state).await?;
         Ok(Self(body, options.dry_run))
     }
@@ -128,12 +135,8 @@ pub(crate) fn document(mut routes: OpenApiRouter<AppState>) -> OpenApiRouter<App
     {
         let body = json!(operation.request_body);
         let reference = body["content"]["application/json"]["schema"]["$ref"].as_str();
-        if let Some(RefOr::T(Schema::Object(body))) =
-            reference.and_then(|it| schemas.get_mut(it.rsplit('/').next()?))
-            && let RefOr::T(Schema::Object(options)) = SpendOptions::schema()
-        {
-            body.properties.extend(options.properties);
-        }
+        let schema = reference.and_then(|it| schemas.get_mut(it.rsplit('/').next()?));
+        add_properties(schema, SpendOptions::schema());
         let responses = &mut operation.responses.responses;
         // OpenAPI Generator takes the lowest success status as the return type, and sorts the range after 201 and 202.
         if !responses.contains_key("200") {
@@ -141,6 +144,15 @@ pub(crate) fn document(mut routes: OpenApiRouter<AppState>) -> OpenApiRouter<App
         }
     }
     routes
+}
+
+/// Adds the properties of one object to the schema of another.
+pub(crate) fn add_properties(schema: Option<&mut RefOr<Schema>>, fields: RefOr<Schema>) {
+    if let (Some(RefOr::T(Schema::Object(schema))), RefOr::T(Schema::Object(fields))) =
+        (schema, fields)
+    {
+        schema.properties.extend(fields.properties);
+    }
 }
 
 fn preview_response() -> ResponseBuilder {

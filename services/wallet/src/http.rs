@@ -80,7 +80,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(payments::show, payments::give_up))
         .routes(routes!(payments::amend))
         .routes(replayable(routes!(payments::amend_psbt)));
-    dry_run::document(routes)
+    contracts::split::document(dry_run::document(routes))
 }
 
 fn label_files() -> OpenApiRouter<AppState> {

@@ -41,12 +41,11 @@ use axum::{Router, middleware::from_fn_with_state};
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
-use synod_wallet_hot::{
-    clock::Clock,
-    explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork},
-};
+use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork};
 use tokio::net::TcpListener;
 use utoipa::OpenApi as _;
+
+pub use synod_wallet_hot::clock::{Clock, NetworkClock};
 
 pub use self::auth::scopes::SCOPED_ROUTES;
 pub use self::bodies::fee_rate;

@@ -14,6 +14,7 @@ use synod_api::control::{NetworkTime, NodeState};
 use synod_api::node::{DevClock, MemberRole};
 use synod_chainspec::ChainSpec;
 use synod_engine_pow::Pow;
+use synod_wallet_core::text::counted;
 
 use super::network::{RunningNetwork, Services, unreadable};
 use super::{NetworkArgs, outside_validators, step};
@@ -30,6 +31,9 @@ const MAX_FUTURE_S: u32 = 2 * 60 * 60;
 const HEARTBEAT_LIMIT: Duration = Duration::from_secs(5);
 /// How often that is checked.
 const HEARTBEAT_POLL: Duration = Duration::from_millis(5);
+
+/// The most mempool entries of one request.
+const MEMPOOL_PAGE: u32 = 500;
 
 /// What to do with the clock.
 #[derive(Subcommand)]
@@ -93,8 +97,42 @@ pub async fn run(command: &TimeCommand) -> Result<CommandOutput, Failure> {
     if matches!(command, TimeCommand::Set(_) | TimeCommand::Advance(_)) {
         outside_validators::warn_before_moving_clock(network).await;
     }
+    let arrivals = mempool_times(network).await.unwrap_or_default();
     let NetworkTime { unix, is_fixed, .. } = step::request(network, method, path, &body).await?;
-    Ok(to_output(DevClock { unix, is_fixed }))
+    Ok(to_output(DevClock { unix, is_fixed }).warn(expiry_warning(&arrivals, unix)))
+}
+
+/// Returns when the waiting transactions entered the mempool. The step itself reports failures.
+async fn mempool_times(args: &NetworkArgs) -> Option<Vec<u64>> {
+    let network = RunningNetwork::find(args).await.ok()?.services;
+    let node = network.first_node().ok()?;
+    let (mut times, mut cursor) = (Vec::new(), None::<String>);
+    loop {
+        let page = node
+            .mempool_entries(cursor.as_deref(), MEMPOOL_PAGE)
+            .await
+            .ok()?;
+        times.extend(page.items.iter().map(|entry| entry.time));
+        cursor = page.next_cursor;
+        if cursor.is_none() {
+            return Some(times);
+        }
+    }
+}
+
+/// Warns of the transactions that are too old for a mempool at a time.
+fn expiry_warning(arrivals: &[u64], unix: u32) -> Option<String> {
+    let expiry_s = synod_node::Policy::default().expiry_s;
+    let is_expired = |time: &&u64| **time + expiry_s < u64::from(unix);
+    let count = arrivals.iter().filter(is_expired).count();
+    (count > 0).then(|| {
+        format!(
+            "this jump expires {} and any descendants, since a mempool keeps a transaction for {} days; \
+             Synod's wallets send theirs again, and others do not confirm unless you run `synod mine` before a jump",
+            counted(count, "waiting payment"),
+            expiry_s / (24 * 3600)
+        )
+    })
 }
 
 /// Executes the step that [`run`] requests.
@@ -117,7 +155,12 @@ pub(crate) async fn execute(command: &TimeCommand) -> Result<CommandOutput, Fail
     };
     let unix = wanted.unwrap_or(machine_time()?);
     if network.is_sealed() {
+        let jumped_s = synod_node::clock::jumped_s();
         move_forward(&network, clock, unix).await?;
+        if wanted.is_none() {
+            // The wallets' periods have run on while the clock stood still, so catching up is no jump.
+            synod_node::clock::restore_jumps(jumped_s);
+        }
     } else {
         check_rules(&network).await?;
         check_chain(&network, unix).await?;
@@ -144,8 +187,11 @@ async fn move_forward(network: &Services, clock: DevClock, unix: u32) -> Result<
     }
     check_chain(network, unix).await?;
     network.check_shared_clock("needs-clock").await?;
-    let moved = network.first_node()?.dev_forward(unix).await;
-    moved.map_err(|error| Failure::of_request("the clock was not set", &error))?;
+    // The nodes share the clock, but each expires its own mempool.
+    for node in &network.nodes {
+        let moved = node.client.dev_forward(unix).await;
+        moved.map_err(|error| Failure::of_request("the clock was not set", &error))?;
+    }
     // A leader dates its blocks by the clocks that the other members reported last. BFT members report none while idle.
     let started = Instant::now();
     for node in network.nodes.iter().filter(|_| network.has_members()) {

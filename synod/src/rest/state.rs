@@ -170,11 +170,26 @@ impl ControlState {
 
     /// Waits until webhook messages are queued, and wallet events published, for all that has happened.
     pub(super) async fn publish_events(&self) {
+        self.catch_up(|wallets| async move { wallets.publish_events().await })
+            .await;
+    }
+
+    /// Waits until the wallets and the explorer's webhooks have seen all that has happened, before the clock is moved. A
+    /// payment that precedes a jump would otherwise get the time after it.
+    pub(super) async fn date_arrivals(&self) {
+        self.catch_up(|wallets| async move { wallets.refresh_all().await })
+            .await;
+    }
+
+    async fn catch_up<F>(&self, sync: impl FnOnce(Arc<Wallets>) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
         let Ok(wallets) = self.wallets() else {
             return;
         };
         // A task, since a wallet's sync must not be dropped halfway.
-        let syncing = tokio::spawn(async move { wallets.publish_events().await });
+        let syncing = tokio::spawn(sync(wallets));
         let published = async { tokio::join!(self.0.explorer.queue_webhooks(), syncing) };
         tokio::select! {
             _ = timeout(PUBLISH_TIMEOUT, published) => {}

@@ -44,6 +44,7 @@ pub(super) async fn set(
         }),
         None => TimeCommand::Reset(network),
     };
+    state.date_arrivals().await;
     body(time::execute(&command).await)
 }
 
@@ -66,5 +67,6 @@ pub(super) async fn advance(
         by: Duration::from_secs(request.seconds.into()),
         network: state.network(),
     };
+    state.date_arrivals().await;
     body(time::execute(&TimeCommand::Advance(args)).await)
 }

@@ -8,16 +8,23 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, anyhow};
 use synod_api::node::DevClock;
 use synod_node::clock;
+pub(super) use synod_wallet::network::CLOCK_FILE;
+use synod_wallet_service::NetworkClock;
 
 use super::secrets::write_private;
 use crate::control::time::check_time;
 
-/// The file with the time in Unix seconds while the clock is frozen, or with [`AHEAD`] and seconds.
-pub(super) const CLOCK_FILE: &str = "clock";
-/// What precedes the seconds by which a running clock is ahead of the machine's.
-const AHEAD: &str = "ahead ";
+/// Returns the setting of this process's clock, which the network's wallets follow.
+pub(super) fn setting() -> NetworkClock {
+    let seconds = |it: u64| u32::try_from(it).unwrap_or(u32::MAX);
+    NetworkClock {
+        frozen_at: clock::is_fixed().then(|| seconds(clock::now())),
+        ahead_s: seconds(clock::ahead_s()),
+        jumped_s: seconds(clock::jumped_s()),
+    }
+}
 
-/// Saves a reading of the clock.
+/// Saves a reading of the clock, with its jumps so far.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -25,13 +32,17 @@ pub(crate) fn save_clock(data: &Path, clock: DevClock) -> Result<()> {
     // A file of the user is not replaced.
     read_clock(data)?;
     let path = data.join(CLOCK_FILE);
-    match clock.unix.saturating_sub(machine_time()?) {
-        _ if clock.is_fixed => write_private(&path, &clock.unix.to_string()),
-        0 => match fs::remove_file(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(error).context("the clock"),
-            _ => Ok(()),
-        },
-        ahead_s => write_private(&path, &format!("{AHEAD}{ahead_s}")),
+    let saved = NetworkClock {
+        frozen_at: clock.is_fixed.then_some(clock.unix),
+        ahead_s: clock.unix.saturating_sub(machine_time()?),
+        ..setting()
+    };
+    if saved != NetworkClock::default() {
+        return write_private(&path, &saved.to_string());
+    }
+    match fs::remove_file(&path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error).context("the clock"),
+        _ => Ok(()),
     }
 }
 
@@ -65,38 +76,26 @@ pub(super) fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> 
 /// # Errors
 /// The file cannot be read.
 pub(super) fn restore_clock(data: &Path) -> Result<()> {
-    match read_clock(data)? {
-        None => clock::set(None),
-        Some(SavedClock::Fixed(unix)) => clock::set(Some(unix)),
-        Some(SavedClock::Ahead(seconds)) => {
-            clock::set(None);
-            clock::forward_to(clock::now() + u64::from(seconds));
-        }
+    let saved = read_clock(data)?.unwrap_or_default();
+    clock::set(saved.frozen_at);
+    if saved.ahead_s > 0 {
+        clock::forward_to(clock::now() + u64::from(saved.ahead_s));
     }
+    clock::restore_jumps(saved.jumped_s.into());
     Ok(())
-}
-
-/// The contents of [`CLOCK_FILE`].
-pub(super) enum SavedClock {
-    Fixed(u32),
-    Ahead(u32),
 }
 
 /// Reads the saved setting, if there is one.
 ///
 /// # Errors
 /// The file cannot be read, or holds something else, as one of the user would.
-pub(super) fn read_clock(data: &Path) -> Result<Option<SavedClock>> {
+pub(super) fn read_clock(data: &Path) -> Result<Option<NetworkClock>> {
     let path = data.join(CLOCK_FILE);
     let text = match fs::read_to_string(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         text => text.with_context(|| path.display().to_string())?,
     };
-    let saved = match text.strip_prefix(AHEAD) {
-        Some(seconds) => seconds.trim().parse().map(SavedClock::Ahead),
-        None => text.trim().parse().map(SavedClock::Fixed),
-    };
-    saved
+    text.parse()
         .map(Some)
         .map_err(|_| anyhow!("{} does not hold a time in Unix seconds", path.display()))
 }

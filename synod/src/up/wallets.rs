@@ -8,7 +8,7 @@ use synod_api::Payout;
 use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
 use synod_wallet_core::keys::ScriptKind;
-use synod_wallet_service::{self as service, Config, Wallets};
+use synod_wallet_service::{self as service, Clock, Config, Wallets};
 use tokio::net::TcpListener;
 
 use super::args::UpArgs;
@@ -16,7 +16,7 @@ use super::group::Group;
 use super::listeners::url;
 use super::memory::Start;
 use super::network::Network;
-use super::{payout, seeded_wallets, token};
+use super::{clock, payout, seeded_wallets, token};
 use crate::layout::FAUCET_WALLET;
 
 /// How often wallets sync with the explorer.
@@ -38,6 +38,7 @@ impl WalletService {
         let mut config = Config::new(folder.join("wallets"), folder);
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
+        config.clock = Clock::of_network(clock::setting);
         config.unlock.clone_from(&args.unlock);
         config.access = args.http_settings().access(config.access);
         let wallets = service::open_wallets(&config).await?;

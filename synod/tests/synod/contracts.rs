@@ -135,6 +135,7 @@ impl<'n> Funded<'n> {
             branch: self.contract.branch(branch).expect("a branch"),
             coins: std::slice::from_ref(&self.coin),
             to: &to,
+            shares: &[],
             fee_rate: FeeRate::from_sat_per_vb(5).expect("a rate"),
             ancestor_fee: bitcoin::Amount::ZERO,
             secrets: &[secret()],

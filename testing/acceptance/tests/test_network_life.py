@@ -1,7 +1,8 @@
 """Short sequences of what people do to a network of `synod up`, on the default ports in a network namespace.
 
 A network whose files are whole and whose ports are free starts, with its own blocks and payments. Any other command names the cause
-and a command that works, which the user here runs. CI has a few sequences. SYNOD_LIFE_SEQUENCES takes that many of the enumeration,
+and a command that works, which the user here runs. After a jump of the clock, the next payment works at once.
+CI has a few sequences. SYNOD_LIFE_SEQUENCES takes that many of the enumeration,
 the shortest first, and SYNOD_LIFE_SEED orders those of one length and chooses between two remedies."""
 
 import itertools
@@ -16,8 +17,9 @@ from containers import own_network
 from network import SOMEBODY, wait_for
 from projects import REGTEST, advice, is_alive, projects
 
-ACTIONS = ["stop", "kill", "start", "copy", "move", "delete", "ports", "spend", "second"]
-IN_CI = ["stop second", "copy start", "spend kill", "delete start", "move second", "move spend"]
+JUMPS = ["minutes", "days", "years"]
+ACTIONS = ["stop", "kill", "start", "copy", "move", "delete", "ports", "spend", "second", *JUMPS]
+IN_CI = ["stop second", "copy start", "spend kill", "delete start", "move second", "move spend", "minutes days kill years"]
 SEED = int(os.environ.get("SYNOD_LIFE_SEED", "1"))
 MAX_LENGTH = 4
 OPTIONS = f"{REGTEST} --nodes 2"
@@ -27,10 +29,10 @@ def has_effect(sequence):
     """Whether each action has something to act on. A sequence with one that has not is the same as a shorter one."""
     exists = runs = True
     for action in sequence:
-        if (action in ("stop", "kill") and not runs) or (action in ("copy", "move", "delete", "spend") and not exists):
+        if (action in ("stop", "kill") and not runs) or (action in ("copy", "move", "delete", "spend", *JUMPS) and not exists):
             return False
         exists = action != "delete" and (exists or action in ("start", "ports", "second"))
-        runs = action in ("start", "ports", "spend", "second") or (runs and action == "move")
+        runs = action in ("start", "ports", "spend", "second", *JUMPS) or (runs and action == "move")
     return True
 
 
@@ -172,6 +174,32 @@ class User:
         self.confirmed[project] = {project.data("mine")["blocks"][-1]}, 0
         self.pay(project)
         project.run(f"wallet -w faucet send {SOMEBODY} --max --yes")
+
+    def minutes(self):
+        self.jump("25m", expires=False)
+
+    def days(self):
+        self.jump("13d", expires=False)
+
+    def years(self):
+        self.jump("1100d", expires=True)
+
+    def jump(self, duration, expires):
+        """Moves the clock while a payment waits, and then spends the change of that payment."""
+        project = self.current
+        self.follow(project, "mine")
+        project.run("faucet bob 1000000sat")
+        project.run("mine")
+        # Amounts of their own, so that no payment looks like an earlier one.
+        amount = 200_000 + 1000 * project.data("block")["height"]
+        send = f"wallet -w bob send {SOMEBODY} --fee-from-amount --yes --amount"
+        project.run(f"{send} {self.confirmed[project][1] + 1_000_000 - 2 * amount}sat")
+        jumped = project.attempt(f"time advance {duration}")
+        assert jumped.returncode == 0 and ("expires 1 waiting payment" in jumped.stderr) == expires, jumped
+        txid = project.data(f"{send} {amount + 100_000}sat")["txid"]
+        assert project.data(f"wallet -w bob tx show {txid}")["created_at"] == project.data("time show")["unix"]
+        self.confirmed[project] = {project.data("mine")["blocks"][-1]}, amount - 100_000
+        self.check(project)
 
     def second(self):
         self.current, self.vacated = self.vacated or self.create(), None

@@ -350,6 +350,7 @@ def test_a_returned_payment_that_an_earlier_version_has_listed_becomes_a_deposit
             f"DELETE FROM account_events; DELETE FROM account_entries WHERE reference = '{address}';"
             f"INSERT INTO unexplained_spends (txid, status) VALUES (x'{bytes.fromhex(txid)[::-1].hex()}', 'open');"
             "ALTER TABLE requests DROP COLUMN payee_references; ALTER TABLE unexplained_spends DROP COLUMN has_blocked;"
+            "ALTER TABLE payouts DROP COLUMN queued_at; ALTER TABLE payments DROP COLUMN stored_at;"
             "DROP TRIGGER checkpoint_change_discarded; DROP TABLE checkpoint_change; DELETE FROM _sqlx_migrations WHERE version > 31"
         )
     shop.program.start()

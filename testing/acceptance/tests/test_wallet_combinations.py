@@ -94,6 +94,7 @@ def upgrade_with_spend(shop, txid, status):
         database.execute("UPDATE unexplained_spends SET status = ? WHERE status != 'dismissed'", [status])
         database.execute("ALTER TABLE requests DROP COLUMN payee_references")
         database.execute("ALTER TABLE unexplained_spends DROP COLUMN has_blocked")
+        database.executescript("ALTER TABLE payouts DROP COLUMN queued_at; ALTER TABLE payments DROP COLUMN stored_at")
         database.executescript("ALTER TABLE restore DROP COLUMN needs_review; DELETE FROM _sqlx_migrations WHERE version > 29")
     shop.copy(shop.files, shop.folder / "copy")
 
@@ -743,6 +744,7 @@ def test_a_failed_payout_is_counted_after_an_upgrade_without_a_request(shop, net
             "DROP TABLE token_usage; DROP VIEW token_charges; DROP INDEX held_payouts;"
             "DROP INDEX revivable_withdrawals; ALTER TABLE account_entries DROP COLUMN is_refused;"
             "ALTER TABLE requests DROP COLUMN payee_references; ALTER TABLE unexplained_spends DROP COLUMN has_blocked;"
+            "ALTER TABLE payouts DROP COLUMN queued_at; ALTER TABLE payments DROP COLUMN stored_at;"
             "ALTER TABLE restore DROP COLUMN needs_review; DELETE FROM _sqlx_migrations WHERE version >= 24"
         )
     shop.program.start()

@@ -51,7 +51,7 @@ use synod_wallet_offline::{
 
 use crate::{
     failure::{explorer_failure, failure},
-    network::{Network, min_fee_of, ticker_of},
+    network::{CLOCK_FILE, Network, min_fee_of, ticker_of},
 };
 
 /// What a hot command runs in.
@@ -145,6 +145,17 @@ impl HotSession {
         output.map_text(|text| format!("{headline}:\n{text}{}", link.unwrap_or_default()))
     }
 
+    /// Returns the clock of the selected wallet. One of a network's wallet service shares its database with that service, and
+    /// so its clock.
+    pub(crate) fn clock(&self) -> Clock {
+        match &self.local.files {
+            Some(files) if self.is_network_wallet() => {
+                Clock::of_network_file(files.join(CLOCK_FILE))
+            }
+            _ => Clock::system(),
+        }
+    }
+
     /// Opens the selected wallet.
     pub(crate) async fn wallet(&self) -> Result<HotWallet, Failure> {
         let public = self.session.public_wallet()?;
@@ -167,7 +178,7 @@ impl HotSession {
         };
         // The database of a network's wallet is reverted and deleted with it.
         let opened = if self.is_network_wallet() {
-            HotWallet::open(directory, name, descriptors, birthday, Clock::system()).await
+            HotWallet::open(directory, name, descriptors, birthday, self.clock()).await
         } else {
             HotWallet::open_on(
                 directory,

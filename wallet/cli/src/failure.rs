@@ -1,6 +1,6 @@
 //! The command line's hints for the wallet library's errors. An error's kind decides its exit code.
 
-mod operations;
+pub(crate) mod operations;
 
 use serde_json::json;
 use synod_wallet_hot::{

@@ -36,6 +36,8 @@ pub const DEFAULT_DATA: &str = ".synod";
 pub const ENDPOINTS_FILE: &str = "endpoints.json";
 /// The chain spec in the data directory.
 pub const SPEC_FILE: &str = "network.toml";
+/// The file with the setting of the network's clock, once that has been moved.
+pub const CLOCK_FILE: &str = "clock";
 /// The file of the seed in the data directory.
 pub const SEED_FILE: &str = "faucet.seed";
 /// The socket on which a running network accepts connections.

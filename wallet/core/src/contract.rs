@@ -10,6 +10,7 @@ mod file;
 mod key;
 mod limits;
 mod lock;
+mod notes;
 mod script;
 mod secret;
 mod spend;
@@ -39,8 +40,9 @@ pub use self::{
         MAX_NAME_BYTES,
     },
     lock::{Clock, Timelock, Wait, parse_delay, parse_seconds},
+    notes::Present,
     secret::{MAX_SECRET_FILE_BYTES, SECRET_BYTES, Secret, hide_secrets},
-    spend::{ContractCoin, MAX_CONTRACT_INPUTS, SpendPlan},
+    spend::{ContractCoin, MAX_CONTRACT_INPUTS, MAX_CONTRACT_SHARES, SpendPlan},
     template::{Template, TemplateValues},
 };
 use crate::{NETWORK, extended_key::is_too_deep};

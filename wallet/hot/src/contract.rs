@@ -9,7 +9,7 @@ mod status;
 pub use self::{
     choose::ContractSpender,
     error::SpendError,
-    party::ContractParty,
-    spend::{UnsignedSpend, read_address, send, sign},
-    status::{FullContractStatus, early_warnings, status_body},
+    party::{ContractParty, OtherAccount},
+    spend::{Destination, UnsignedSpend, read_address, send, sign},
+    status::{FullContractStatus, SpendableCoins, funding_notes, status_body},
 };

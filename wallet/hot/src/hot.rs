@@ -65,7 +65,7 @@ use self::{
     },
 };
 use crate::{
-    clock::Clock,
+    clock::{Clock, Times},
     explorer::ExplorerError,
     history::Selection,
     store::{PaymentRow, PaymentState, ResponseStore, Store, StoreError, WebhookStore},
@@ -265,8 +265,8 @@ impl HotWallet {
         Ok(hot)
     }
 
-    /// Returns the time of its clock, in Unix seconds.
-    pub fn now(&self) -> u64 {
+    /// Reads its clock.
+    pub fn now(&self) -> Times {
         self.store.clock.now()
     }
 

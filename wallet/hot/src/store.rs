@@ -22,6 +22,7 @@ mod history;
 mod inheritance;
 mod labels;
 mod min_fee;
+mod network_times;
 pub(crate) mod networks;
 mod payment_list;
 mod payments;
@@ -83,7 +84,7 @@ pub(crate) use self::{
     restore::NewSpend,
     status::Status,
 };
-use crate::clock::Clock;
+use crate::clock::{Clock, Times};
 pub use crate::request::state::PaymentState;
 
 /// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
@@ -236,9 +237,25 @@ impl Store {
         Ok(store)
     }
 
-    /// Returns the time as a parameter of a statement, in Unix seconds.
-    fn now(&self) -> i64 {
-        self.clock.now().cast_signed()
+    /// Returns one of the clock's times as a parameter of a statement, in Unix seconds.
+    fn now(&self, select: fn(Times) -> u64) -> i64 {
+        select(self.clock.now()).cast_signed()
+    }
+
+    /// Returns the statements that store a change set, and list the transactions of `order` first.
+    fn statements(&self, changes: Option<&ChangeSet>, order: &[Txid]) -> Result<Batch, StoreError> {
+        let mut batch = change_set::statements(changes, order)?;
+        network_times::insert(&mut batch, changes, self.clock.now());
+        Ok(batch)
+    }
+
+    async fn save_changes(
+        &self,
+        connection: &mut SqliteConnection,
+        changes: Option<&ChangeSet>,
+    ) -> Result<(), StoreError> {
+        self.statements(changes, &[])?.run(connection).await?;
+        Ok(())
     }
 
     /// Waits for exclusive use of the connection.
@@ -298,7 +315,10 @@ impl Store {
         let stored: Option<u64> = synced
             .map(|time| row::unsigned("wallet", "synced_at", time))
             .transpose()?;
-        Ok(stored.map(|time| time.max(self.checked_at.load(Ordering::Relaxed))))
+        // A check that is further from the stored time precedes it: the clock has gone back since.
+        let checked = self.checked_at.load(Ordering::Relaxed);
+        let is_later = |time: u64| (time..time + u64::from(SYNC_TIME_INTERVAL)).contains(&checked);
+        Ok(stored.map(|time| if is_later(time) { checked } else { time }))
     }
 
     /// Loads everything that BDK needs; `None` for a new wallet.
@@ -339,8 +359,7 @@ impl Store {
     /// # Errors
     /// When SQLite fails; nothing is stored then.
     pub async fn save(&self, changes: Option<&ChangeSet>) -> Result<i64, StoreError> {
-        self.write(async |_| change_set::statements(changes, &[]))
-            .await
+        self.write(async |_| self.statements(changes, &[])).await
     }
 
     /// Stores what a sync found, how far it got, and when it was. Returns the new revision; `None` when the sync found
@@ -367,12 +386,12 @@ impl Store {
         }
         let accepted = Vec::from_iter(arrived.iter().map(|txid| (*txid, Ending::Accepted)));
         let revision = self.write(async |connection| {
-            let mut batch = change_set::statements(changes, order)?;
+            let mut batch = self.statements(changes, order)?;
             delivery::end_deliveries(connection, &mut batch, &accepted).await?;
             restore::record_spends(&mut batch, spends);
             batch
                 .add("DELETE FROM expected_deposits WHERE expires_at <= ")
-                .push_bind(now);
+                .push_bind(self.now(|it| it.machine));
             batch
                 .add("UPDATE wallet SET synced_at = ")
                 .push_bind(now)
@@ -454,15 +473,6 @@ impl Store {
             tracing::debug!(%error, "the wallet database did not close cleanly");
         }
     }
-}
-
-async fn save_changes(
-    connection: &mut SqliteConnection,
-    changes: Option<&ChangeSet>,
-) -> Result<(), StoreError> {
-    let mut batch = change_set::statements(changes, &[])?;
-    batch.run(connection).await?;
-    Ok(())
 }
 
 /// Makes the file with mode 0600 before SQLite does with the system's default.

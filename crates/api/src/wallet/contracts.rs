@@ -124,9 +124,9 @@ pub struct ContractBranch {
     pub signers: Vec<String>,
     /// The hashes whose secrets have to be shown, as `SHA256 HEX`.
     pub hashes: Vec<String>,
-    /// True when the oldest coin has to wait for nothing.
+    /// True when it can spend a coin now, and pay the fee.
     pub is_open: bool,
-    /// The conditions that the oldest coin is waiting for.
+    /// The conditions that the oldest coin is waiting for, unless another coin is free.
     pub waits: Vec<ContractWait>,
 }
 

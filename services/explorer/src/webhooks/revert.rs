@@ -3,7 +3,6 @@
 use std::sync::atomic::Ordering;
 
 use anyhow::Result;
-use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::{ScanResult, WebhookFormat};
 
 use super::messages::Messages;
@@ -29,7 +28,7 @@ pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Res
         let pending = reader.webhook_messages(webhook.id, i64::MAX, count).await?;
         let used = sequences.get(&webhook.id).copied();
         webhook.queued = webhook.queued.max(used.unwrap_or(0));
-        let mut messages = Messages::new(&webhook, &last_revert, system_time());
+        let mut messages = Messages::new(&webhook, &last_revert, explorer.clock.now());
         if webhook.subscription.format == WebhookFormat::Events {
             messages.add_block("network.reverted", webhook.cursor.tip)?;
         }

@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use synod_explorer_index::clock::system_time;
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::feed::FeedEntry;
 use synod_explorer_index::pool::script_key;
@@ -153,7 +152,7 @@ impl Scanner<'_> {
         if !fork.is_exact && self.is_being_rebuilt(snapshot, webhook.cursor).await {
             return Ok(());
         }
-        let (subscription, now) = (&webhook.subscription, system_time());
+        let (subscription, now) = (&webhook.subscription, self.explorer.clock.now());
         let mut messages = Messages::new(&webhook, last_revert, now);
         let (scanned, steps) = if subscription.subject.is_empty() {
             let scanned = self.scan_blocks(snapshot, &webhook, &fork, &mut messages);

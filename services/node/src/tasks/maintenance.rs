@@ -14,6 +14,20 @@ use crate::state::AppState;
 /// The time between two rounds.
 const INTERVAL: Duration = Duration::from_secs(30);
 
+/// Drops the transactions that have waited too long.
+///
+/// Correctness: this also follows each jump of the clock. Otherwise the next transaction that spends an overdue one would be
+/// accepted, and expire with it.
+pub(crate) async fn expire_mempool(state: &AppState) {
+    let expired = state.chain.run(|node, now| {
+        node.expire(now);
+        Ok(())
+    });
+    if let Err(error) = expired.await {
+        tracing::debug!(%error, "old transactions were not expired");
+    }
+}
+
 /// Syncs deferred commits, prunes, expires old transactions and saves peer addresses.
 pub(super) struct MaintenanceTask {
     state: AppState,
@@ -63,7 +77,7 @@ impl MaintenanceTask {
                 }
             }
             self.prune().await;
-            self.expire_mempool().await;
+            expire_mempool(&self.state).await;
             self.save_addresses();
             if let Err(error) = self.maintenance.sync().await
                 && !error.is_transient()
@@ -80,16 +94,6 @@ impl MaintenanceTask {
             && let Err(error) = pruning.run(&self.state, &mut self.maintenance).await
         {
             tracing::warn!(%error, "old blocks were not pruned");
-        }
-    }
-
-    async fn expire_mempool(&self) {
-        let expired = self.state.chain.run(|node, now| {
-            node.expire(now);
-            Ok(())
-        });
-        if let Err(error) = expired.await {
-            tracing::debug!(%error, "old transactions were not expired");
         }
     }
 

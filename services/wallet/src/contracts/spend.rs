@@ -3,11 +3,11 @@
 use serde_json::json;
 use synod_service::ApiError;
 use synod_wallet_core::{
-    bitcoin::{Address, Psbt, Transaction},
+    bitcoin::{Psbt, Transaction},
     contract::{AccountKey, Branch, Contract, Secret},
 };
 use synod_wallet_hot::{
-    contract::{self, ContractParty, ContractSpender, UnsignedSpend},
+    contract::{self, ContractParty, ContractSpender, Destination, UnsignedSpend},
     explorer::Explorer,
     hot::{HotError, HotWallet},
     request::{Purpose, Request},
@@ -26,7 +26,7 @@ pub(crate) struct SpendRequest {
     /// The caller's id.
     pub(crate) id: Option<String>,
     pub(crate) contract: Contract,
-    pub(crate) to: Address,
+    pub(crate) destination: Destination,
     /// The name of the branch, where one was given.
     pub(crate) branch: Option<String>,
     pub(crate) secrets: Vec<Secret>,
@@ -88,8 +88,20 @@ impl SpendRequest {
     fn request(&self) -> Result<Request, ApiError> {
         let secrets = self.secrets.iter().map(Secret::sha256);
         let secrets: Vec<String> = secrets.map(|hash| hash.to_string()).collect();
-        let (contract, to) = (self.contract.address(), self.to.to_string());
-        let text = json!([contract.to_string(), to, self.branch, secrets]).to_string();
+        let (contract, Destination { to, shares }) = (self.contract.address(), &self.destination);
+        let mut parts = vec![
+            json!(contract.to_string()),
+            json!(to.to_string()),
+            json!(self.branch),
+            json!(secrets),
+        ];
+        // Without shares, the text is the one that earlier releases have stored.
+        parts.extend(
+            shares
+                .iter()
+                .map(|(address, amount)| json!([address.to_string(), amount.to_sat()])),
+        );
+        let text = json!(parts).to_string();
         let request = Request::new(self.id.clone(), Purpose::Contract(text));
         Ok(request.with_fee_rate(given_fee_rate(self.fee_rate_sat_vb)?))
     }
@@ -111,10 +123,12 @@ impl SpendRequest {
         let hot = wallet.hot();
         let request = self.request()?;
         let kept = hot.find_spend(&request).await.map_err(of_hot)?;
+        let mut notes = Vec::new();
         let (mut kept, is_new) = match kept {
             Some(kept) => (kept, false),
             None => match self.build(party, (wallet, explorer)).await {
                 Ok((branch, unsigned)) => {
+                    notes = unsigned.notes;
                     let spend = StoredSpend {
                         branch: branch.name().to_owned(),
                         psbt: unsigned.psbt,
@@ -133,7 +147,8 @@ impl SpendRequest {
         let branch = branch.map_err(of_contract)?;
         branch.show_secrets(&self.secrets, &mut kept.psbt);
         let unsigned = UnsignedSpend::again((kept.psbt, kept.coins_left as usize), hot).await;
-        let unsigned = unsigned.map_err(of_spend)?;
+        let mut unsigned = unsigned.map_err(of_spend)?;
+        unsigned.notes = notes;
         Ok(Draft {
             branch,
             unsigned,
@@ -158,7 +173,11 @@ impl SpendRequest {
         let branch = spender.choose(self.branch.as_deref());
         let branch = branch.map_err(of_spend)?;
         let fee_rate = fee_rate_or_estimate(self.fee_rate_sat_vb, explorer).await?;
-        let unsigned = spender.draft(branch, (&self.to, fee_rate), (wallet.hot(), explorer));
+        let unsigned = spender.draft(
+            branch,
+            (&self.destination, fee_rate),
+            (wallet.hot(), explorer),
+        );
         Ok((branch, unsigned.await.map_err(of_spend)?))
     }
 

@@ -8,9 +8,19 @@ use synod_wallet_offline::exit::Failure;
 use super::refusal::Refusal;
 
 /// Converts the error of a contract spend.
-#[expect(clippy::needless_pass_by_value, reason = "an argument of `map_err`")]
 pub fn of_spend(error: SpendError) -> ApiError {
-    respond(Refusal::new(error.kind(), error.code(), &error))
+    let response = respond(Refusal::new(error.kind(), error.code(), &error));
+    match error {
+        SpendError::OtherAccount(other) => response.with_hint(format!(
+            "Create a wallet from the same `seed_words` with `type` {} and `account` {}.",
+            other.kind, other.account
+        )),
+        SpendError::RecipientAmount => response.with_hint("Given amounts go into `recipients`."),
+        SpendError::Empty(Some(_)) => response.with_hint(
+            "An unconfirmed transaction spends them; `?replace=true` with a higher `fee_rate_sat_vb` replaces it.",
+        ),
+        _ => response,
+    }
 }
 
 pub(crate) fn of_contract(error: ContractError) -> ApiError {
@@ -33,9 +43,10 @@ fn respond(refusal: Refusal) -> ApiError {
     };
     let hint = match code.as_str() {
         "contract-branch-choice" => "Select one with `branch`.",
-        "contract-closed" | "contract-empty" => {
-            "POST /v1/contracts/status shows coins and branches."
+        "contract-closed" => {
+            "POST /v1/contracts/status shows coins and branches; `secrets` supplies a secret."
         }
+        "contract-empty" => "POST /v1/contracts/status shows coins and branches.",
         "contract-delay" => "Use a number of blocks such as 144, or a duration such as 30d.",
         "contract-foreign" => "Select a branch with `branch` to get a PSBT for its signers.",
         "contract-key-missing" | "contract-private-key" | "contract-repeated-key" => {

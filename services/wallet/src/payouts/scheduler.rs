@@ -136,7 +136,7 @@ async fn pay_if_due(
     let Some(due_at) = queue.due_at.filter(|_| !wallet.is_watch_only()) else {
         return Ok(None);
     };
-    let delay = Duration::from_secs(due_at.saturating_sub(wallet.hot().now()));
+    let delay = Duration::from_secs(due_at.saturating_sub(wallet.hot().now().network));
     if delay.is_zero() {
         wallet.keys()?;
         if check.is_retry {

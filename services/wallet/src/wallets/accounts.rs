@@ -63,7 +63,11 @@ impl OpenWallet {
             if events.is_empty() {
                 break;
             }
-            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
+            let mut batch = Batch::new(
+                webhook.id,
+                webhook.queued,
+                self.hot.now().network.cast_signed(),
+            );
             for (sequence, event) in events {
                 webhook.account_sequence = sequence;
                 if event

@@ -41,7 +41,7 @@ impl Wallets {
         let name = sha256::Hash::hash(key.as_bytes()).to_string();
         let running = self.name_locks.lock(&format!("/{name}")).await;
         let directory = self.home.dir().join(".finalized");
-        let now = self.clock.now();
+        let now = self.clock.now().machine;
         let begun = spawn_blocking(move || {
             let (path, stored) =
                 find_or_insert(&directory, &name, &request, now).map_err(ApiError::internal)?;

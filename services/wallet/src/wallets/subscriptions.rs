@@ -160,7 +160,11 @@ impl OpenWallet {
                 .collect();
             let txids: Vec<_> = states.iter().map(|(txid, _)| *txid).collect();
             let payments = self.event_payments(&txids, explorer).await?;
-            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
+            let mut batch = Batch::new(
+                webhook.id,
+                webhook.queued,
+                self.hot.now().network.cast_signed(),
+            );
             add_events(&mut batch, self.hot.name(), &transitions, &payments)
                 .map_err(ApiError::internal)?;
             let messages = self.use_sequences(webhook, batch);
@@ -194,7 +198,11 @@ impl OpenWallet {
             webhook.queued = webhook
                 .queued
                 .max(used.get(&webhook.id).copied().unwrap_or(0));
-            let mut batch = Batch::new(webhook.id, webhook.queued, self.hot.now().cast_signed());
+            let mut batch = Batch::new(
+                webhook.id,
+                webhook.queued,
+                self.hot.now().network.cast_signed(),
+            );
             batch
                 .add_event("network.reverted", &data)
                 .map_err(ApiError::internal)?;

@@ -138,7 +138,7 @@ impl Wallets {
             scope: wanted.scope,
             label: wanted.label,
             limits: wanted.limits,
-            created_at: self.clock.now(),
+            created_at: self.clock.now().network,
             salt: request_id.is_some().then_some(salt),
             request_id,
             reissued: Vec::new(),

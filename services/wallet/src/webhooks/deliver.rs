@@ -124,7 +124,7 @@ impl Outbox for WalletOutbox {
     }
 
     fn now(&self) -> i64 {
-        self.wallet.hot().now().cast_signed()
+        self.wallet.hot().now().machine.cast_signed()
     }
 
     async fn state(&self) -> Result<Option<OutboxState>, ApiError> {

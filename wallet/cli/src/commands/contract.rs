@@ -6,11 +6,11 @@ mod status;
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::parse_fee_rate,
-    contract::{AccountKey, Contract},
+    contract::{AccountKey, Contract, Present},
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    contract::{ContractParty, early_warnings},
+    contract::{ContractParty, funding_notes},
     hot::{HotWallet, Order},
     request::ParsedPayment,
 };
@@ -97,8 +97,8 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         order: &order,
         is_stdin_taken: args.file == "-",
     };
-    for warning in early_warnings(&contract, wallet.now()) {
-        eprintln!("warning: {warning}");
+    for note in funding_notes(&contract, present(hot, &contract).await) {
+        hot.warn(note);
     }
     if args.dry_run {
         return submission.preview(None).await;
@@ -108,6 +108,21 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         eprintln!("{}", order.notes.join("\n"));
     }
     payment_output(&submission.pay().await?.0)
+}
+
+/// Returns the present for notes. They stop no payment, so without the explorer they rely on the wallet's clock.
+async fn present(hot: &HotSession, contract: &Contract) -> Present {
+    let own = hot.clock().now();
+    if let Some(explorer) = hot.network()
+        && let Ok(state) = explorer.unfunded_contract(contract).await
+    {
+        return state.present(own);
+    }
+    Present {
+        chain: None,
+        network: own.network,
+        machine: own.machine,
+    }
 }
 
 /// Describes who can take the coins out of a contract, and the part of this wallet in it.

@@ -167,8 +167,7 @@ pub(crate) fn draft_output(
 ) -> Result<Output, Failure> {
     // The reader of a long review may quit early; the signer shows it again.
     let _ = writeln!(std::io::stderr(), "{}", render_prompt(&hot.session, review));
-    let data =
-        json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.expires_at});
+    let data = json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.held_until()});
     let warnings = review.warnings();
     let output = psbt_output(review.psbt(), output, data)?;
     Ok(output.warn_all(warnings.iter().map(ToString::to_string)))

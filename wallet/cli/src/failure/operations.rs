@@ -2,8 +2,12 @@
 
 use synod_wallet_core::message::private_reserves::PrivateProofError;
 use synod_wallet_hot::{
-    contract::SpendError, explorer::ReadError, records::RecordError, reserves::ReservesError,
-    staking::StakingError, sweep::SweepingError,
+    contract::{OtherAccount, SpendError},
+    explorer::ReadError,
+    records::RecordError,
+    reserves::ReservesError,
+    staking::StakingError,
+    sweep::SweepingError,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
@@ -68,6 +72,14 @@ pub(crate) fn undecided_write(exit: Exit, error: &RecordError) -> Failure {
     Failure::new(exit, error.code(), error).hint(hint)
 }
 
+/// Names the command that recovers the account of a contract's key.
+pub(crate) fn recovery_hint(other: &OtherAccount) -> String {
+    format!(
+        "`synod-wallet create NAME --recover --type {} --account {}` recovers it",
+        other.kind, other.account
+    )
+}
+
 impl IntoFailure for SpendError {
     fn into_failure(self) -> Failure {
         let plain = Failure::new(self.kind().into(), self.code(), &self);
@@ -80,6 +92,7 @@ impl IntoFailure for SpendError {
             Self::Foreign => plain.hint(
                 "-w NAME selects another wallet; --branch NAME creates a PSBT for the other parties",
             ),
+            Self::OtherAccount(other) => plain.hint(recovery_hint(&other)),
             Self::SeveralBranches(_) => plain.hint("select one with --branch NAME"),
             Self::MaybeSent(txid, e) => explorer_failure(&e).hint(format!(
                 "transaction {txid} may have arrived; run this again: the same coins cannot be paid twice"

@@ -6,8 +6,8 @@ use bdk_wallet::miniscript::{
 };
 
 use super::{
-    MAX_BRANCHES, MAX_CONTRACT_FILE_BYTES, MAX_CONTRACT_KEYS, MAX_CONTRACT_TEXT_BYTES,
-    MAX_NAME_BYTES,
+    MAX_BRANCHES, MAX_CONTRACT_FILE_BYTES, MAX_CONTRACT_INPUTS, MAX_CONTRACT_KEYS,
+    MAX_CONTRACT_SHARES, MAX_CONTRACT_TEXT_BYTES, MAX_NAME_BYTES,
 };
 use crate::{ErrorKind, text::displayable};
 
@@ -119,6 +119,34 @@ pub enum ContractError {
         /// The fee.
         fee_sat: u64,
     },
+    /// The coins do not pay the given amounts and the fee: all in satoshis.
+    #[error(
+        "the {sum_sat} sat that can be spent do not cover the given amounts of {shares_sat} sat, the fee of {fee_sat} sat and a rest above the dust limit"
+    )]
+    SharesAboveCoins {
+        /// What the coins hold.
+        sum_sat: u64,
+        /// The sum of the given amounts.
+        shares_sat: u64,
+        /// The fee.
+        fee_sat: u64,
+    },
+    /// A given amount that nodes do not relay.
+    #[error("the amount of {share_sat} sat is below its address's dust limit of {limit_sat} sat")]
+    DustShare {
+        /// The amount.
+        share_sat: u64,
+        /// The least that the address can get.
+        limit_sat: u64,
+    },
+    /// More than [`MAX_CONTRACT_SHARES`].
+    #[error("a contract spend pays at most {MAX_CONTRACT_SHARES} given amounts")]
+    TooManyShares,
+    /// Given amounts, with more coins than one transaction takes. Each repeat would pay them again.
+    #[error(
+        "a split must spend all coins at once, but there are more than {MAX_CONTRACT_INPUTS}, or too many are unconfirmed; wait for a block, or first spend them to the contract's own address"
+    )]
+    SplitCoins,
     /// Nothing to spend, or too many coins at once.
     #[error("a contract spend must have 1 to 100 inputs")]
     Coins,
@@ -148,8 +176,10 @@ impl ContractError {
                 "contract-file"
             }
             Self::UnknownBranch { .. } => "contract-branch-unknown",
-            Self::FeeAboveCoins { .. } => "insufficient-funds",
-            Self::Coins => "contract-coins",
+            Self::FeeAboveCoins { .. } | Self::SharesAboveCoins { .. } => "insufficient-funds",
+            Self::DustShare { .. } => "dust",
+            Self::TooManyShares => "contract-too-large",
+            Self::Coins | Self::SplitCoins => "contract-coins",
         }
     }
 
@@ -157,7 +187,9 @@ impl ContractError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::UnknownBranch { .. } => ErrorKind::NotFound,
-            Self::FeeAboveCoins { .. } => ErrorKind::InsufficientFunds,
+            Self::FeeAboveCoins { .. } | Self::SharesAboveCoins { .. } => {
+                ErrorKind::InsufficientFunds
+            }
             Self::Random => ErrorKind::Internal,
             Self::KeyMissing(_)
             | Self::KeyUnused(_)
@@ -185,6 +217,9 @@ impl ContractError {
             | Self::File(_)
             | Self::FileTooLong
             | Self::FileNewer(_)
+            | Self::DustShare { .. }
+            | Self::TooManyShares
+            | Self::SplitCoins
             | Self::Coins => ErrorKind::InvalidData,
         }
     }
@@ -205,6 +240,10 @@ impl ContractError {
             ),
             Self::FileHeader => {
                 Some("create one with `synod-wallet contract compile CONTRACT -o FILE`")
+            }
+            Self::FeeAboveCoins { .. } => Some("a lower --fee-rate may be enough"),
+            Self::SharesAboveCoins { .. } => {
+                Some("--to gets the rest, and pays the fee; give no amount for that party")
             }
             Self::Unsafe => Some("add pk(NAME) to that branch"),
             Self::Mistyped(_) => Some("copy it again in full"),

@@ -19,6 +19,7 @@ use super::{ContractError, MAX_NAME_BYTES};
 use crate::{
     descriptors::Descriptors,
     extended_key::{self, is_too_deep, on_this_network, test_prefix},
+    keys::ScriptKind,
     text::compact,
 };
 
@@ -158,6 +159,28 @@ impl AccountKey {
             .full_derivation_path()
             .map(|path| (key.master_fingerprint(), path));
         source.is_some_and(|source| self.place(&key.to_public_key(), &source).is_some())
+    }
+
+    /// Returns the address type and the number of the other account of the same seed that a contract's key claims to be from.
+    pub fn other_account(&self, key: &DefiniteDescriptorKey) -> Option<(ScriptKind, u32)> {
+        let path = key.full_derivation_path()?;
+        let steps: &[ChildNumber] = path.as_ref();
+        let [
+            ChildNumber::Hardened { index: purpose },
+            _,
+            ChildNumber::Hardened { index: account },
+            _,
+            _,
+        ] = steps
+        else {
+            return None;
+        };
+        let kind = ScriptKind::ALL
+            .into_iter()
+            .find(|it| it.purpose() == *purpose)?;
+        let is_other =
+            key.master_fingerprint() == self.origin.0 && !steps.starts_with(self.origin.1.as_ref());
+        is_other.then_some((kind, *account))
     }
 
     fn derive(&self, chain: u32, index: u32) -> Option<PublicKey> {

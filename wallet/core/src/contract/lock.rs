@@ -136,26 +136,6 @@ impl fmt::Display for Wait {
 }
 
 impl Branch {
-    /// Returns why it can open earlier than its terms suggest, if it is funded at a time (Unix seconds).
-    pub fn early_warning(&self, now: u64) -> Option<String> {
-        let name = self.name();
-        if let Some(deadline) = self.after.filter(AbsLockTime::is_block_time) {
-            let time = u64::from(deadline.to_consensus_u32());
-            return (time <= now)
-                .then(|| format!("the deadline of branch {name} passed at {}", utc(time)));
-        }
-        let delay = self.older?;
-        let reason = if delay.is_height_locked() {
-            "a network can make many blocks per second"
-        } else {
-            "the time that the chain was idle before the funding counts toward it"
-        };
-        Some(format!(
-            "the delay of branch {name} ({}) can pass early, because {reason}; use a deadline for a fixed time",
-            delay_text(delay)
-        ))
-    }
-
     /// Returns whether its delays are in time, not in blocks.
     pub fn counts_time(&self) -> bool {
         self.older.is_some_and(|delay| delay.is_time_locked())
@@ -204,7 +184,7 @@ fn blocks(delay: RelLockTime) -> u32 {
     delay.to_consensus_u32() & 0xffff
 }
 
-fn seconds(delay: RelLockTime) -> u64 {
+pub(super) fn seconds(delay: RelLockTime) -> u64 {
     u64::from(delay.to_consensus_u32() & 0xffff) * INTERVAL_SECONDS
 }
 
@@ -223,6 +203,15 @@ pub(super) fn delay_text(delay: RelLockTime) -> String {
         Some((unit, name)) => count(seconds / unit, name),
         None => count(seconds / MINUTE, "minute"),
     }
+}
+
+/// Formats a duration in the largest unit of which it has two, rounded to the nearest.
+pub(super) fn duration_text(seconds: u64) -> String {
+    let mut units = [(DAY, "day"), (HOUR, "hour"), (MINUTE, "minute")].into_iter();
+    let (unit, name) = units
+        .find(|(unit, _)| seconds >= 2 * unit)
+        .unwrap_or((1, "second"));
+    count((seconds + unit / 2) / unit, name)
 }
 
 /// Formats when an absolute lock expires.

@@ -1,4 +1,4 @@
-//! Building the PSBT that spends a contract's coins to one address.
+//! Building the PSBT that spends a contract's coins.
 
 use bdk_wallet::{
     bitcoin::{
@@ -20,6 +20,8 @@ use super::{Branch, Contract, ContractError, Secret};
 
 /// Most coins that one transaction takes out.
 pub const MAX_CONTRACT_INPUTS: usize = 100;
+/// Most outputs with a given amount in one transaction.
+pub const MAX_CONTRACT_SHARES: usize = 100;
 
 /// An unspent output of a contract.
 #[derive(Debug, Clone)]
@@ -57,8 +59,10 @@ pub struct SpendPlan<'a> {
     pub branch: &'a Branch,
     /// The coins, at most [`MAX_CONTRACT_INPUTS`].
     pub coins: &'a [ContractCoin],
-    /// Where they go; the fee comes out of them.
+    /// Where the rest goes, in the first output; the fee comes out of it.
     pub to: &'a Address,
+    /// The further outputs, with given amounts; at most [`MAX_CONTRACT_SHARES`].
+    pub shares: &'a [TxOut],
     /// The fee rate.
     pub fee_rate: FeeRate,
     /// What unconfirmed ancestors lack to reach that rate.
@@ -73,11 +77,20 @@ impl Contract {
     /// Builds the transaction of a branch. The caller checks whether its timelocks have expired ([`Branch::waits`]).
     ///
     /// # Errors
-    /// When there are no coins or too many, or they do not pay the fee.
+    /// When there are no coins or too many, or they do not pay the shares and the fee.
     pub fn spend(&self, plan: &SpendPlan<'_>) -> Result<Psbt, ContractError> {
+        self.describe(self.transaction(plan)?, plan)
+    }
+
+    /// As [`Self::spend`], without what signers need.
+    ///
+    /// # Errors
+    /// As [`Self::spend`].
+    pub fn transaction(&self, plan: &SpendPlan<'_>) -> Result<Transaction, ContractError> {
         if plan.coins.is_empty() || plan.coins.len() > MAX_CONTRACT_INPUTS {
             return Err(ContractError::Coins);
         }
+        let shares_sat = sum_of_shares(plan.shares)?;
         let sum: u64 = plan.coins.iter().map(|coin| coin.amount().to_sat()).sum();
         let mut transaction = unsigned(plan, Amount::from_sat(sum));
         let witnesses = self.witness_weight(plan.branch)? * plan.coins.len() as u64;
@@ -88,13 +101,20 @@ impl Contract {
             .and_then(|own| own.checked_add(plan.ancestor_fee))
             .unwrap_or(Amount::MAX_MONEY);
         let script = plan.to.script_pubkey();
-        let left = Amount::from_sat(sum).checked_sub(fee);
-        let left = left.filter(|left| *left >= script.minimal_non_dust());
-        transaction.output[0].value = left.ok_or(ContractError::FeeAboveCoins {
-            sum_sat: sum,
-            fee_sat: fee.to_sat(),
+        let (sum_sat, fee_sat) = (sum, fee.to_sat());
+        let left = sum.checked_sub(fee_sat.saturating_add(shares_sat));
+        let left = left
+            .map(Amount::from_sat)
+            .filter(|left| *left >= script.minimal_non_dust());
+        transaction.output[0].value = left.ok_or(match shares_sat {
+            0 => ContractError::FeeAboveCoins { sum_sat, fee_sat },
+            _ => ContractError::SharesAboveCoins {
+                sum_sat,
+                shares_sat,
+                fee_sat,
+            },
         })?;
-        self.describe(transaction, plan)
+        Ok(transaction)
     }
 
     /// Returns the weight that the witness of a branch has, at most, in weight units.
@@ -127,6 +147,26 @@ impl Contract {
     }
 }
 
+/// Returns the sum of valid shares in satoshis.
+fn sum_of_shares(shares: &[TxOut]) -> Result<u64, ContractError> {
+    if shares.len() > MAX_CONTRACT_SHARES {
+        return Err(ContractError::TooManyShares);
+    }
+    shares.iter().try_fold(0, |sum: u64, share| {
+        let (share_sat, limit_sat) = (
+            share.value.to_sat(),
+            share.script_pubkey.minimal_non_dust().to_sat(),
+        );
+        if share_sat < limit_sat {
+            return Err(ContractError::DustShare {
+                share_sat,
+                limit_sat,
+            });
+        }
+        Ok(sum.saturating_add(share_sat))
+    })
+}
+
 fn unsigned(plan: &SpendPlan<'_>, sum: Amount) -> Transaction {
     let older = plan.branch.older.map(Sequence::from);
     let sequence = older.unwrap_or(Sequence::ENABLE_RBF_NO_LOCKTIME);
@@ -137,14 +177,15 @@ fn unsigned(plan: &SpendPlan<'_>, sum: Amount) -> Transaction {
         witness: Witness::new(),
     };
     let now = LockTime::from_height(plan.height).unwrap_or(LockTime::ZERO);
+    let rest = TxOut {
+        value: sum,
+        script_pubkey: plan.to.script_pubkey(),
+    };
     Transaction {
         version: Version::TWO,
         lock_time: plan.branch.after.map_or(now, LockTime::from),
         input: plan.coins.iter().map(input).collect(),
-        output: vec![TxOut {
-            value: sum,
-            script_pubkey: plan.to.script_pubkey(),
-        }],
+        output: [&[rest], plan.shares].concat(),
     }
 }
 

@@ -83,6 +83,7 @@ fn unsigned(contract: &Contract, branch: &str, secrets: &[Secret]) -> Psbt {
             },
         ][..1],
         to: &to,
+        shares: &[],
         fee_rate: FeeRate::from_sat_per_vb(10).expect("a rate"),
         secrets,
         height: 20,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bdk_wallet::bitcoin::{Amount, FeeRate, Transaction, Txid};
 
-use super::{Wallet, funding::fee_of};
+use super::{Wallet, funding::fee_of, selection::MAX_CHAIN};
 use crate::psbt::Review;
 
 /// Most transactions of others whose costs are kept; at the limit all are forgotten.
@@ -239,6 +239,11 @@ impl Wallet {
     /// Returns what a child of these transactions must add to its own fee to reach an effective fee rate.
     pub fn ancestor_fee(&self, parents: impl IntoIterator<Item = Txid>, rate: FeeRate) -> Amount {
         self.ancestry().fee(parents, rate)
+    }
+
+    /// Returns whether a child of these transactions has few enough unconfirmed ancestors for a mempool, as far as they are known.
+    pub fn admits_child(&self, parents: impl IntoIterator<Item = Txid>) -> bool {
+        ancestors(&self.ancestry().0, parents).len() < MAX_CHAIN
     }
 
     /// Adds to a review what the unconfirmed ancestors of its transaction do to the fee rate.

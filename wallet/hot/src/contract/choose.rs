@@ -43,7 +43,10 @@ impl<'c> ContractSpender<'_, 'c> {
             return Ok(alone);
         }
         match open.as_slice() {
-            [] if shut.is_empty() => Err(SpendError::Foreign),
+            [] if shut.is_empty() => {
+                let other = self.party.other_account.clone();
+                Err(other.map_or(SpendError::Foreign, SpendError::OtherAccount))
+            }
             [] => Err(closed(&shut)),
             [first, rest @ ..] if rest.iter().all(|it| it.is_spent_like(first)) => Ok(first),
             several => {
@@ -60,8 +63,7 @@ impl<'c> ContractSpender<'_, 'c> {
             return Some(format!("the secret with {hashes} is missing"));
         }
         let clock = self.state.clock;
-        let mut coins = self.state.coins.iter();
-        if coins.any(|coin| branch.waits(coin, clock).is_empty()) {
+        if self.state.free_coins(branch).next().is_some() {
             return None;
         }
         // The oldest is the first that is free.

@@ -7,6 +7,7 @@ use synod_wallet_core::{
     payment_text::PaymentTextError,
 };
 
+use super::OtherAccount;
 use crate::{explorer::ExplorerError, hot::HotError};
 
 /// Why a contract's coins were not spent.
@@ -22,7 +23,7 @@ pub enum SpendError {
     #[error(transparent)]
     Recipient(#[from] PaymentTextError),
     /// The recipient has an amount.
-    #[error("a contract spend sends all coins to one address; remove the amount")]
+    #[error("this address gets all that remains of the contract's coins; remove its amount")]
     RecipientAmount,
     /// The contract has no coins; with the unconfirmed transaction that spends them, if there is one.
     #[error("the contract holds no coins")]
@@ -30,6 +31,9 @@ pub enum SpendError {
     /// No branch has a key of the wallet.
     #[error("this wallet has no key of the contract")]
     Foreign,
+    /// The wallet's seed words have a key of the contract in another account.
+    #[error("{0}")]
+    OtherAccount(OtherAccount),
     /// The caller has to choose among these branches.
     #[error("several branches are open: {}", .0.join(", "))]
     SeveralBranches(Vec<String>),
@@ -63,7 +67,7 @@ impl SpendError {
             Self::Recipient(e) => e.code(),
             Self::RecipientAmount => "recipient-malformed",
             Self::Empty(_) => "contract-empty",
-            Self::Foreign => "contract-foreign",
+            Self::Foreign | Self::OtherAccount(_) => "contract-foreign",
             Self::SeveralBranches(_) => "contract-branch-choice",
             Self::WrongSecret { .. } => "contract-secret-wrong",
             Self::Closed(_) => "contract-closed",
@@ -79,7 +83,9 @@ impl SpendError {
             Self::Recipient(e) => e.kind(),
             Self::RecipientAmount | Self::SeveralBranches(_) => ErrorKind::Usage,
             Self::Empty(_) => ErrorKind::InsufficientFunds,
-            Self::Foreign | Self::WrongSecret { .. } | Self::Closed(_) => ErrorKind::Refused,
+            Self::Foreign | Self::OtherAccount(_) | Self::WrongSecret { .. } | Self::Closed(_) => {
+                ErrorKind::Refused
+            }
             Self::MaybeSent(_, e) | Self::Unsent(_, e) => e.kind(),
         }
     }

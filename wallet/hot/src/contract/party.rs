@@ -1,6 +1,9 @@
 //! A wallet's keys in a contract, and the other signers that a branch requires.
 
-use synod_wallet_core::contract::{AccountKey, Branch, Contract};
+use synod_wallet_core::{
+    contract::{AccountKey, Branch, Contract},
+    keys::ScriptKind,
+};
 
 /// A wallet that takes part in a contract.
 pub struct ContractParty<'c> {
@@ -8,6 +11,23 @@ pub struct ContractParty<'c> {
     pub contract: &'c Contract,
     /// The names of this wallet's keys.
     own: Vec<&'c String>,
+    /// A key that the wallet lacks although it has its seed words.
+    pub other_account: Option<OtherAccount>,
+}
+
+/// A contract's key that is from a wallet's seed words, but from another account. A recovery finds only accounts that have
+/// received coins, and a contract's coins do not count.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error(
+    "the key of {name} is from this wallet's seed words, but from account {account} of type {kind}"
+)]
+pub struct OtherAccount {
+    /// The key's name in the contract.
+    pub name: String,
+    /// The account's address type.
+    pub kind: ScriptKind,
+    /// The account's number.
+    pub account: u32,
 }
 
 impl<'c> ContractParty<'c> {
@@ -18,7 +38,21 @@ impl<'c> ContractParty<'c> {
         Self {
             contract,
             own: own.map(|(name, _)| name).collect(),
+            other_account: contract.keys().iter().find_map(|(name, key)| {
+                let (kind, account) = account.other_account(key)?;
+                let name = name.clone();
+                Some(OtherAccount {
+                    name,
+                    kind,
+                    account,
+                })
+            }),
         }
+    }
+
+    /// Returns the names of this wallet's keys.
+    pub fn own_keys(&self) -> &[&'c String] {
+        &self.own
     }
 
     /// Returns whether this wallet has all keys of a branch.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use synod_wallet_core::{
-    bitcoin::{Address, Amount, FeeRate, Psbt, Transaction, Txid},
-    contract::{Branch, ContractCoin, MAX_CONTRACT_INPUTS, SpendPlan},
+    bitcoin::{Address, Amount, FeeRate, Psbt, Transaction, TxOut, Txid},
+    contract::{Branch, ContractCoin, ContractError, SpendPlan},
     descriptors::Descriptors,
     keys::AccountKeys,
     payment_text::PaymentText,
@@ -14,10 +14,19 @@ use synod_wallet_core::{
 
 use super::{ContractSpender, SpendError};
 use crate::{
-    explorer::{ContractState, Explorer, ExplorerError},
+    explorer::{Explorer, ExplorerError},
     hot::HotWallet,
     request::Request,
 };
+
+/// Where the coins of a contract go.
+#[derive(Debug, Clone)]
+pub struct Destination {
+    /// The address that gets the rest, less the fee.
+    pub to: Address,
+    /// The addresses that get given amounts.
+    pub shares: Vec<(Address, Amount)>,
+}
 
 /// An unsigned contract spend.
 #[derive(Debug)]
@@ -26,6 +35,8 @@ pub struct UnsignedSpend {
     pub psbt: Psbt,
     /// How many coins stay in the contract for now.
     pub rest: usize,
+    /// What a claim's signer should know about the other party's refund.
+    pub notes: Vec<String>,
     /// The chain state for reviewing its timelocks.
     pub chain_state: ChainState,
     /// The requested rate, if the fee includes unconfirmed ancestors.
@@ -37,24 +48,34 @@ impl ContractSpender<'_, '_> {
     pub async fn draft(
         &self,
         branch: &Branch,
-        (to, fee_rate): (&Address, FeeRate),
+        (destination, fee_rate): (&Destination, FeeRate),
         (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, SpendError> {
-        let mut coins = free_coins(self.state, branch);
+        let mut coins = self.state.next_inputs(branch);
         let parents = unconfirmed_funding(&coins).into_keys().collect();
         wallet
             .fetch_ancestors(Some(explorer), parents, false)
             .await?;
-        let ancestor_fee = wallet
+        let (ancestor_fee, costly) = wallet
             .read(|wallet| {
+                let all = coins.len();
                 remove_costly(&mut coins, wallet, fee_rate);
-                wallet.ancestor_fee(unconfirmed_funding(&coins).into_keys(), fee_rate)
+                let costly = all - coins.len();
+                limit_ancestors(&mut coins, wallet);
+                let parents = unconfirmed_funding(&coins).into_keys();
+                (wallet.ancestor_fee(parents, fee_rate), costly)
             })
             .await?;
+        if !destination.shares.is_empty()
+            && coins.len() + costly < self.state.free_coins(branch).count()
+        {
+            return Err(ContractError::SplitCoins.into());
+        }
         let mut psbt = self.party.contract.spend(&SpendPlan {
             branch,
             coins: &coins,
-            to,
+            to: &destination.to,
+            shares: &destination.outputs(),
             fee_rate,
             ancestor_fee,
             secrets: self.secrets,
@@ -66,7 +87,40 @@ impl ContractSpender<'_, '_> {
         let rest = self.state.coins.len() - coins.len();
         let mut spend = UnsignedSpend::again((psbt, rest), wallet).await?;
         spend.effective_rate = (ancestor_fee > Amount::ZERO).then_some(fee_rate);
+        spend.notes = self.refund_notes(branch, &coins, wallet);
         Ok(spend)
+    }
+
+    /// Returns a note for each refund of another party that competes with a claim of these coins.
+    fn refund_notes(
+        &self,
+        claim: &Branch,
+        coins: &[ContractCoin],
+        wallet: &HotWallet,
+    ) -> Vec<String> {
+        if claim.hashes().is_empty() {
+            return Vec::new();
+        }
+        let (branches, now) = (
+            self.party.contract.branches(),
+            self.state.present(wallet.now()),
+        );
+        let refunds = branches
+            .iter()
+            .filter(|it| it.is_refund() && !self.party.is_alone(it));
+        refunds
+            .filter_map(|it| it.refund_note(coins, now))
+            .collect()
+    }
+}
+
+impl Destination {
+    fn outputs(&self) -> Vec<TxOut> {
+        let output = |(address, amount): &(Address, Amount)| TxOut {
+            value: *amount,
+            script_pubkey: address.script_pubkey(),
+        };
+        self.shares.iter().map(output).collect()
     }
 }
 
@@ -82,6 +136,7 @@ impl UnsignedSpend {
         Ok(Self {
             psbt,
             rest,
+            notes: Vec::new(),
             chain_state,
             effective_rate: None,
         })
@@ -103,7 +158,7 @@ impl UnsignedSpend {
     }
 }
 
-/// Reads the address that all coins go to.
+/// Reads the address that gets the rest of the coins.
 pub fn read_address(text: &str) -> Result<Address, SpendError> {
     let payment = PaymentText::parse(text)?;
     if payment.amount.is_some() {
@@ -146,13 +201,6 @@ pub async fn send(
     sent.map_err(|error| explain(error, SpendError::Unsent))
 }
 
-/// Returns the coins that a branch lets out now, the oldest first and as many as fit.
-fn free_coins(state: &ContractState, branch: &Branch) -> Vec<ContractCoin> {
-    let coins = state.coins.iter();
-    let free = coins.filter(|coin| branch.waits(coin, state.clock).is_empty());
-    free.take(MAX_CONTRACT_INPUTS).cloned().collect()
-}
-
 /// Returns what each unconfirmed transaction contributes to some coins.
 fn unconfirmed_funding(coins: &[ContractCoin]) -> BTreeMap<Txid, Amount> {
     let mut funding = BTreeMap::<Txid, Amount>::new();
@@ -161,6 +209,21 @@ fn unconfirmed_funding(coins: &[ContractCoin]) -> BTreeMap<Txid, Amount> {
         *sum = sum.checked_add(coin.amount()).unwrap_or(Amount::MAX);
     }
     funding
+}
+
+/// Removes the last unconfirmed coins until a mempool accepts the number of ancestors, and keeps at least one coin.
+///
+/// Security: the other party could otherwise block a claim with 25 unconfirmed payments to the contract.
+fn limit_ancestors(coins: &mut Vec<ContractCoin>, wallet: &Wallet) {
+    let parents = Vec::from_iter(
+        coins
+            .iter()
+            .map(|coin| coin.height.is_none().then(|| coin.outpoint().txid)),
+    );
+    while coins.len() > 1 && !wallet.admits_child(parents[..coins.len()].iter().flatten().copied())
+    {
+        coins.pop();
+    }
 }
 
 /// Removes the coins that are worth less than their ancestors cost, unless there are no others.

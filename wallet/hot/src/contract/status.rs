@@ -4,10 +4,14 @@ use serde::Serialize;
 use synod_api::wallet::{
     ContractBranch, ContractCoinBody, ContractSpendBody, ContractStatus, ContractWait,
 };
-use synod_wallet_core::contract::{Branch, Contract, ContractCoin, ContractFile, Wait};
+use synod_wallet_core::{
+    bitcoin::{Amount, FeeRate},
+    contract::{Branch, Contract, ContractCoin, ContractFile, Present, SpendPlan, Wait},
+};
 use utoipa::ToSchema;
 
 use crate::{
+    clock::Times,
     explorer::{ContractSpend, ContractState},
     hot::HotError,
     responses::{amount, txid_hex},
@@ -25,32 +29,90 @@ pub struct FullContractStatus {
     pub confirmed_sat: u64,
     /// The coins in blocks that members or validators have made final.
     pub final_sat: u64,
-    /// While it was never funded: why a branch can open earlier than its terms suggest.
+    /// What can be spent now, by branch. A branch with a hash lock also needs its secret.
+    pub spendable: Vec<SpendableCoins>,
+    /// Notes on timed branches that are already open, or can open much sooner than their terms suggest.
     pub warnings: Vec<String>,
 }
 
-/// Returns why branches of a contract that is funded now can open earlier than their terms suggest.
-pub fn early_warnings(contract: &Contract, now: u64) -> Vec<String> {
-    contract
-        .branches()
-        .iter()
-        .filter_map(|it| it.early_warning(now))
-        .collect()
+/// The coins that one branch can spend now.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SpendableCoins {
+    /// The branch's name.
+    pub branch: String,
+    /// The required signers.
+    pub signers: Vec<String>,
+    /// The amount of the coins, from which the fee is paid.
+    pub amount_sat: u64,
+    /// The number of coins.
+    pub coins: usize,
+}
+
+/// Returns why branches of a contract that is funded now are open, or can open earlier than their terms suggest.
+pub fn funding_notes(contract: &Contract, now: Present) -> Vec<String> {
+    let note = |branch: &Branch| branch.funding_note(now).or_else(|| branch.delay_note());
+    contract.branches().iter().filter_map(note).collect()
+}
+
+/// As [`funding_notes`], for the coins that a contract has.
+fn notes(contract: &Contract, state: &ContractState, now: Present) -> Vec<String> {
+    if state.coins.is_empty() && state.spent.is_empty() {
+        return funding_notes(contract, now);
+    }
+    let note = |branch: &Branch| {
+        state.coins.iter().find_map(|coin| {
+            let block_time = coin.height.and_then(|it| state.block_times.get(&it));
+            branch.coin_note(coin, block_time.copied(), now)
+        })
+    };
+    contract.branches().iter().filter_map(note).collect()
+}
+
+/// Returns what a branch can spend now, unless that is too little for a transaction at this fee rate.
+fn spendable(
+    contract: &Contract,
+    branch: &Branch,
+    state: &ContractState,
+    fee_rate: FeeRate,
+) -> Option<SpendableCoins> {
+    let plan = SpendPlan {
+        branch,
+        coins: &state.next_inputs(branch),
+        to: &contract.address(),
+        shares: &[],
+        fee_rate,
+        ancestor_fee: Amount::ZERO,
+        secrets: &[],
+        height: state.clock.height,
+    };
+    contract.transaction(&plan).ok()?;
+    let amounts = Vec::from_iter(state.free_coins(branch).map(|it| it.amount().to_sat()));
+    Some(SpendableCoins {
+        branch: branch.name().to_owned(),
+        signers: branch.signers().to_vec(),
+        amount_sat: amounts.iter().sum(),
+        coins: amounts.len(),
+    })
 }
 
 /// Returns the status of a contract. The final height was fetched before the state, so that it is on the same chain.
+/// `fee_rate` is the one that a spend would pay by default, if it is known.
 pub fn status_body(
     file: &ContractFile,
     state: &ContractState,
-    final_height: Option<u32>,
-    now: u64,
+    (final_height, fee_rate): (Option<u32>, Option<FeeRate>),
+    now: Times,
 ) -> Result<FullContractStatus, HotError> {
+    let (contract, fee_rate) = (&file.contract, fee_rate.unwrap_or(FeeRate::ZERO));
+    let branches = contract.branches().iter();
+    let open = Vec::from_iter(branches.filter_map(|it| spendable(contract, it, state, fee_rate)));
     let mut body = FullContractStatus {
-        status: status(file, state)?,
+        status: status(file, state, &open)?,
         unconfirmed_sat: 0,
         confirmed_sat: 0,
         final_sat: 0,
-        warnings: Vec::new(),
+        spendable: open,
+        warnings: notes(contract, state, state.present(now)),
     };
     for coin in &state.coins {
         let part = match coin.height {
@@ -60,13 +122,14 @@ pub fn status_body(
         };
         *part += coin.amount().to_sat();
     }
-    if state.coins.is_empty() && state.spent.is_empty() {
-        body.warnings = early_warnings(&file.contract, now);
-    }
     Ok(body)
 }
 
-fn status(file: &ContractFile, state: &ContractState) -> Result<ContractStatus, HotError> {
+fn status(
+    file: &ContractFile,
+    state: &ContractState,
+    open: &[SpendableCoins],
+) -> Result<ContractStatus, HotError> {
     let branches = file.contract.branches().iter();
     let sum = state.coins.iter().map(|coin| coin.amount().to_sat()).sum();
     Ok(ContractStatus {
@@ -75,7 +138,7 @@ fn status(file: &ContractFile, state: &ContractState) -> Result<ContractStatus, 
         height: state.clock.height,
         amount_sat: amount(sum)?,
         coins: state.coins.iter().map(coin).collect::<Result<_, _>>()?,
-        branches: branches.map(|it| branch(it, state)).collect(),
+        branches: branches.map(|it| branch(it, state, open)).collect(),
         spent: state.spent.iter().map(spend).collect::<Result<_, _>>()?,
     })
 }
@@ -88,16 +151,16 @@ fn coin(coin: &ContractCoin) -> Result<ContractCoinBody, HotError> {
     })
 }
 
-fn branch(branch: &Branch, state: &ContractState) -> ContractBranch {
-    // The oldest coin is the first that is free.
-    let coin = state.coins.first();
+fn branch(branch: &Branch, state: &ContractState, open: &[SpendableCoins]) -> ContractBranch {
+    // A block reward can be older than a free coin, and still immature.
+    let coin = state.free_coins(branch).next().or(state.coins.first());
     let waits = coin.map(|coin| branch.waits(coin, state.clock));
     ContractBranch {
         name: branch.name().to_owned(),
         needs: branch.needs(),
         signers: branch.signers().to_vec(),
         hashes: branch.hashes(),
-        is_open: waits.as_ref().is_some_and(Vec::is_empty),
+        is_open: open.iter().any(|it| it.branch == branch.name()),
         waits: waits.unwrap_or_default().into_iter().map(wait).collect(),
     }
 }

@@ -6,11 +6,12 @@ use bdk_esplora::esplora_client::BlockInfo;
 use synod_wallet_core::{
     USUAL_COINBASE_MATURITY,
     bitcoin::{BlockHash, OutPoint, Transaction, Txid},
-    contract::{Branch, Clock, Contract, ContractCoin, Secret},
+    contract::{Branch, Clock, Contract, ContractCoin, MAX_CONTRACT_INPUTS, Present, Secret},
     wallet::ScriptQuery,
 };
 
 use super::{Explorer, ExplorerError};
+use crate::clock::Times;
 
 /// Most transactions of one contract that are looked at.
 pub const MAX_CONTRACT_TRANSACTIONS: usize = 10_000;
@@ -24,6 +25,35 @@ pub struct ContractState {
     pub coins: Vec<ContractCoin>,
     /// What was taken out, oldest first.
     pub spent: Vec<ContractSpend>,
+    /// The times of the blocks that have its transactions, by height.
+    pub block_times: BTreeMap<u32, u64>,
+    /// The time of the network's clock, where the contract counts in time and the explorer reports it.
+    pub network_time: Option<u64>,
+}
+
+impl ContractState {
+    /// Returns the present for notes on timelocks; `own` is a reading of the wallet's clock.
+    pub fn present(&self, own: Times) -> Present {
+        Present {
+            chain: Some(self.clock),
+            network: self.network_time.unwrap_or(own.network),
+            machine: own.machine,
+        }
+    }
+
+    /// Returns the coins that a branch can spend now, oldest first.
+    pub fn free_coins<'a>(&'a self, branch: &'a Branch) -> impl Iterator<Item = &'a ContractCoin> {
+        let coins = self.coins.iter();
+        coins.filter(move |coin| branch.waits(coin, self.clock).is_empty())
+    }
+
+    /// Returns as many of [`Self::free_coins`] as one transaction takes.
+    pub(crate) fn next_inputs(&self, branch: &Branch) -> Vec<ContractCoin> {
+        self.free_coins(branch)
+            .take(MAX_CONTRACT_INPUTS)
+            .cloned()
+            .collect()
+    }
 }
 
 /// A transaction that took coins out of a contract.
@@ -58,29 +88,27 @@ impl Explorer {
         contract: &Contract,
         is_replaced: impl Fn(Txid) -> bool,
     ) -> Result<ContractState, ExplorerError> {
-        let height = self.height().await?;
+        let mut state = self.unfunded_contract(contract).await?;
         let script = contract.script_pubkey();
-        let found = self.script_transactions(&script, MAX_CONTRACT_TRANSACTIONS);
-        let mut known: BTreeMap<Txid, (Transaction, Option<u32>)> = found
+        let mut known = Known::new();
+        for found in self
+            .script_history(&script, MAX_CONTRACT_TRANSACTIONS)
             .await?
-            .into_iter()
-            .map(|(transaction, height)| (transaction.compute_txid(), (transaction, height)))
-            .collect();
+        {
+            let height = found.status.block_height.filter(|_| found.status.confirmed);
+            state
+                .block_times
+                .extend(height.zip(found.status.block_time));
+            let transaction = found.to_tx();
+            known.insert(transaction.compute_txid(), (transaction, height));
+        }
         let spent = spent(contract, &known);
         for spend in &spent {
             if spend.height.is_none() && is_replaced(spend.txid) {
                 known.remove(&spend.txid);
             }
         }
-        let mut state = ContractState {
-            clock: Clock {
-                height,
-                median_time: None,
-                coinbase_maturity: USUAL_COINBASE_MATURITY,
-            },
-            coins: coins(contract, &known),
-            spent,
-        };
+        (state.coins, state.spent) = (coins(contract, &known), spent);
         let mut coins = state.coins.iter();
         if coins.any(|coin| coin.previous.is_coinbase()) {
             state.clock.coinbase_maturity = self.coinbase_maturity().await?;
@@ -91,6 +119,33 @@ impl Explorer {
         Ok(state)
     }
 
+    /// Returns the state of the chain as a contract without any coins has it.
+    ///
+    /// # Errors
+    /// When a request to the explorer fails.
+    pub async fn unfunded_contract(
+        &self,
+        contract: &Contract,
+    ) -> Result<ContractState, ExplorerError> {
+        let height = self.height().await?;
+        let (mut median_time, mut network_time) = (None, None);
+        if contract.branches().iter().any(Branch::counts_time) {
+            median_time = Some(self.median_time(height).await?);
+            network_time = self.network_time().await;
+        }
+        Ok(ContractState {
+            clock: Clock {
+                height,
+                median_time,
+                coinbase_maturity: USUAL_COINBASE_MATURITY,
+            },
+            coins: Vec::new(),
+            spent: Vec::new(),
+            block_times: BTreeMap::new(),
+            network_time,
+        })
+    }
+
     /// Returns the confirmations that a coinbase output needs; the default if the explorer does not report it.
     pub(crate) async fn coinbase_maturity(&self) -> Result<u32, ExplorerError> {
         let news = self.script_update(&ScriptQuery::default()).await?;
@@ -98,9 +153,8 @@ impl Explorer {
         Ok(said.unwrap_or(USUAL_COINBASE_MATURITY))
     }
 
-    /// Adds the chain's time now and before each coin's block.
+    /// Adds the chain's time before each coin's block.
     async fn add_times(&self, state: &mut ContractState) -> Result<(), ExplorerError> {
-        state.clock.median_time = Some(self.median_time(state.clock.height).await?);
         let heights = state.coins.iter().filter_map(|coin| coin.height);
         let heights: BTreeSet<u32> = heights.collect();
         let mut times = BTreeMap::new();

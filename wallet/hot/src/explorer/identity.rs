@@ -187,6 +187,19 @@ impl Explorer {
         Some(response.json::<Policy>().ok()?.max_data_bytes)
     }
 
+    /// Returns the time of the network's clock; `None` if the explorer does not report it, or does not respond.
+    ///
+    /// Security: it is for notes only. No limit of a wallet depends on it.
+    pub(super) async fn network_time(&self) -> Option<u64> {
+        #[derive(Deserialize)]
+        struct Reading {
+            time: u32,
+        }
+        let path = format!("{BACKEND_INFO}?time=true");
+        let response = self.http.send(&path, None).await.ok()?;
+        Some(response.json::<Reading>().ok()?.time.into())
+    }
+
     /// Returns whether a block is on the active chain.
     pub(crate) async fn has_block(
         &self,

@@ -141,17 +141,17 @@ impl<'a> Accounts<'a> {
         if is_change && !is_reported && self.hot.needs_reconciliation().await? {
             return Ok(None);
         }
-        deposit.first_seen_at = progress.time;
+        let seen_at = self.hot.network_time(outpoint.txid).await?;
+        deposit.first_seen_at = seen_at.or(progress.time);
         deposit.payment_id = Some(txid_hex(outpoint.txid));
         if !progress.conflicts.is_empty() {
             let locked = self.hot.lock_about(&txids).await?;
             let wallet = locked.wallet();
             let first = self.hot.payment_id(wallet, outpoint.txid).await?;
             deposit.payment_id = Some(txid_hex(first));
-            deposit.first_seen_at = wallet
-                .find_progress(first)
-                .and_then(|it| it.time)
-                .or(progress.time);
+            let time = wallet.find_progress(first).and_then(|it| it.time);
+            let seen_at = self.hot.network_time(first).await?;
+            deposit.first_seen_at = seen_at.or(time).or(deposit.first_seen_at);
         }
         deposit.label = self.hot.label(&deposit.address).await?;
         Ok(Some(deposit))

@@ -151,7 +151,7 @@ impl<'w> Syncer<'w> {
                 }
                 locked
                     .edit()
-                    .apply_script_update(&mut run, news, self.hot.now())?;
+                    .apply_script_update(&mut run, news, self.hot.now().machine)?;
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
@@ -204,7 +204,7 @@ impl<'w> Syncer<'w> {
         gap: u32,
         is_scan: bool,
     ) -> Result<bool, HotError> {
-        let now = self.hot.now();
+        let now = self.hot.now().machine;
         let update = if is_scan {
             let request = self.hot.lock().await?.wallet().full_scan_request(now);
             explorer.full_scan(request, gap.max(1) as usize).await?
@@ -256,7 +256,13 @@ impl<'w> Syncer<'w> {
         let revision = self
             .hot
             .store
-            .save_sync(changes.as_ref(), new, position, &findings, self.hot.now())
+            .save_sync(
+                changes.as_ref(),
+                new,
+                position,
+                &findings,
+                self.hot.now().network,
+            )
             .await?;
         locked.committed(revision);
         Ok(())
@@ -332,7 +338,7 @@ impl<'w> Syncer<'w> {
             return Ok(());
         }
         let mut locked = self.hot.lock_recent().await?;
-        let now = self.hot.now();
+        let now = self.hot.now().business;
         let reserved = self.hot.store.reserved().await?;
         for draft in drafts {
             let wallet = locked.wallet();

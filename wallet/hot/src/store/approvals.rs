@@ -8,7 +8,7 @@ use synod_api::wallet::{PayoutDecision, PayoutHold, TokenLimits};
 use synod_wallet_core::bitcoin::Txid;
 
 use super::{PayoutRow, Store, StoreError, row};
-use crate::request::limits::excess;
+use crate::{clock::Times, request::limits::excess};
 
 /// The most queued payouts of one limited token, so that it cannot fill the queue.
 pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
@@ -47,7 +47,7 @@ impl Store {
             AND limited_by IS NOT NULL AND decision IS NULL ORDER BY id";
         let update = "UPDATE payouts SET charged_sat = value ->> 1, allowance_sat = value ->> 2, charged_at = ?, refusal = NULL \
             FROM json_each(?) WHERE payouts.id = value ->> 0";
-        let (ids, now) = (Vec::from_iter(charges.keys().copied()), self.now());
+        let (ids, now) = (Vec::from_iter(charges.keys().copied()), self.clock.now());
         self.write_unversioned(async |connection| {
             let rows = sqlx::query(query)
                 .bind(json!(ids).to_string())
@@ -106,7 +106,7 @@ impl Store {
             }
             if refusals.is_empty() && !fees.is_empty() {
                 sqlx::query(update)
-                    .bind(now)
+                    .bind(now.business.cast_signed())
                     .bind(json!(fees).to_string())
                     .execute(connection)
                     .await?;
@@ -145,7 +145,7 @@ impl Store {
                 .fetch_all(&mut *connection)
                 .await?;
             for id in ids {
-                hold(connection, id, REVOKED, self.now()).await?;
+                hold(connection, id, REVOKED, self.clock.now()).await?;
             }
             Ok(())
         })
@@ -160,13 +160,13 @@ impl Store {
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET decision = ?2, hold = iif(?3, NULL, hold) \
             WHERE id = ?1 AND limited_by IS NOT NULL AND decision IS NULL \
-            AND iif(hold IS NULL OR stage = 'batched', ?3, hold ->> 'expires_at' > ?4) \
+            AND iif(hold IS NULL OR stage = 'batched', ?3, coalesce(hold ->> 'ends_at', hold ->> 'expires_at') > ?4) \
             AND (SELECT instruction FROM requests WHERE request = payouts.request) != 'cancel'";
         sqlx::query(update)
             .bind(id)
             .bind(json!(decision).to_string())
             .bind(decision.approved)
-            .bind(self.now())
+            .bind(self.now(|it| it.business))
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
@@ -175,9 +175,9 @@ impl Store {
     /// Returns the held payouts that have expired or were rejected, and are yet to be cancelled.
     pub(crate) async fn ended_holds(&self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT id FROM payouts CROSS JOIN requests USING (request) WHERE stage = 'queued' AND hold IS NOT NULL \
-            AND instruction != 'cancel' AND (decision IS NOT NULL OR hold ->> 'expires_at' <= ?)";
+            AND instruction != 'cancel' AND (decision IS NOT NULL OR coalesce(hold ->> 'ends_at', hold ->> 'expires_at') <= ?)";
         Ok(sqlx::query_scalar(query)
-            .bind(self.now())
+            .bind(self.now(|it| it.business))
             .fetch_all(&mut *self.connection().await?)
             .await?)
     }
@@ -229,7 +229,7 @@ pub(super) struct Usage {
 pub(super) async fn usage_before(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
-    now: i64,
+    now: Times,
 ) -> Result<Usage, StoreError> {
     match (&payout.limits, &payout.request.token) {
         (Some(_), Some(token)) => usage(connection, &token.id, &[], now).await,
@@ -242,7 +242,7 @@ pub(super) async fn apply_limits(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
     usage: &Usage,
-    now: i64,
+    now: Times,
 ) -> Result<Option<PayoutHold>, StoreError> {
     let (Some(mut limits), Some(token)) = (payout.limits.clone(), &payout.request.token) else {
         return Ok(None);
@@ -258,7 +258,7 @@ pub(super) async fn apply_limits(
     sqlx::query("UPDATE payouts SET limited_by = ?, limits = ?, charged_at = ? WHERE id = ?")
         .bind(&token.id)
         .bind(json!(limits).to_string())
-        .bind(now)
+        .bind(now.business.cast_signed())
         .bind(payout.id)
         .execute(&mut *connection)
         .await?;
@@ -273,7 +273,7 @@ async fn usage(
     connection: &mut SqliteConnection,
     token: &str,
     except: &[i64],
-    now: i64,
+    now: Times,
 ) -> Result<Usage, StoreError> {
     let query = "SELECT coalesce(sum(count), 0), coalesce(sum(sat), 0), \
         (SELECT coalesce(sum(sat), 0) FROM token_usage WHERE token = ?1 AND hour > ?2 / 3600) \
@@ -284,7 +284,7 @@ async fn usage(
         ?1 IN revoked_tokens FROM token_usage WHERE token = ?1 AND hour = -1";
     let (queued, queued_sat, signed_sat, is_revoked): (u32, u64, u64, bool) = sqlx::query_as(query)
         .bind(token)
-        .bind((now - i64::from(DAY)).max(0))
+        .bind((now.business + 1).saturating_sub(DAY.into()).cast_signed())
         .bind(json!(except).to_string())
         .fetch_one(connection)
         .await?;
@@ -297,18 +297,22 @@ async fn usage(
 }
 
 /// Holds a payout if it is queued. One that is held keeps its expiry, and a rejection.
+///
+/// `expires_at` is shown, and `ends_at` is the business time that decides. Holds of earlier releases have only the first.
 async fn hold(
     connection: &mut SqliteConnection,
     id: i64,
     reason: &str,
-    now: i64,
+    now: Times,
 ) -> Result<Option<PayoutHold>, StoreError> {
-    let update = "UPDATE payouts SET decision = iif(hold IS NULL, NULL, decision), hold = json_object('reason', ?, \
-        'expires_at', coalesce(hold ->> 'expires_at', ? + coalesce(limits ->> 'hold_s', ?))) \
-        WHERE id = ? AND stage = 'queued' RETURNING hold";
+    let update = "UPDATE payouts SET decision = iif(hold IS NULL, NULL, decision), hold = json_object('reason', ?1, \
+        'expires_at', coalesce(hold ->> 'expires_at', ?2 + coalesce(limits ->> 'hold_s', ?4)), \
+        'ends_at', coalesce(hold ->> 'ends_at', hold ->> 'expires_at', ?3 + coalesce(limits ->> 'hold_s', ?4))) \
+        WHERE id = ?5 AND stage = 'queued' RETURNING hold";
     let rows = sqlx::query(update)
         .bind(reason)
-        .bind(now)
+        .bind(now.network.cast_signed())
+        .bind(now.business.cast_signed())
         .bind(DAY)
         .bind(id)
         .fetch_all(connection)

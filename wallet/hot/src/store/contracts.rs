@@ -35,7 +35,7 @@ impl Store {
     ) -> Result<bool, StoreError> {
         let (mut psbt, mut batch) = (spend.psbt.clone(), Batch::default());
         hide_secrets(&mut psbt);
-        requests::put(&mut batch, None, request, self.now());
+        requests::put(&mut batch, None, request, self.now(|it| it.network));
         batch
             .add("INSERT INTO contract_spends (request, branch, psbt, coins_left) SELECT last_insert_rowid(), ")
             .separated(", ")

@@ -9,10 +9,8 @@ use synod_wallet_core::{
 use super::{
     Batch, EndReason, PaymentRow, PaymentState, Store, StoreError,
     accounts::name,
-    change_set,
     conflicts::record_loss,
     payments::{adopt, select},
-    save_changes,
 };
 use crate::request::Request;
 
@@ -46,7 +44,7 @@ impl Store {
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
-            let mut batch = change_set::statements(changes, &[])?;
+            let mut batch = self.statements(changes, &[])?;
             end_deliveries(connection, &mut batch, endings).await?;
             Ok(batch)
         })
@@ -65,7 +63,7 @@ impl Store {
         let stored = self.payments_of(txid).await?.first().map(|row| row.id);
         let hold = "INSERT OR IGNORE INTO reservations (txid, vout, payment) VALUES (?, ?, ?)";
         self.write(async |connection| {
-            save_changes(connection, changes).await?;
+            self.save_changes(connection, changes).await?;
             let payment = match stored {
                 Some(payment) => payment,
                 None => {
@@ -74,7 +72,7 @@ impl Store {
                         &Request::default(),
                         txid,
                         PaymentState::Signed,
-                        self.now(),
+                        self.clock.now(),
                     )
                     .await?
                 }

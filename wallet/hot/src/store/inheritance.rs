@@ -39,7 +39,7 @@ const COPY_SPENDS: &str = "
         SELECT txid, draft FROM origin.payment_list WHERE draft IS NOT NULL AND txid IN (SELECT txid FROM main.payments);
     INSERT OR IGNORE INTO main.payouts
         SELECT id, -request, address, amount_sat, created_at, stage, batch, attempt, error,
-            limited_by, limits, charged_sat, charged_at, allowance_sat, refusal, hold, decision
+            limited_by, limits, charged_sat, charged_at, allowance_sat, refusal, hold, decision, queued_at
         FROM origin.payouts WHERE -request IN (SELECT request FROM main.requests);
     UPDATE main.payouts AS own SET stage = 'batched', batch = old.batch, attempt = old.attempt
         FROM (SELECT * FROM origin.payouts JOIN origin.requests USING (request)) AS old JOIN main.requests AS again USING (key, details)

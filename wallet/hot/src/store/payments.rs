@@ -15,11 +15,13 @@ use synod_wallet_core::{
 use super::{
     Batch, Store, StoreError, StoredResponse,
     accounts::name,
-    change_set, payment_list, requests,
+    payment_list, requests,
     row::{hash, signed, unsigned, variant},
-    save_changes,
 };
-use crate::request::{Instruction, Request, state::PaymentState};
+use crate::{
+    clock::Times,
+    request::{Instruction, Request, state::PaymentState},
+};
 
 /// Most payments that one call lists, newest first.
 pub const MAX_PAYMENTS_LISTED: u32 = 1000;
@@ -129,13 +131,18 @@ impl Store {
         let mut id = 0;
         let revision = self
             .write(async |connection| {
-                id = insert(connection, draft).await?;
-                super::payouts::assign(connection, id, draft).await?;
-                super::responses::save(connection, draft.response.as_ref(), self.now()).await?;
+                id = insert(connection, draft, self.now(|it| it.machine)).await?;
+                super::payouts::assign(connection, id, draft, self.now(|it| it.business)).await?;
+                super::responses::save(
+                    connection,
+                    draft.response.as_ref(),
+                    self.now(|it| it.machine),
+                )
+                .await?;
                 if let Some(psbt) = &draft.unsigned {
                     super::responses::insert_psbt(connection, id, &encode_base64(psbt)).await?;
                 }
-                let mut batch = change_set::statements(changes, &[])?;
+                let mut batch = self.statements(changes, &[])?;
                 if !is_listed {
                     batch.run(connection).await?;
                     let unsigned = draft.unsigned.as_ref().map(|psbt| &psbt.unsigned_tx);
@@ -167,7 +174,7 @@ impl Store {
         changes: Option<&ChangeSet>,
     ) -> Result<i64, StoreError> {
         self.write(async |connection| {
-            save_changes(connection, changes).await?;
+            self.save_changes(connection, changes).await?;
             let update = "UPDATE payments SET state = ?, error = ? WHERE id = ?";
             sqlx::query(update)
                 .bind(name(state))
@@ -182,6 +189,15 @@ impl Store {
             Ok(())
         })
         .await
+    }
+
+    /// Counts the signed payments without an error that were stored in the last `seconds`.
+    pub(crate) async fn count_in_flight(&self, seconds: u32) -> Result<u32, StoreError> {
+        let query = "SELECT count(*) FROM payments WHERE state = 'signed' AND error IS NULL AND coalesce(stored_at, created_at) > ?";
+        Ok(sqlx::query_scalar(query)
+            .bind(self.now(|it| it.machine) - i64::from(seconds))
+            .fetch_one(&mut *self.connection().await?)
+            .await?)
     }
 
     /// Returns the coins that payments hold, with the payment.
@@ -275,14 +291,18 @@ async fn begin_attempt<'b>(
     }
     let number = stored.and_then(|it| it.number);
     requests::put(batch, number, request, now);
-    let insert = "INSERT INTO payments (request, state, txid, raw, created_at, expires_at, is_tracked) SELECT coalesce(";
+    let insert = "INSERT INTO payments (request, state, txid, raw, created_at, stored_at, expires_at, is_tracked) SELECT coalesce(";
     Ok(batch
         .add(insert)
         .push_bind(number)
         .push(", last_insert_rowid()), "))
 }
 
-async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result<i64, StoreError> {
+async fn insert(
+    connection: &mut SqliteConnection,
+    draft: &NewPayment,
+    stored_at: i64,
+) -> Result<i64, StoreError> {
     let state = draft.raw.as_ref().map_or("draft", |_| "signed");
     let mut batch = Batch::default();
     let now = signed("payments", "created_at", draft.created_at)?;
@@ -293,6 +313,7 @@ async fn insert(connection: &mut SqliteConnection, draft: &NewPayment) -> Result
         .push_bind(&draft.txid[..])
         .push_bind(draft.raw.as_deref())
         .push_bind(now)
+        .push_bind(stored_at)
         .push_bind(draft.expires_at.map(u64::cast_signed))
         .push_bind(draft.is_tracked)
         .push_unseparated(" RETURNING id");
@@ -305,14 +326,16 @@ pub(super) async fn adopt(
     request: &Request,
     txid: Txid,
     state: PaymentState,
-    now: i64,
+    now: Times,
 ) -> Result<i64, StoreError> {
     let mut batch = Batch::default();
-    begin_attempt(connection, &mut batch, request, now)
+    begin_attempt(connection, &mut batch, request, now.network.cast_signed())
         .await?
         .push_bind(name(state))
         .push(", txid, raw, ")
-        .push_bind(now)
+        .push_bind(now.network.cast_signed())
+        .push(", ")
+        .push_bind(now.machine.cast_signed())
         .push(", NULL, 0 FROM transactions WHERE txid = ")
         .push_bind(&txid[..])
         .push(" RETURNING id");

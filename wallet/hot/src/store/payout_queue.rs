@@ -23,7 +23,7 @@ impl Store {
             FROM payout_queue, (SELECT is_reconciling AS is_restored FROM restore), \
              (SELECT count(*) AS queued, count(error) FILTER (WHERE hold IS NULL) AS set_aside, nullif(count(hold), 0) AS held, \
              count(*) FILTER (WHERE NOT is_held) AS payable, \
-             count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(created_at) FILTER (WHERE hold IS NULL), 0) AS oldest, \
+             count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(coalesce(queued_at, created_at)) FILTER (WHERE hold IS NULL), 0) AS oldest, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat \
              FROM (SELECT *, hold IS NOT NULL OR error IS NOT NULL AND (SELECT instruction != 'pay' FROM requests WHERE request = payouts.request) AS is_held \
              FROM payouts WHERE stage = 'queued'))";
@@ -54,6 +54,7 @@ impl Store {
         if row.try_get::<u32, _>("economical")? < queue.settings.batch_size {
             due_at += u64::from(queue.settings.max_age_s);
         }
+        let due_at = self.clock.now().to_network(due_at);
         queue.due_at = (!queue.settings.paused && number("payable")? > 0).then_some(due_at);
         Ok(queue)
     }

@@ -1,6 +1,6 @@
 //! Payouts, and their assignment to batches.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use sqlx::{
     QueryBuilder, Row, Sqlite, SqliteConnection,
@@ -17,7 +17,10 @@ use super::{
     Batch, NewPayment, PaymentRow, Store, StoreError, approvals, payments, requests,
     row::{json, signed, unsigned},
 };
-use crate::request::{Caller, Purpose, Request, lost_spend::Wanted};
+use crate::{
+    clock::Clock,
+    request::{Caller, Purpose, Request, lost_spend::Wanted},
+};
 
 /// The most payouts that wait for a batch; further ones are refused.
 pub const MAX_QUEUED_PAYOUTS: u32 = 10_000;
@@ -151,7 +154,7 @@ impl Store {
             let mut admissions = Vec::new();
             for payout in payouts {
                 admissions.push(
-                    match admit(connection, payout, &mut queued, self.clock.since_epoch()).await {
+                    match admit(connection, payout, &mut queued, &self.clock).await {
                         Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
                         Ok(Some(row)) => Admission::Stored(Box::new(row)),
                         Ok(None) => Admission::QueueFull,
@@ -284,6 +287,7 @@ pub(super) async fn assign(
     connection: &mut SqliteConnection,
     number: i64,
     payment: &NewPayment,
+    business_time: i64,
 ) -> Result<(), StoreError> {
     let Some(batch) = payment.request.purpose.batch() else {
         return Ok(());
@@ -303,7 +307,7 @@ pub(super) async fn assign(
     }
     if previous.is_none() {
         sqlx::query("UPDATE payout_queue SET batched_at = ?, error = NULL")
-            .bind(signed(TABLE, "created_at", payment.created_at)?)
+            .bind(business_time)
             .execute(connection)
             .await?;
     }
@@ -318,7 +322,7 @@ async fn admit(
     connection: &mut SqliteConnection,
     mut payout: PayoutRow,
     queued: &mut u32,
-    time: Duration,
+    clock: &Clock,
 ) -> Result<Option<PayoutRow>, StoreError> {
     let (request, mut batch) = (&payout.request, Batch::default());
     if let Some(stored) = requests::find(connection, request).await? {
@@ -328,15 +332,15 @@ async fn admit(
         let query = sqlx::query(select!("WHERE request = ?")).bind(stored.number);
         return read(&query.fetch_one(connection).await?).map(Some);
     }
-    let now = time.as_secs().cast_signed();
+    let (now, time) = (clock.now(), clock.since_epoch());
     let usage = approvals::usage_before(connection, &payout, now).await?;
     if *queued >= MAX_QUEUED_PAYOUTS || usage.queued >= approvals::MAX_TOKEN_PAYOUTS {
         return Ok(None);
     }
-    let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at) SELECT last_insert_rowid(), (SELECT max(";
+    let insert = "INSERT INTO payouts (request, id, address, amount_sat, created_at, queued_at) SELECT last_insert_rowid(), (SELECT max(";
     let rest_of_id = ", coalesce((SELECT max(id) FROM payouts), 0) + 1) \
          FROM restore WHERE backup_position IS NOT NULL OR EXISTS (SELECT 1 FROM unexplained_spends WHERE status = 'open')), ";
-    requests::put(&mut batch, None, request, now);
+    requests::put(&mut batch, None, request, now.network.cast_signed());
     batch
         .add(insert)
         .push_bind(i64::try_from(time.as_micros()).unwrap_or(0))
@@ -345,6 +349,7 @@ async fn admit(
         .push_bind(payout.address.to_string())
         .push_bind(signed(TABLE, "amount_sat", payout.amount.to_sat())?)
         .push_bind(signed(TABLE, "created_at", payout.created_at)?)
+        .push_bind(now.business.cast_signed())
         .push_unseparated(" RETURNING id");
     payout.id = batch.fetch_number(connection).await?;
     payout.hold = approvals::apply_limits(connection, &payout, &usage, now).await?;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use sqlx::SqliteConnection;
 use synod_wallet_core::{labels::LabelKind, wallet::ChangeSet};
 
-use super::{Store, StoreError, labels::label_address, save_changes};
+use super::{Store, StoreError, labels::label_address};
 
 /// How long a response is kept, in seconds (30 days).
 const RETENTION: i64 = 30 * 24 * 3600;
@@ -141,7 +141,7 @@ impl ResponseStore<'_> {
         save(
             &mut *self.0.connection().await?,
             Some(response),
-            self.0.now(),
+            self.0.now(|it| it.machine),
         )
         .await
     }
@@ -179,15 +179,15 @@ impl Store {
             main.set_label(address, label).await?;
         }
         self.write(async |connection| {
-            save_changes(connection, changes).await?;
+            self.save_changes(connection, changes).await?;
             if let Some(label) = label {
                 label_address(connection, address, label).await?;
                 sqlx::query("REPLACE INTO expected_deposits VALUES (1, ?)")
-                    .bind(self.now() + DEPOSIT_WAIT)
+                    .bind(self.now(|it| it.machine) + DEPOSIT_WAIT)
                     .execute(&mut *connection)
                     .await?;
             }
-            save(connection, response, self.now()).await
+            save(connection, response, self.now(|it| it.machine)).await
         })
         .await
     }

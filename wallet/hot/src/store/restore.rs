@@ -11,7 +11,6 @@ use synod_wallet_core::{
 use super::{
     Batch, PaymentState, PayoutRow, Store, StoreError,
     accounts::close_withdrawal,
-    change_set,
     payments::adopt,
     requests,
     row::{hash, txid_list},
@@ -122,7 +121,7 @@ impl Store {
         spends: &[NewSpend],
     ) -> Result<i64, StoreError> {
         self.write(async |_| {
-            let mut batch = change_set::statements(changes, &[])?;
+            let mut batch = self.statements(changes, &[])?;
             record_spends(&mut batch, spends);
             Ok(batch)
         })
@@ -287,9 +286,9 @@ impl Store {
         self.write(async |connection| {
             if is_retry {
                 reopen(connection, request).await?;
-                close_withdrawal(connection, txid, self.now()).await?;
+                close_withdrawal(connection, txid, self.now(|it| it.machine)).await?;
             }
-            adopt(connection, request, txid, state, self.now()).await?;
+            adopt(connection, request, txid, state, self.clock.now()).await?;
             Ok(())
         })
         .await
@@ -322,14 +321,14 @@ impl Store {
         self.write(async |connection| {
             let number = match number {
                 Some(number) => number,
-                None => adopt(connection, &request, txid, PaymentState::Broadcast, self.now()).await?,
+                None => adopt(connection, &request, txid, PaymentState::Broadcast, self.clock.now()).await?,
             };
             let assign = sqlx::query(ASSIGN).bind(number).bind(payout.id).bind(payout.attempt);
             let assign = assign.bind(counted_from.map(u64::cast_signed)).bind(fee_share.cast_signed());
             if assign.execute(&mut *connection).await?.rows_affected() != 1 {
                 return Err(StoreError::PayoutsChanged);
             }
-            close_withdrawal(connection, txid, self.now()).await?;
+            close_withdrawal(connection, txid, self.now(|it| it.machine)).await?;
             let mut batch = Batch::default();
             batch.add("UPDATE requests SET instruction = 'pay' WHERE instruction = 'hold' AND request = ").push_bind(payout.request.number);
             Ok(batch)

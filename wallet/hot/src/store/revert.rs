@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_wallet_core::{bitcoin::Txid, wallet::ChangeSet};
 
-use super::{Ending, Store, StoreError, change_set, delivery::end_deliveries, requests, row};
+use super::{Ending, Store, StoreError, delivery::end_deliveries, requests, row};
 use crate::request::Request;
 
 impl Store {
@@ -29,7 +29,7 @@ impl Store {
         let endings = Vec::from_iter(payments.iter().map(|txid| (*txid, Ending::Undone)));
         let free = "UPDATE requests SET is_undone = 1, instruction = 'pay' WHERE request = ";
         self.write(async |connection| {
-            let mut batch = change_set::statements(changes, &[])?;
+            let mut batch = self.statements(changes, &[])?;
             end_deliveries(connection, &mut batch, &endings).await?;
             for request in freed {
                 batch.add(free).push_bind(request.number);

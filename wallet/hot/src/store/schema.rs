@@ -180,5 +180,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "blocking spends",
             include_str!("../../../../migrations/wallet/0035_blocking_spends.sql"),
         ),
+        (
+            36,
+            "clocks",
+            include_str!("../../../../migrations/wallet/0036_clocks.sql"),
+        ),
     ],
 );

@@ -25,7 +25,7 @@ impl Store {
              FROM wallet WHERE id = 1";
         let (revision, checkpoint_height, has_reservations, has_open_payments, has_expired_draft) =
             sqlx::query_as(query)
-                .bind(self.now())
+                .bind(self.now(|it| it.business))
                 .fetch_one(&mut *self.connection().await?)
                 .await?;
         Ok(Status {

@@ -109,7 +109,7 @@ impl WebhookStore<'_> {
                 .bind(webhook.confirmations).bind(webhook.topics.join(" "))
                 .execute(&mut *connection)
                 .await?;
-                super::responses::save(connection, response, self.0.now()).await?;
+                super::responses::save(connection, response, self.0.now(|it| it.machine)).await?;
                 save_reported(connection, webhook.id, known).await
             })
             .await

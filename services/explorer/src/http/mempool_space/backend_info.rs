@@ -1,11 +1,13 @@
 //! `GET /api/v1/backend-info`.
 
-use axum::extract::State;
+use axum::extract::{Query, State};
+use axum::http::Uri;
 use axum::response::IntoResponse;
-use serde::Serialize;
+use futures_util::FutureExt as _;
+use serde::{Deserialize, Serialize};
 use synod_api::node::Allocation;
 use synod_explorer_index::snapshot::Snapshot;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::NetworkInstance;
 use crate::http::reply::{CachePolicy, Refusal, Reply};
@@ -52,6 +54,17 @@ pub(crate) struct BackendBody {
     height: u32,
     /// True when the index has reached the node's tip.
     synced: bool,
+    /// The time of the network's clock in Unix seconds, which tests can move; only with `?time=true`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time: Option<i64>,
+}
+
+/// The optional parts of the response.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct BackendQuery {
+    /// Adds the network's time, for which the explorer queries its node.
+    time: Option<bool>,
 }
 
 /// Get information about the backend and its chain
@@ -62,15 +75,25 @@ pub(crate) struct BackendBody {
     path = "/backend-info",
     operation_id = "getBackendInfo",
     tag = "mempool-v1",
+    params(BackendQuery),
     responses(
         (status = 200, description = "The backend and its chain.", body = BackendBody),
     ),
 )]
 pub(crate) async fn backend_info(
     State(explorer): State<Explorer>,
+    uri: Uri,
 ) -> Result<impl IntoResponse, Refusal> {
+    // Any other query is ignored, as on the other routes of mempool.space.
+    let query = Query::<BackendQuery>::try_from_uri(&uri);
+    let mut time = None;
+    if query.is_ok_and(|it| it.time == Some(true)) {
+        explorer.clock.sync(&explorer.node).boxed().await;
+        time = Some(explorer.clock.now());
+    }
     let mut snapshot = explorer.snapshot().await?;
-    let body = describe(&explorer, &mut snapshot).await?;
+    let mut body = describe(&explorer, &mut snapshot).await?;
+    body.time = time;
     Ok((
         crate::readiness::degraded(&explorer),
         Reply::json(&body, CachePolicy::Revalidate)?,
@@ -103,5 +126,6 @@ pub(super) async fn describe(
         max_data_bytes: explorer.follower.max_data_bytes(),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
+        time: None,
     })
 }

@@ -8,6 +8,7 @@ use synod_service::{ApiError, Json};
 use crate::clock;
 use crate::http::problems::DevControlProblem;
 use crate::state::AppState;
+use crate::tasks::expire_mempool;
 
 /// Shows the clock.
 #[utoipa::path(
@@ -34,8 +35,15 @@ pub(crate) async fn get_time() -> Json<DevClock> {
         (status = 204, description = "The clock is set"),
     )
 )]
-pub(crate) async fn set_time(Json(request): Json<DevTime>) -> StatusCode {
-    clock::set(request.unix);
+pub(crate) async fn set_time(
+    State(state): State<AppState>,
+    Json(request): Json<DevTime>,
+) -> StatusCode {
+    match request.unix {
+        Some(unix) => clock::freeze_at(unix),
+        None => clock::set(None),
+    }
+    expire_mempool(&state).await;
     StatusCode::NO_CONTENT
 }
 
@@ -55,5 +63,6 @@ pub(crate) async fn forward_time(
 ) -> Result<Json<DevClock>, ApiError> {
     super::check_shared_clock(&state)?;
     clock::forward_to(request.unix.into());
+    expire_mempool(&state).await;
     Ok(get_time().await)
 }

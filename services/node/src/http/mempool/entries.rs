@@ -10,6 +10,7 @@ use synod_service::{ApiError, Query};
 
 use super::cursor::Cursor;
 use super::{entry, read};
+use crate::clock;
 use crate::http::render::page_limit::PageLimit;
 use crate::http::render::response;
 use crate::state::AppState;
@@ -48,7 +49,18 @@ pub(crate) async fn get_mempool_entries(
 fn page(state: &AppState, query: EntriesQuery) -> MempoolPage {
     let mempool = read(state);
     let after = query.cursor.map(|cursor| cursor.0);
-    let mut entries = mempool.entries(after);
+    let mut entries: Box<dyn Iterator<Item = &Entry>> = if clock::has_gone_back() {
+        // The mempool's index is by time, in which a later entry can now precede the cursor.
+        let place = |entry: &&Entry| entry.arrival().sequence;
+        let later = mempool
+            .entries(None)
+            .filter(|it| Some(place(it)) > after.map(|it| it.sequence));
+        let mut later = Vec::from_iter(later);
+        later.sort_unstable_by_key(place);
+        Box::new(later.into_iter())
+    } else {
+        Box::new(mempool.entries(after))
+    };
     let page: Vec<&Entry> = entries.by_ref().take(query.limit.count()).collect();
     let last = page.last().filter(|_| entries.next().is_some());
     MempoolPage {

@@ -5,20 +5,21 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use serde::Deserialize;
-use synod_api::wallet::{MAX_CONTRACT_SECRETS, SpendContract, SpentContract};
+use synod_api::wallet::{MAX_CONTRACT_SECRETS, Recipient, SpendContract, SpentContract};
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::{
-    bitcoin::consensus::encode::serialize_hex,
+    bitcoin::{Address, Amount, consensus::encode::serialize_hex},
     contract::{SECRET_BYTES, Secret},
     psbt::encode_base64,
 };
 use synod_wallet_hot::{
-    contract::read_address,
+    contract::{Destination, read_address},
     responses::{amount, txid_hex},
 };
-use synod_wallet_offline::commands::contract::account_of;
+use synod_wallet_offline::commands::{address::parse_address, contract::account_of};
 use zeroize::Zeroizing;
 
+use super::split::{NotedSpend, Notes, SplitBody};
 use crate::{
     AppState,
     bodies::idempotency_key,
@@ -37,6 +38,7 @@ pub(crate) struct SpendQuery {
 
 /// Spend a contract's coins
 ///
+/// Pays the amounts of `recipients`, if there are any, and the rest to `to`; `amount_sat` in the response is that rest.
 /// Signs with the wallet's unlocked keys. If no other signature is needed, the transaction is broadcast; otherwise the
 /// response has a PSBT for the other parties. A watch-only wallet signs nothing. It is safe to retry after a failure or a
 /// lost response: the same coins cannot be paid twice. With the header `Idempotency-Key` a repeated request gets the same
@@ -66,8 +68,8 @@ pub(crate) async fn spend(
     Path(name): Path<String>,
     Query(query): Query<SpendQuery>,
     headers: HeaderMap,
-    SpendBody(body, is_dry_run): SpendBody<SpendContract>,
-) -> Result<(StatusCode, Json<SpentContract>), ApiError> {
+    SplitBody(SpendBody(body, is_dry_run), split): SplitBody,
+) -> Result<(StatusCode, Json<NotedSpend>), ApiError> {
     let file = read_contract(&body.contract)?;
     if !is_dry_run {
         state.wallets.record_contract(&file).await;
@@ -76,7 +78,14 @@ pub(crate) async fn spend(
         id: idempotency_key(&headers)?,
         secrets: read_secrets(body.secrets)?,
         contract: file.contract,
-        to: read_address(&body.to).map_err(of_spend)?,
+        destination: Destination {
+            to: read_address(&body.to).map_err(of_spend)?,
+            shares: split
+                .recipients
+                .iter()
+                .map(read_share)
+                .collect::<Result<_, _>>()?,
+        },
         branch: body.branch,
         fee_rate_sat_vb: body.fee_rate_sat_vb,
         is_replacing: query.replace,
@@ -89,7 +98,15 @@ pub(crate) async fn spend(
         Some(_) => StatusCode::CREATED,
         None => StatusCode::OK,
     };
-    Ok((status, Json(response(spent)?)))
+    let warnings = spent.unsigned.notes.clone();
+    let (spent, notes) = (response(spent)?, Notes { warnings });
+    Ok((status, Json(NotedSpend { spent, notes })))
+}
+
+fn read_share(recipient: &Recipient) -> Result<(Address, Amount), ApiError> {
+    let address = parse_address(&recipient.address)
+        .map_err(|e| ApiError::unprocessable(e.code(), e.message()))?;
+    Ok((address, Amount::from_sat(recipient.amount_sat.to_sat())))
 }
 
 /// Reads secrets as their files have them, in hex.
@@ -113,7 +130,7 @@ fn read_secrets(texts: Vec<String>) -> Result<Vec<Secret>, ApiError> {
 fn response(spent: Spent) -> Result<SpentContract, ApiError> {
     let unsigned = &spent.unsigned.psbt;
     let fee = unsigned.fee().map_err(ApiError::internal)?;
-    // A fee bump spends the same coins, and takes its fee from the only output.
+    // A fee bump spends the same coins, and takes its fee from the first output.
     let current = spent.transaction.as_ref().unwrap_or(&unsigned.unsigned_tx);
     let spent_sat = (unsigned.unsigned_tx.output[0].value + fee).to_sat();
     let paid_sat = current

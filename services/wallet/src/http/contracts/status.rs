@@ -9,7 +9,7 @@ use crate::{AppState, contracts::read_contract, error::of_spend, problems::Walle
 
 /// Get a contract's status
 ///
-/// Its coins, the state of each branch, and past spends. No wallet is needed; those that have one of its keys record the
+/// Its coins, what each branch can spend now, and past spends. No wallet is needed; those that have one of its keys record the
 /// contract for their balance and backup.
 #[utoipa::path(
     post,
@@ -32,7 +32,13 @@ pub(crate) async fn status(
     let final_height = state.wallets.explorer().final_height().await;
     let found = state.wallets.explorer().contract(&file.contract).await;
     let found = found.map_err(|e| of_spend(e.into()))?;
-    let status = status_body(&file, &found, final_height, state.wallets.clock.now())
-        .map_err(|e| of_spend(e.into()))?;
+    let fee_rate = state.wallets.explorer().fee_rate().await.ok();
+    let status = status_body(
+        &file,
+        &found,
+        (final_height, fee_rate),
+        state.wallets.clock.now(),
+    )
+    .map_err(|e| of_spend(e.into()))?;
     Ok(Json(status))
 }

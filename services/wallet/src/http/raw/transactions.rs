@@ -80,7 +80,9 @@ pub(super) async fn show(
     let txid = Txid::from_byte_array(txid.to_internal());
     let found = wallet.hot().read(|it| it.raw_transaction(txid)).await;
     let unknown = || of_hot(HotError::Build(BuildError::UnknownTransaction(txid)));
-    let found = found.map_err(of_hot)?.ok_or_else(unknown)?;
+    let mut found = found.map_err(of_hot)?.ok_or_else(unknown)?;
+    let seen_at = wallet.hot().network_time(txid).await.map_err(of_hot)?;
+    found.time = seen_at.unwrap_or(found.time);
     let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     Ok(Json(body(wallet.hot(), &found, &labels).await?))
 }

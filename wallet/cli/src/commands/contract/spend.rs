@@ -1,4 +1,4 @@
-//! `contract spend`: sends all coins that a branch can spend to one address.
+//! `contract spend`: sends all coins that a branch can spend to one address, or splits them.
 
 use clap::Args;
 use serde_json::json;
@@ -9,7 +9,9 @@ use synod_wallet_core::{
     psbt::{self, Review, encode_base64},
 };
 use synod_wallet_hot::{
-    contract::{self, ContractParty, ContractSpender, SpendError, UnsignedSpend, read_address},
+    contract::{
+        self, ContractParty, ContractSpender, Destination, SpendError, UnsignedSpend, read_address,
+    },
     request::{Purpose, Request},
 };
 use synod_wallet_offline::{
@@ -25,21 +27,27 @@ use synod_wallet_offline::{
 
 use super::{
     super::{
-        HotSession, explorer_failure,
+        HotSession, explorer_failure, recipients,
         submit::{SubmitArgs, check},
     },
     need_explorer,
 };
-use crate::{failure::failure, interrupt};
+use crate::{
+    failure::{failure, operations::recovery_hint},
+    interrupt,
+};
 
 /// Options of `contract spend`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct SpendArgs {
     /// The contract file
     file: String,
-    /// Destination address; the fee is deducted from the amount
+    /// Address that gets the coins, less the fee and any --pay
     #[arg(long, value_name = "ADDRESS")]
     to: String,
+    /// Pay this amount (50000, 50000sat or 0.0005btc) to another address; can be repeated
+    #[arg(long, value_name = "ADDRESS:AMOUNT")]
+    pay: Vec<String>,
     /// Name of the branch [default: the one that this wallet can spend]
     #[arg(long, value_name = "NAME")]
     branch: Option<String>,
@@ -62,7 +70,7 @@ impl SpendArgs {
 pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Failure> {
     need_explorer(hot)?;
     let contract = open_contract(&hot.session, &args.file)?.contract;
-    let to = read_address(&args.to).map_err(failure)?;
+    let destination = destination(hot, args).await?;
     let secrets = args.secrets.iter().map(|file| read_secret(file));
     let secrets: Vec<Secret> = secrets.collect::<Result<_, _>>()?;
     let is_replacing = args.submit.allow.allow_replacement;
@@ -79,17 +87,68 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     };
     let branch = spender.choose(args.branch.as_deref());
     let branch = branch.map_err(|error| with_hint(error, &args.file))?;
+    if let Some(other) = party
+        .other_account
+        .as_ref()
+        .filter(|_| !party.has_part(branch))
+    {
+        hot.warn(format!("{other}; {}", recovery_hint(other)));
+    }
     let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let wallet = hot.wallet().await?;
     let fee_rate = hot.fee_rate(&wallet, given).await?;
     let draft = spender
-        .draft(branch, (&to, fee_rate), (&wallet, &hot.explorer))
+        .draft(branch, (&destination, fee_rate), (&wallet, &hot.explorer))
         .await
         .map_err(failure)?;
-    let rest = draft.rest;
+    for note in &draft.notes {
+        hot.warn(note.clone());
+    }
+    let locked = state.coins.len() - state.free_coins(branch).count();
+    let left = remainder(draft.rest, locked, args);
     let output = finish(hot, args, &party, branch, draft).await?;
-    let left = format!("{rest} coins remain in the contract; run this command again to spend them");
-    Ok(output.warn_all((rest > 0).then_some(left)))
+    Ok(output.warn_all(left))
+}
+
+async fn destination(hot: &HotSession, args: &SpendArgs) -> Result<Destination, Failure> {
+    let to = read_address(&args.to).map_err(|error| match error {
+        SpendError::RecipientAmount => {
+            failure(error).hint("--pay ADDRESS:AMOUNT pays a given amount")
+        }
+        _ => failure(error),
+    })?;
+    if !args.pay.is_empty() {
+        // An amount may be written in the network's coin.
+        hot.find_ticker().await;
+    }
+    let mut shares = Vec::new();
+    for text in &args.pay {
+        let payee = recipients::parse(hot, text).await?;
+        let (Some(amount), None) = (payee.amount, &payee.reference) else {
+            let message =
+                "--pay takes ADDRESS:AMOUNT, or a payment URI with an amount and no reference";
+            return Err(Failure::new(Exit::Usage, "recipient-malformed", message));
+        };
+        shares.push((payee.address, amount));
+    }
+    Ok(Destination { to, shares })
+}
+
+/// Says how to spend the `rest` of the coins, of which some are still `locked` for the branch.
+fn remainder(rest: usize, locked: usize, args: &SpendArgs) -> Option<String> {
+    let without = if args.pay.is_empty() {
+        ""
+    } else {
+        " without --pay"
+    };
+    let when = if rest == locked {
+        " once the branch is open for them"
+    } else {
+        ""
+    };
+    (rest > 0).then(|| {
+        format!("{rest} coins remain in the contract; run this command again{without} to spend them{when}")
+    })
 }
 
 /// Adds the commands that help when no branch can be spent.
@@ -125,7 +184,7 @@ async fn finish(
     }
     let (psbt, warnings) = sign(hot, args, draft, party.has_part(branch))?;
     if !is_wanted {
-        let others = party.missing(branch, true);
+        let others = party.missing(branch, has_keys(hot)? || !party.has_part(branch));
         let others: Vec<String> = others.iter().map(|names| names.join(" and ")).collect();
         return Err(unfinished(&psbt, &others.join(" or ")));
     }
@@ -136,6 +195,10 @@ async fn finish(
         json!({"is_complete": is_complete}),
     )?;
     Ok(output.warn_all(warnings))
+}
+
+fn has_keys(hot: &HotSession) -> Result<bool, Failure> {
+    Ok(hot.session.public_wallet()?.wallet_kind == WalletKind::Keys)
 }
 
 fn review(hot: &HotSession, draft: &UnsignedSpend) -> Result<Review, Failure> {
@@ -156,7 +219,12 @@ async fn send(
         "Pay this?",
     )?;
     let fee_sat = review.fee_sat;
-    let keys = hot.session.account_keys()?;
+    let keys = match hot.session.account_keys() {
+        Err(failure) if !has_keys(hot)? => {
+            return Err(failure.hint("-o FILE writes a PSBT for the wallet that has the keys"));
+        }
+        keys => keys?,
+    };
     let permitted = review.permit(args.submit.allow.overrides())?;
     let transaction = contract::sign(permitted, &keys).map_err(failure)?;
     let (wallet, has_secrets) = (hot.wallet().await?, !args.secrets.is_empty());
@@ -185,7 +253,7 @@ fn sign(
     draft: UnsignedSpend,
     has_part: bool,
 ) -> Result<(Psbt, Vec<String>), Failure> {
-    if has_part && hot.session.public_wallet()?.wallet_kind == WalletKind::Keys {
+    if has_part && has_keys(hot)? {
         let approval = offline::Approval {
             allow: args.submit.allow,
             is_stdin_taken: args.is_stdin_taken(),

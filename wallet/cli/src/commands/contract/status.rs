@@ -5,12 +5,11 @@ use std::fmt::Write as _;
 use serde_json::json;
 use synod_wallet_core::{
     amount::format_btc,
-    contract::{ContractCoin, ContractFile},
+    contract::{Branch, ContractCoin, ContractFile},
     text::counted,
 };
 use synod_wallet_hot::{
-    clock::Clock,
-    contract::{FullContractStatus, status_body},
+    contract::{ContractParty, FullContractStatus, status_body},
     explorer::ContractState,
 };
 use synod_wallet_offline::{
@@ -20,7 +19,7 @@ use synod_wallet_offline::{
 };
 
 use super::{super::explorer_failure, HotSession, need_explorer};
-use crate::failure::failure;
+use crate::failure::{failure, operations::recovery_hint};
 
 pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure> {
     need_explorer(hot)?;
@@ -31,13 +30,43 @@ pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure>
     hot.find_ticker().await;
     // The contract file is enough; a wallet is only needed to mark its own keys.
     let account = account(&hot.session).ok();
-    let keys = file.contract.keys().iter();
-    let own = keys.filter(|(_, key)| account.as_ref().is_some_and(|it| it.has(key)));
-    let own: Vec<&String> = own.map(|(name, _)| name).collect();
-    let body = status_body(&file, &state, final_height, Clock::system().now()).map_err(failure)?;
+    let party = account.map(|account| ContractParty::new(&file.contract, &account));
+    let own = party.as_ref().map_or(&[][..], ContractParty::own_keys);
+    let other = party.as_ref().and_then(|it| it.other_account.as_ref());
+    let other = other
+        .filter(|_| own.is_empty())
+        .map(|it| format!("{it}; {}", recovery_hint(it)));
+    let network = (final_height, hot.explorer.fee_rate().await.ok());
+    let body = status_body(&file, &state, network, hot.clock().now()).map_err(failure)?;
     let mut data = json!(body);
     data["own_keys"] = json!(own);
-    Ok(Output::new(data, text(&file, &state, &body, &own)).warn_all(body.warnings))
+    let output = Output::new(data, text(&file, &state, &body, own));
+    Ok(output.warn_all(body.warnings).warn_all(other))
+}
+
+/// Says how much a branch can spend now, and what the other coins wait for.
+fn availability(branch: &Branch, state: &ContractState, body: &FullContractStatus) -> String {
+    let mut waits = state
+        .coins
+        .iter()
+        .map(|coin| branch.waits(coin, state.clock));
+    let next = waits.find(|it| !it.is_empty());
+    let next =
+        next.map(|waits| Vec::from_iter(waits.iter().map(ToString::to_string)).join(" and "));
+    let open = body.spendable.iter().find(|it| it.branch == branch.name());
+    match (open, next) {
+        (Some(_), None) => "open now".to_owned(),
+        (Some(open), Some(next)) => format!(
+            "open now for {}; closed for {}, where {next}",
+            format_btc(open.amount_sat),
+            format_btc(total(&state.coins) - open.amount_sat)
+        ),
+        (None, _) if state.free_coins(branch).next().is_some() => {
+            "closed, its coins do not cover the fee at the current rate".to_owned()
+        }
+        (None, Some(next)) => format!("closed, {next}"),
+        (None, None) => "no coins".to_owned(),
+    }
 }
 
 fn total(coins: &[ContractCoin]) -> u64 {
@@ -84,24 +113,17 @@ fn text(
         let _ = writeln!(text, "  {} {certainty}", format_btc(*sat));
     }
     for branch in file.contract.branches() {
-        let waits = state
-            .coins
-            .first()
-            .map(|coin| branch.waits(coin, state.clock));
-        let when = match waits {
-            None => "no coins".to_owned(),
-            Some(waits) if waits.is_empty() => "open now".to_owned(),
-            Some(waits) => {
-                let waits: Vec<String> = waits.iter().map(ToString::to_string).collect();
-                format!("closed, {}", waits.join(" and "))
-            }
-        };
+        let when = availability(branch, state, body);
         let _ = writeln!(text, "{}: {when}\n  {}", branch.name(), branch.needs());
     }
     for spend in &state.spent {
+        let certainty = match spend.height {
+            Some(_) => "",
+            None => " (unconfirmed: a higher fee can still replace it)",
+        };
         let _ = writeln!(
             text,
-            "{} spent by {}",
+            "{} spent by {}{certainty}",
             format_btc(spend.amount_sat),
             spend.txid
         );

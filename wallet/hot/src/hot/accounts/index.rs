@@ -222,7 +222,7 @@ impl Update<'_> {
                 });
             }
             if !revisions.is_empty() {
-                store.revise(&revisions, hot.now()).await?;
+                store.revise(&revisions, hot.now().machine).await?;
             }
         }
     }
@@ -245,7 +245,7 @@ impl Update<'_> {
             entry,
             snapshot,
             is_closed,
-            self.accounts.hot.now(),
+            self.accounts.hot.now().network,
             |event| {
                 event.deposit = Some(deposit);
             },
@@ -268,7 +268,7 @@ impl Update<'_> {
         let is_refused =
             state == WithdrawalState::Cancelled && self.is_refused(&withdrawal).await?;
         let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
-        let now = self.accounts.hot.now();
+        let now = self.accounts.hot.now().network;
         let revision = revision(entry, snapshot, is_closed, now, |event| {
             event.withdrawal = Some(withdrawal);
         });
@@ -297,7 +297,7 @@ impl Update<'_> {
             entry,
             snapshot,
             is_closed,
-            self.accounts.hot.now(),
+            self.accounts.hot.now().network,
             |event| {
                 event.payout = Some(payout);
             },

@@ -41,7 +41,7 @@ impl HotWallet {
         limit: usize,
     ) -> Result<(Vec<HistoryEntry>, usize), HotError> {
         let locked = self.lock_recent().await?;
-        let (wallet, now) = (locked.wallet(), self.now());
+        let (wallet, now) = (locked.wallet(), self.now().network);
         let (settled, settled_count) = match wallet.checkpoint_height() {
             Some(_) => {
                 Summaries(&self.store)
@@ -54,6 +54,7 @@ impl HotWallet {
             .iter()
             .filter_map(|it| it.history_entry(wallet.height()));
         let mut recent = wallet.history();
+        self.use_network_times(&mut recent).await?;
         // A transaction without a time counts as happening now.
         recent.retain(|entry| period.contains(&entry.time.unwrap_or(now)));
         let total = recent.len() + settled_count;
@@ -79,6 +80,7 @@ impl HotWallet {
                 .iter()
                 .filter_map(|txid| wallet.find_recent_entry(*txid)),
         );
+        self.use_network_times(&mut entries).await?;
         if entries.len() < txids.len() && wallet.checkpoint_height().is_some() {
             let settled = Summaries(&self.store).find(txids).await?;
             entries.extend(
@@ -91,6 +93,22 @@ impl HotWallet {
             .into_iter()
             .map(|entry| (entry.txid, entry))
             .collect())
+    }
+
+    /// Returns when a transaction was first seen, if the network's time was not the machine's then.
+    pub async fn network_time(&self, txid: Txid) -> Result<Option<u64>, HotError> {
+        Ok(self.store.network_times(&[txid]).await?.remove(&txid))
+    }
+
+    /// Gives the unconfirmed entries their [`Self::network_time`]. Their order stays that of the machine's clock.
+    async fn use_network_times(&self, entries: &mut [HistoryEntry]) -> Result<(), HotError> {
+        let unconfirmed = entries.iter().filter(|it| it.height.is_none());
+        let txids = Vec::from_iter(unconfirmed.map(|it| it.txid));
+        let times = self.store.network_times(&txids).await?;
+        for entry in entries {
+            entry.time = times.get(&entry.txid).copied().or(entry.time);
+        }
+        Ok(())
     }
 
     /// Fills in the fees of transactions that spend coins of others. Each is requested from the explorer once.

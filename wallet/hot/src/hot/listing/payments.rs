@@ -47,7 +47,7 @@ impl HotWallet {
         explorer: Option<&Explorer>,
     ) -> Result<Vec<FullWalletPayment>, HotError> {
         let (mut found, tip) = self.find_payments(txids).await?;
-        let mut fees = Vec::new();
+        let (mut fees, times) = (Vec::new(), self.store.network_times(txids).await?);
         for Found {
             outcome,
             is_followed,
@@ -57,6 +57,7 @@ impl HotWallet {
             if let Some(explorer) = explorer {
                 outcome.look_up(explorer, *is_followed).await?;
             }
+            outcome.progress.time = times.get(&outcome.txid).copied().or(outcome.progress.time);
             fees.push((outcome.txid, &mut outcome.progress.fee_sat));
         }
         self.fill_fees(fees, explorer).await?;

@@ -33,6 +33,8 @@ struct Sources {
     cancellations: HashSet<Txid>,
     /// The transaction that each fee bump replaces.
     bumps: HashMap<Txid, Txid>,
+    /// The times that are shown for unconfirmed transactions, where they are not those of the history.
+    network_times: HashMap<Txid, u64>,
 }
 
 impl HotWallet {
@@ -46,10 +48,14 @@ impl HotWallet {
         explorer: Option<&'a Explorer>,
     ) -> BoxFuture<'a, Result<Statement, HotError>> {
         Box::pin(async move {
-            let (mut sources, now) = (Sources::default(), self.now());
+            let (mut sources, now) = (Sources::default(), self.now().network);
             sources.add_stake(self, explorer).await?;
             sources.allocation = self.allocation(explorer).await?;
             sources.add_payments(self).await?;
+            let unconfirmed = self.read_recent(|wallet| wallet.history()).await?;
+            let unconfirmed = unconfirmed.iter().filter(|it| it.height.is_none());
+            let unconfirmed = Vec::from_iter(unconfirmed.map(|it| it.txid));
+            sources.network_times = self.store.network_times(&unconfirmed).await?;
             let (mut rows, others) = self.read(|wallet| sources.rows(wallet, now)).await?;
             for txid in others {
                 for payment in self.describe_with_recipients(&[txid], explorer).await? {
@@ -118,8 +124,12 @@ impl Sources {
                     None => explorer.status(txid).await?.and_then(|it| it.block_time),
                 };
                 let state = height.map_or(State::Pending, |_| State::Confirmed);
-                let blank =
-                    StatementEntry::new(txid, state, height, time.unwrap_or_else(|| hot.now()));
+                let blank = StatementEntry::new(
+                    txid,
+                    state,
+                    height,
+                    time.unwrap_or_else(|| hot.now().network),
+                );
                 self.stake.insert(txid, (transaction, blank));
             }
         }
@@ -169,9 +179,10 @@ impl Sources {
                     TransactionState::Pending => State::Pending,
                     TransactionState::Unsent => State::Unsent,
                 };
+                let time = self.network_times.get(&txid).copied().or(entry.time);
                 Some((
                     wallet.transaction(txid)?,
-                    StatementEntry::new(txid, state, entry.height, entry.time.unwrap_or(now)),
+                    StatementEntry::new(txid, state, entry.height, time.unwrap_or(now)),
                 ))
             });
             if let Some((transaction, blank)) = found {

@@ -170,6 +170,10 @@ impl HotWallet {
             let is_coinbase = it.transaction.is_coinbase();
             (it.confirmations.abs(), !is_coinbase, Reverse(arrival))
         });
+        let times = self.store.network_times(&txids).await?;
+        for known in &mut all {
+            known.time = times.get(&known.txid).copied().unwrap_or(known.time);
+        }
         Ok(all)
     }
 

@@ -22,7 +22,7 @@ impl Payouts<'_> {
         explorer: &Explorer,
     ) -> Result<Payout, HotError> {
         let mut decision = PayoutDecision::default();
-        (decision.approved, decision.decided_at) = (approved, self.hot.now());
+        (decision.approved, decision.decided_at) = (approved, self.hot.now().network);
         decision.decided_by = caller.token();
         self.hot.store.decide(id, &decision).await?;
         let row = self.row(id).await?;

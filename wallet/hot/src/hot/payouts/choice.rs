@@ -49,9 +49,11 @@ impl Payouts<'_> {
     /// When the explorer or the database fails.
     pub async fn conditions(
         self,
-        queue: PayoutQueue,
+        mut queue: PayoutQueue,
         explorer: &Explorer,
     ) -> Result<Conditions, HotError> {
+        // It changes every second while the network's clock is frozen.
+        queue.due_at = None;
         let mut max_data_bytes = None;
         if self
             .hot

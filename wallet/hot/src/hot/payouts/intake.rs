@@ -26,7 +26,7 @@ impl Payouts<'_> {
     /// When the payout is invalid, the queue is full, the request id belongs to another request, or the database fails.
     pub async fn enqueue(self, payout: NewPayout, caller: &Caller) -> Result<Payout, HotError> {
         check_payout(&payout)?;
-        let payout = PayoutRow::new(payout, caller, self.hot.now());
+        let payout = PayoutRow::new(payout, caller, self.hot.now().network);
         let intake = &self.shared.intake;
         let (sender, mut receiver) = oneshot::channel();
         intake.waiting.lock().await.push((payout, sender));

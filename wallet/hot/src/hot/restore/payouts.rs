@@ -178,7 +178,9 @@ impl Payouts<'_> {
             let block_time = entry.and_then(|it| it.height.and(it.time));
             let counted_from = payout.limits.as_ref().and_then(|it| {
                 let paid = (payout.amount.to_sat(), spend.fee.to_sat() > 0);
-                counted_from(it, paid, block_time, self.hot.now())
+                let now = self.hot.now();
+                let block_time = block_time.map(|time| now.to_business(time));
+                counted_from(it, paid, block_time, now.business)
             });
             let revision = self
                 .hot

@@ -103,7 +103,7 @@ impl HotWallet {
                 && locked.wallet().is_unseen(&transaction)
                 && self.newest_row(spend.unsigned_txid).await?.is_none()
             {
-                locked.edit().insert_unseen(transaction, self.now());
+                locked.edit().insert_unseen(transaction, self.now().machine);
                 spends.push(spend);
             }
         }

@@ -16,11 +16,11 @@ use crate::{
         owed::PayoutGroup,
         state::{State, state},
     },
-    store::{PaymentRow, PaymentState},
+    store::PaymentRow,
 };
 
 /// How long the first submission of a payment may be in flight, in seconds.
-const SUBMISSION_S: u64 = 60;
+const SUBMISSION_S: u32 = 60;
 /// How long a payment is unconfirmed before it is overdue, in seconds.
 const OVERDUE_S: u64 = 3600;
 
@@ -94,15 +94,17 @@ impl HotWallet {
 
     async fn count_unconfirmed(&self) -> Result<Backlog, HotError> {
         let locked = self.lock_recent().await?;
-        let (wallet, now) = (locked.wallet(), self.now());
-        let mut in_flight = self.store.payments_in(PaymentState::Signed).await?;
-        in_flight.retain(|it| it.error.is_none() && now < it.created_at + SUBMISSION_S);
+        let (wallet, now) = (locked.wallet(), self.now().machine);
+        let in_flight = self.store.count_in_flight(SUBMISSION_S).await?;
         let times = wallet
             .unconfirmed_spends()
             .into_iter()
             .filter_map(|txid| wallet.find_recent_entry(txid)?.time);
         Ok(Backlog {
-            unsent: wallet.undelivered().len().saturating_sub(in_flight.len()) as u64,
+            unsent: wallet
+                .undelivered()
+                .len()
+                .saturating_sub(in_flight as usize) as u64,
             overdue: times
                 .filter(|time| now.saturating_sub(*time) >= OVERDUE_S)
                 .count() as u64,

@@ -137,7 +137,7 @@ impl Deliveries<'_> {
             }
             locked
                 .edit()
-                .apply_unconfirmed(transaction.clone(), self.hot.now());
+                .apply_unconfirmed(transaction.clone(), self.hot.now().machine);
             self.hot.save_with_spends(&mut locked).await
         };
         if let Err(error) = stored.await {
@@ -397,7 +397,7 @@ impl Deliveries<'_> {
             };
             endings.extend(descendants.into_iter().map(|child| (child, inherited)));
             for (txid, _) in &endings {
-                wallet.mark_evicted(*txid, self.hot.now());
+                wallet.mark_evicted(*txid, self.hot.now().machine);
             }
         } else if matches!(wallet.obstacle(transaction), Some(Obstacle::Conflict(_)))
             || !wallet.is_undelivered(txid)
@@ -405,7 +405,7 @@ impl Deliveries<'_> {
             // A sync has found a later state while the response was in flight.
             return self.hot.save(locked).await;
         } else {
-            wallet.apply_unconfirmed(transaction.clone(), self.hot.now());
+            wallet.apply_unconfirmed(transaction.clone(), self.hot.now().machine);
         }
         let changes = self.hot.take_changes(locked).await?;
         let revision = self
@@ -443,7 +443,7 @@ impl Deliveries<'_> {
         if locked.wallet().is_unsent(txid) {
             return Ok(());
         }
-        locked.edit().mark_evicted(txid, self.hot.now());
+        locked.edit().mark_evicted(txid, self.hot.now().machine);
         locked.edit().apply_unsent(transaction.clone());
         let changes = self.hot.take_changes(locked).await?;
         let revision = self

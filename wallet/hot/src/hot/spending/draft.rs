@@ -16,6 +16,14 @@ use crate::{
 /// How long a PSBT that awaits signatures reserves its coins, in seconds (one day).
 pub const DRAFT_HOLD_SECONDS: u64 = 24 * 3600;
 
+impl PaymentRow {
+    /// Returns until when a draft reserves its coins, by the clock that times are shown in.
+    pub fn held_until(&self) -> Option<u64> {
+        self.expires_at
+            .map(|_| self.created_at + DRAFT_HOLD_SECONDS)
+    }
+}
+
 impl HotWallet {
     /// Makes a PSBT of an order, to be signed elsewhere; its coins are reserved for a day.
     ///
@@ -57,8 +65,8 @@ impl HotWallet {
             raw: None,
             unsigned: Some(review.psbt().clone()),
             coins,
-            created_at: now,
-            expires_at: Some(now + DRAFT_HOLD_SECONDS),
+            created_at: now.network,
+            expires_at: Some(now.business + DRAFT_HOLD_SECONDS),
         };
         let id = self.store_payment(&mut locked, &draft).await?;
         locked.reserved(&draft.coins);
@@ -89,7 +97,7 @@ impl HotWallet {
         }
         Ok(ChainState {
             height,
-            now_unix: self.now(),
+            now_unix: self.now().network,
             revealed,
         })
     }

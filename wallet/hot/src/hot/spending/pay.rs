@@ -204,7 +204,7 @@ impl HotWallet {
                 .iter()
                 .map(|input| input.previous_output)
                 .collect(),
-            created_at: self.now(),
+            created_at: self.now().network,
             expires_at: None,
         };
         wallet.apply_unsent(transaction.clone());

@@ -328,7 +328,7 @@ impl HotWallet {
         wallet.review_ancestors(&mut review);
         review.set_chain_state(ChainState {
             height: Some(wallet.height()),
-            now_unix: self.now(),
+            now_unix: self.now().network,
             revealed: wallet.revealed(),
         });
         let continued = order

@@ -3,7 +3,7 @@
 
 use synod_wallet_core::{
     NETWORK,
-    bitcoin::{Address, Amount, OutPoint, Psbt, Transaction, Txid},
+    bitcoin::{Address, Amount, OutPoint, Psbt, Transaction, TxOut, Txid},
     contract::{Contract, ContractCoin, Secret, SpendPlan},
     stake::StakeCoin,
     wallet::{
@@ -36,6 +36,8 @@ pub(in crate::hot) struct ContractReplacement {
     branch: String,
     coins: Vec<ContractCoin>,
     to: Address,
+    /// The outputs with given amounts, which a higher fee leaves as they are.
+    shares: Vec<TxOut>,
     /// The secrets that the spend has revealed.
     secrets: Vec<Secret>,
 }
@@ -71,6 +73,7 @@ impl ContractReplacement {
                 branch,
                 coins: &self.coins,
                 to: &self.to,
+                shares: &self.shares,
                 fee_rate: wanted.fee_rate,
                 // The caller has raised the rate for the ancestors.
                 ancestor_fee: Amount::ZERO,
@@ -190,6 +193,7 @@ async fn contract_replacement(
         branch,
         coins: state.coins,
         to: to.ok_or(BuildError::NotReplaceable(txid))?,
+        shares: transaction.output.iter().skip(1).cloned().collect(),
         secrets: spend.map(|spend| spend.secrets).unwrap_or_default(),
     })
 }

@@ -21,7 +21,7 @@ pub struct SyncStart {
 impl Syncer<'_> {
     /// Marks the start of a sync for [`Self::date_arrivals`].
     pub async fn start(self) -> Result<SyncStart, HotError> {
-        let time = self.hot.now();
+        let time = self.hot.now().machine;
         let known = self.hot.read_recent(|it| it.arrivals_since(time)).await?;
         Ok(SyncStart {
             time,
@@ -50,6 +50,10 @@ impl Syncer<'_> {
         times.extend(explorer.arrival_times(&unconfirmed).await);
         if times.is_empty() {
             return Ok(());
+        }
+        // These are times of the network, which must not decide the order of unconfirmed transactions.
+        if self.hot.now().is_moved() {
+            return Ok(self.hot.store.backdate(&times).await?);
         }
         let mut locked = self.hot.lock_recent().await?;
         for (txid, time) in times {

@@ -67,7 +67,7 @@ impl<'w> Syncer<'w> {
             {
                 break;
             }
-            let Some(applied) = locked.edit().apply_change(change, self.hot.now()) else {
+            let Some(applied) = locked.edit().apply_change(change, self.hot.now().machine) else {
                 break;
             };
             count += 1;
@@ -93,7 +93,7 @@ impl<'w> Syncer<'w> {
             new.extend(
                 locked
                     .edit()
-                    .record_past(change.transactions(), self.hot.now()),
+                    .record_past(change.transactions(), self.hot.now().machine),
             );
         }
         self.save_sync_in_order(&mut locked, &new).await

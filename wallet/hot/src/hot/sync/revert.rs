@@ -77,7 +77,7 @@ impl Syncer<'_> {
         }
         let mut locked = self.hot.lock().await?;
         for txid in undone {
-            locked.edit().mark_evicted(*txid, self.hot.now());
+            locked.edit().mark_evicted(*txid, self.hot.now().machine);
         }
         let changes = self.hot.take_changes(&mut locked).await?;
         let revision = self

@@ -33,7 +33,7 @@ async fn fill(store: &Store, count: u32, age_s: Option<i64>) {
          FROM requests WHERE request NOT IN (SELECT request FROM payouts)";
     let query = sqlx::query(statements)
         .bind(count)
-        .bind(age_s.map(|age| store.now() - age));
+        .bind(age_s.map(|age| store.now(|it| it.business) - age));
     query
         .execute(&mut *store.connection().await.unwrap())
         .await
