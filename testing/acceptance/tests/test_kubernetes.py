@@ -201,16 +201,16 @@ def restore_validator(operator):
         operator.follow("Renew a jailed delegate")
         wait_for("a block of the renewed key", has_sealed, 3 * PATIENCE_S)
     assert operator.node("/evidence")["evidence"] == []
-    heights = [it["votes_above_height"] for it in operator.node("/validators")["validators"] if "votes_above_height" in it]
-    # The key votes again after as many blocks as the chain has had empty slots, which all the earlier events have added to.
-    assert len(heights) == 1 and not is_ready(operator.cluster.pods()["synod-validator-3"])
-    assert "disruption budget" in operator.cluster.evict("synod-validator-0")
 
 
 def a_validator_loses_its_high_water_file(operator, payer):
     operator.lose_volume("high-water", "synod-validator-3")
     payer.check()
     restore_validator(operator)
+    # The key votes again after as many blocks as the chain has had empty slots, which all the earlier events have added to.
+    assert sum("votes_above_height" in it for it in operator.node("/validators")["validators"]) == 1
+    assert not is_ready(operator.cluster.pods()["synod-validator-3"])
+    assert "disruption budget" in operator.cluster.evict("synod-validator-0")
 
 
 def a_validator_loses_its_volume(operator, payer):
