@@ -40,6 +40,8 @@ pub(crate) struct ListedKey {
     pub(crate) is_voter: bool,
     /// Whether its blocks cast no votes yet.
     pub(crate) is_withholding: bool,
+    /// Whether a bond registers it.
+    is_bonded: bool,
     /// The round in which its jail term ends, once its owner has renewed it.
     renewed_for: Option<u64>,
     /// The number of recent slots that it has missed on the chain.
@@ -52,6 +54,7 @@ impl From<KeyState> for ListedKey {
             state,
             is_voter: matches!(state, KeyState::Active | KeyState::Unbonding),
             is_withholding: false,
+            is_bonded: !matches!(state, KeyState::Unbonding | KeyState::Unregistered),
             renewed_for: None,
             missed: 0,
         }
@@ -191,14 +194,16 @@ pub(crate) fn problem(keys: &BTreeMap<HashHex, ListedKey>) -> Option<String> {
     let has_successor = keys.values().any(|it| is_in_use(it.state));
     let (key, listed) = keys.iter().find(|(_, it)| is_disabled(it.state))?;
     let remedy = match (listed.state, listed.renewed_for) {
+        (KeyState::Exhausted, _) if !listed.is_bonded && listed.is_voter => "it has unbonded".to_owned(),
         (KeyState::Jailed, Some(round)) => format!("it has been renewed, and can be elected from round {round} on"),
         (KeyState::Jailed, None) => "run `synod-wallet stake renew` once, and wait for its jail term to end".to_owned(),
-        (KeyState::Exhausted, _) if has_successor => "another key of this validator is bonded, so unbond this one".to_owned(),
-        (KeyState::Exhausted, _) => "bond a new key, or have the network run `synod-node recover --renew-keys`".to_owned(),
+        (KeyState::Exhausted, _) if listed.is_bonded && has_successor => "another key of this validator is bonded, so unbond this one".to_owned(),
+        (KeyState::Exhausted, _) if listed.is_bonded => "bond a new key, or have the network run `synod-node recover --renew-keys`".to_owned(),
         _ if has_successor => "another key of this validator is bonded, so remove this one's file from the folder `keys`, and restart".to_owned(),
         _ => "bond a new key".to_owned(),
     };
-    let duty = if listed.is_voter && listed.state == KeyState::Jailed {
+    let duty = if listed.is_voter && matches!(listed.state, KeyState::Jailed | KeyState::Exhausted)
+    {
         ". Keep the validator running, because finality still counts on its votes"
     } else {
         ""

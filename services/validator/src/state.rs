@@ -44,13 +44,15 @@ pub(crate) struct Progress {
 impl Progress {
     /// Describes the key that has to wait longest before its blocks count as votes again.
     pub(crate) fn withheld_votes(&self) -> Option<String> {
-        let (key, height) = self.votes_above.iter().max_by_key(|(_, height)| **height)?;
         let states = self.key_states();
+        let withheld = self.votes_above.iter();
+        let (key, height) = withheld
+            .filter(|(key, _)| states.get(*key) != Some(&KeyState::Unregistered))
+            .max_by_key(|(_, height)| **height)?;
         let has_successor = states
             .iter()
             .any(|(it, state)| !self.votes_above.contains_key(it) && key_states::is_in_use(*state));
         let remedy = match states.get(key) {
-            Some(KeyState::Unregistered) => return None,
             Some(KeyState::Unbonding) => "it has unbonded, so keep it running until it is released",
             _ if has_successor => "another key of this validator is bonded, so unbond this one",
             _ => "if that is far, bond a new key, and then unbond this one",
@@ -242,6 +244,55 @@ mod tests {
             progress.signed_ahead.update(&[ahead], now);
         }
         state.report().status.last_error.expect("an error")
+    }
+
+    /// Returns the error of a validator with keys in these states, after `change`.
+    fn error_of(
+        states: [KeyState; 2],
+        change: impl Fn(&mut Progress, [HashHex; 2]),
+    ) -> Option<String> {
+        let state = State::new([0; 32], String::new(), Vec::new());
+        let ids = [1, 2].map(|byte| HashHex::from_bytes([byte; 32]));
+        {
+            let mut progress = state.progress();
+            progress.phase = ValidatorPhase::Active;
+            progress.listed = ids.into_iter().zip(states.map(ListedKey::from)).collect();
+            change(&mut progress, ids);
+        }
+        state.report().status.last_error
+    }
+
+    #[test]
+    fn the_advice_for_an_exhausted_key_changes_with_each_step() {
+        use KeyState::{Active, Unbonding, Unregistered};
+        for (states, advice) in [
+            ([Active, Unregistered], "; bond a new key"),
+            ([Active, Active], "so unbond this one"),
+            (
+                [Unbonding, Active],
+                "it has unbonded. Keep the validator running",
+            ),
+            ([Unregistered, Active], "so remove this one's file"),
+        ] {
+            let error = error_of(states, |progress, [old, _]| {
+                progress.exhausted.insert(old);
+            });
+            assert!(
+                error.as_ref().is_some_and(|it| it.contains(advice)),
+                "{error:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_restored_key_that_has_left_hides_no_other() {
+        use KeyState::{Active, Unregistered};
+        let restore = |progress: &mut Progress, [first, second]: [HashHex; 2]| {
+            progress.votes_above = [(first, 500), (second, 900)].into();
+        };
+        let error = error_of([Active, Unregistered], restore).expect("an error");
+        assert!(error.contains("votes only above height 500"), "{error}");
+        assert_eq!(error_of([Unregistered; 2], restore), None);
     }
 
     #[test]

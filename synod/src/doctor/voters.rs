@@ -1,7 +1,7 @@
 //! Notes on the keys of a network with stake that do not seal or do not vote.
 
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ValidatorDetails, ValidatorsQuery};
+use synod_api::node::{KeyState, ValidatorDetails, ValidatorsQuery};
 use synod_api::{ClientError, KeyHashHex, NodeClient};
 
 /// The most pages of validators that are read. Those with the most stake come first.
@@ -39,7 +39,14 @@ fn note(details: &ValidatorDetails, silent: &[KeyHashHex]) -> Option<String> {
     let key = details.body.delegate;
     let check = "its operator can check it with `synod doctor --validator URL`";
     let has_seat = details.body.seat.is_some();
+    let state = details.state();
     Some(match (details.is_online, details.votes_above_height) {
+        _ if has_seat && matches!(state, KeyState::Slashed | KeyState::Excluded) => {
+            format!(
+                "The key {key} has a seat, but does not seal, because it is {}",
+                state.name()
+            )
+        }
         (Some(false), Some(height)) => format!(
             "The key {key} has a seat, but does not seal. It votes only above height {height}, and until then \
              leaves its slots empty while finality waits for another voter"

@@ -90,6 +90,7 @@ def test_a_key_that_unbonds_earns_and_is_needed_until_the_handover_ends(tmp_path
         stakers.send("faucet", "unbond", delegate=shown.key)
         assert shown.agree()["state"] == "unbonding"
         assert "must keep running" in shown.page() and "until it loses its seat" in shown.told("carol")
+        assert "must keep running" in shown.told("faucet") and stakers.status("faucet")["notices"] == []
 
         def handover(url=None):
             return get(f"{url or stakers.network.node()}/v1/finality").json.get("handover")
@@ -99,6 +100,29 @@ def test_a_key_that_unbonds_earns_and_is_needed_until_the_handover_ends(tmp_path
         assert re.search(f"Handover under way.*Leaving.*{shown.key}.*id=.list", get(f"{shown.pages}/validators").text, re.S)
         stakers.mine(32)
         assert not handover() and "Handover under way" not in get(f"{shown.pages}/validators").text
+        assert shown.told("faucet") == ""
+
+
+def test_the_page_says_that_a_validator_keeps_all_rewards(tmp_path):
+    with stakers_on(tmp_path, "--engine", "dpos", "--nodes", "1", "--terms", "recommended", bob="11btc") as stakers:
+        stakers.send("bob", "bond", amount_sat=10 * COIN, delegate=stakers.key["key"], anchor=stakers.key["anchor"], commission_percent=100)
+        shown = Displays(stakers, stakers.key["delegate"])
+        assert "commission is 100 %, so its delegators earn nothing" in shown.page()
+        stakers.send("bob", "renew", commission_percent=99)
+        assert "commission" not in shown.page()
+
+
+def test_doctor_notes_a_slashed_key_that_still_has_its_seat(tmp_path):
+    options = ["--engine", "pos", "--nodes", "1", "--validators", "2", "--epoch-slots", "8", "--terms", "recommended"]
+    with stakers_on(tmp_path, *options, bob="11btc") as stakers:
+        key, node = stakers.key["delegate"], stakers.network.endpoints["nodes"][0]
+        stakers.send("bob", "bond", amount_sat=10 * COIN, delegate=stakers.key["key"], anchor=stakers.key["anchor"])
+        stakers.mine(24)
+        assert post(f"{node['url']}/v1/evidence", stakers.double_vote(), headers=bearer(node["token"])).status < 300
+        stakers.mine(2)
+        assert validators(stakers)[key]["seat"] is not None
+        code, report = doctor("--node", node["url"])
+        assert code == 0 and f"The key {key} has a seat, but does not seal, because it is slashed" in report
 
 
 def test_a_handover_names_the_key_that_it_waits_for(tmp_path):

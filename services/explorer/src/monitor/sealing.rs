@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_api::KeyHashHex;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
-use synod_api::node::{ValidatorDetails, ValidatorsQuery, Voter, VoterSet};
+use synod_api::node::{KeyState, ValidatorDetails, ValidatorsQuery, Voter, VoterSet};
 
 use super::progress::{Progress, Quorum};
 use super::sample::{NodeSample, ProducerSample, Sample, promptly};
@@ -19,6 +19,7 @@ pub(super) async fn assess(sample: &Sample, side: &[usize], node: &NodeSample) -
     let page = promptly(node.client.validator_details(&query)).await?;
     let sets = promptly(node.client.finality_details()).await?.voter_sets;
     let signs = |it: &ValidatorDetails| match producer(sample, it.body.delegate) {
+        _ if matches!(it.state(), KeyState::Slashed | KeyState::Excluded) => false,
         // The chain shows only after some slots that a validator of this network has stopped or returned.
         Some(own) => own.works_on(side) && !(own.has_error && it.is_online == Some(false)),
         None => it.is_online == Some(true),

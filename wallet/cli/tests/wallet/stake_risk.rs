@@ -205,3 +205,35 @@ fn the_wallet_pays_for_an_unbonding_of_several_outputs_above_the_fee_cap() {
         assert_eq!(output["amount_sat"], 2_000_000);
     }
 }
+
+fn listed(delegate: &str, status: &str, is_voter: bool) -> serde_json::Value {
+    json!({"delegate": delegate, "name": null, "status": status, "is_voter": is_voter})
+}
+
+#[test]
+fn only_a_voter_that_leaves_is_warned_of_a_restored_key() {
+    let program = staking_wallet();
+    bond(&program, &[]);
+    let unbond = ["stake", "unbond", &first_output(&program), "--dry-run"];
+    // Three voters need all their votes, and four can spare those of the restored key.
+    for (is_voter, others, warns) in [(true, 3, true), (true, 4, false), (false, 3, false)] {
+        let other = |byte: u8| listed(&format!("{byte:02x}").repeat(20), "active", true);
+        let mut validators = Vec::from_iter((1..=others).map(other));
+        validators[0]["votes_above_height"] = json!(900);
+        validators.push(listed(
+            KEY,
+            if is_voter { "active" } else { "standby" },
+            is_voter,
+        ));
+        program.mock.chain().validators = validators;
+        let output = program.command(&unbond).output().expect("runs");
+        let review = String::from_utf8(output.stderr).expect("text");
+        assert!(output.status.success(), "{review}");
+        assert_eq!(review.contains("until height 900"), warns, "{review}");
+        assert_eq!(
+            review.contains("keep its validator running"),
+            is_voter,
+            "{review}"
+        );
+    }
+}

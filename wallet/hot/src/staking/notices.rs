@@ -64,11 +64,15 @@ impl Staking<'_> {
                 ));
             }
         }
-        if bonded.is_empty() {
+        if bonded.is_empty() && unbonded_keys(stake).is_empty() {
             return notices;
         }
         // The explorer knows the stake even while its node, which lists the validators, is down.
         let validators = self.explorer.validators().await;
+        notices.extend(remaining_duties(
+            stake,
+            validators.as_deref().unwrap_or_default(),
+        ));
         for delegate in bonded {
             let found = match &validators {
                 Ok(all) => match all.iter().find(|it| it.delegate.to_bytes() == delegate.0) {
@@ -81,13 +85,11 @@ impl Staking<'_> {
                 },
                 Err(error) => vec![("validator-unchecked", error.to_string())],
             };
-            notices.extend(found.into_iter().map(|(code, text)| {
-                StakeNotice::new(
-                    code,
-                    delegate.to_string(),
-                    format!("validator {delegate}: {text}"),
-                )
-            }));
+            notices.extend(
+                found
+                    .into_iter()
+                    .map(|(code, text)| notice(code, delegate, &text)),
+            );
         }
         notices
     }
@@ -116,6 +118,38 @@ impl Staking<'_> {
         }
         found
     }
+}
+
+fn notice(code: &'static str, delegate: Delegate, text: &str) -> StakeNotice {
+    StakeNotice::new(
+        code,
+        delegate.to_string(),
+        format!("validator {delegate}: {text}"),
+    )
+}
+
+/// Returns the keys from which the wallet has unbonded stake, and which it does not register.
+fn unbonded_keys(stake: &Stake) -> BTreeSet<Delegate> {
+    let programs = stake.entries.iter().map(|it| &it.coin.program);
+    programs
+        .filter(|it| it.kind != StakeKind::Bonded && it.delegate != Delegate::NOBODY)
+        .map(|it| it.delegate)
+        .filter(|it| registration(stake, it.0).is_none())
+        .collect()
+}
+
+/// Names the validators that finality still needs although their bonds are unbonded, which is when owners stop them.
+fn remaining_duties(stake: &Stake, validators: &[Validator]) -> Vec<StakeNotice> {
+    let duty = |delegate: Delegate| {
+        let validator = validators
+            .iter()
+            .find(|it| it.delegate.to_bytes() == delegate.0)?;
+        let text = validator
+            .finality_note()
+            .filter(|_| validator.owner.is_none())?;
+        Some(notice("validator-needed", delegate, &text))
+    };
+    unbonded_keys(stake).into_iter().filter_map(duty).collect()
 }
 
 /// Returns the wallet's registration of a key.
@@ -148,10 +182,7 @@ fn earnings(validator: &Validator, own: Option<&StakeEntry>) -> Option<(&'static
         ),
         _ if !validator.has_seat() => (
             "validator-waiting",
-            format!(
-                "{}, but without a seat, so {income}; others have more stake",
-                state.name()
-            ),
+            format!("it has no seat, so {income}; others have more stake"),
         ),
         _ if validator.is_offline() => (
             "validator-offline",

@@ -11,6 +11,9 @@ use synod_wallet_core::{
 use super::{Staking, StakingError, entry};
 use crate::explorer::validators::Validator;
 
+/// The note for the owner of a voter that leaves.
+const KEEP_RUNNING: &str = "keep its validator running for as long as `stake status` says that finality counts on its votes";
+
 impl Staking<'_> {
     /// Refuses an unknown or slashed key unless forced. Returns the lines that the review gains.
     pub(super) async fn assess(
@@ -52,10 +55,12 @@ impl Staking<'_> {
         let mut lines = vec![format!(
             "validator    {key}{name}, {state}{terms}\nat risk      {risk}"
         )];
+        let voter = validator.filter(|it| is_leaving(action) && it.is_voter == Some(true));
         lines.extend(
             self.caution(action)
                 .into_iter()
-                .chain(validator.and_then(|it| finality_risk(action, it, &validators)))
+                .chain(voter.map(|_| KEEP_RUNNING.to_owned()))
+                .chain(voter.and_then(|it| finality_risk(it, &validators)))
                 .map(|text| format!("note         {text}")),
         );
         Ok(Some(lines.join("\n")))
@@ -185,17 +190,13 @@ fn is_leaving(action: &StakeAction) -> bool {
 }
 
 /// Warns if a `dpos` voter leaves, and a quorum of the others would need a key that does not vote yet.
-fn finality_risk(
-    action: &StakeAction,
-    leaving: &Validator,
-    validators: &[Validator],
-) -> Option<String> {
+fn finality_risk(leaving: &Validator, validators: &[Validator]) -> Option<String> {
     let others = validators
         .iter()
         .filter(|it| it.is_voter == Some(true) && it.delegate != leaving.delegate);
     let heights = Vec::from_iter(others.clone().filter_map(|it| it.votes_above_height));
     let height = heights.iter().max()?;
-    (is_leaving(action) && 3 * heights.len() >= others.count()).then(|| {
+    (3 * heights.len() >= others.count()).then(|| {
         format!("finality can stop until height {height}, because the remaining voters need a key that does not vote yet; let a new key join first")
     })
 }

@@ -270,12 +270,13 @@ fn in_rounds_of(cycle_slots: u32) -> Votes {
 }
 
 #[test]
-fn a_delegate_withholds_its_votes_while_it_states_a_greater_height() {
+fn a_delegate_withholds_its_votes_until_its_block_is_above_the_height_that_it_states() {
     let mut chain = Chain::new(4, 4);
     let withheld = [0, 3, 3, 3].map(|stated| {
         chain.last.insert(0, stated);
         chain.seal(0, true);
         chain.votes.is_withholding(&delegate(0))
     });
-    assert_eq!(withheld, [false, true, false, false]);
+    // Block 3 states its own height, so it casts no votes either.
+    assert_eq!(withheld, [false, true, true, false]);
 }

@@ -62,6 +62,10 @@ pub(super) fn explanation(
             has_seat && !is_leaving && details.is_voter == Some(false),
             words.no_vote_text,
         ),
+        (
+            details.commission_percent == Some(100),
+            words.keeps_rewards_text,
+        ),
         (is_still_needed(details), words.needed_text),
         (details.is_renewed == Some(false), words.renew_text),
     ];

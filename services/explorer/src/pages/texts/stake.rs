@@ -9,7 +9,8 @@ catalogue! {
     not_voting: "Not voting", "未投票";
     needed_text: "Finality still counts on its votes, so its validator must keep running.", "最终确定仍依赖它的投票，因此其验证者必须继续运行。";
     withheld_text: "Its blocks count toward finality only above height {height}. Until then it leaves its slots empty while finality waits for another voter.", "其区块在高度 {height} 之后才计入最终确定。在此之前，若最终确定在等待其他投票者，它会空出自己的时隙。";
-    no_vote_text: "It has a seat, but no vote on finality yet.", "它已有席位，但尚无最终确定的投票权。";
+    no_vote_text: "It has a seat, but no vote on finality.", "它有席位，但没有最终确定的投票权。";
+    keeps_rewards_text: "Its commission is 100 %, so its delegators earn nothing.", "其佣金为 100%，因此委托人没有收益。";
     no_seat_text: "It has no seat, so its stake earns nothing.", "它没有席位，因此其质押没有收益。";
     last_seat_text: "Its stake earns until it loses its seat.", "在失去席位之前，其质押仍有收益。";
     renew_text: "Its owner must renew its registration before it can be elected again.", "其所有者须续期登记，它才能再次当选。";
