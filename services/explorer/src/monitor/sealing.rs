@@ -107,9 +107,9 @@ mod tests {
 
     #[test]
     fn finality_needs_more_than_two_thirds() {
-        let third = 2_100_000_000_000_000 / 3;
+        let third: u64 = 2_100_000_000_000_000 / 3;
         let stake = Quorum::Stake { permille: 666 };
-        let assess = |extra| {
+        let assess = |extra: u64| {
             let voters = [(2 * third + extra, true), (third - extra, false)];
             by_votes(&[set(&voters)], |it| it.is_voting, 1, true)
         };

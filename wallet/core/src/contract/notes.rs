@@ -3,7 +3,7 @@
 //! "Much sooner" is after half the time or less. Locks are checked against the median time of the last eleven blocks, which
 //! reaches the network's time six blocks later.
 
-use bdk_wallet::bitcoin::absolute::LockTime;
+use bdk_wallet::{bitcoin::absolute::LockTime, miniscript::RelLockTime};
 
 use super::{
     Branch, Clock, ContractCoin, Wait,
@@ -139,7 +139,7 @@ impl Branch {
 
     /// Consensus: a delay in time counts from the median time before the coin's block (BIP68), not from that block's own.
     fn idle_note(&self, median_time: u64, block_time: u64) -> Option<String> {
-        let delay = self.older.filter(|it| it.is_time_locked())?;
+        let delay = self.older.filter(RelLockTime::is_time_locked)?;
         let idle = block_time.saturating_sub(median_time);
         let end = match seconds(delay).saturating_sub(idle) {
             0 => format!("{SOON} of the funding"),

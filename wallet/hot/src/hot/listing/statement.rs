@@ -17,7 +17,7 @@ use crate::{
         Selection,
         books::{Account, Movement, Statement, StatementEntry, StatementTotals, sat},
     },
-    hot::{Amendment, HotError, HotWallet, operations::stake::SLASH_TAG},
+    hot::{Amendment, HotError, HotWallet, RecentWallet, operations::stake::SLASH_TAG},
     store::MAX_PAYMENTS_LISTED,
 };
 
@@ -52,7 +52,7 @@ impl HotWallet {
             sources.add_stake(self, explorer).await?;
             sources.allocation = self.allocation(explorer).await?;
             sources.add_payments(self).await?;
-            let unconfirmed = self.read_recent(|wallet| wallet.history()).await?;
+            let unconfirmed = self.read_recent(RecentWallet::history).await?;
             let unconfirmed = unconfirmed.iter().filter(|it| it.height.is_none());
             let unconfirmed = Vec::from_iter(unconfirmed.map(|it| it.txid));
             sources.network_times = self.store.network_times(&unconfirmed).await?;
