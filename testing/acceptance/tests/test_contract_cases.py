@@ -399,9 +399,10 @@ def test_the_text_of_a_status_has_the_open_amount_and_marks_an_unconfirmed_spend
     assert "owner: open now\n" in status and "heir: open now for 0.10000000 BTC; closed for 0.70000000 BTC, where it opens at" in status
     spent = desk.json(f"-w second contract spend will.json --to {SOMEBODY} --yes")
     assert "once the branch is open for them" in str(spent["warnings"])
-    assert f"spent by {spent['data']['txid']} (unconfirmed" in desk.text("contract status will.json")
+    assert f"spent by {spent['data']['txid']}\n  unconfirmed" in desk.text("contract status will.json")
     desk.network.mine()
-    assert f"spent by {spent['data']['txid']}\n" in desk.text("contract status will.json") + "\n"
+    status = desk.text("contract status will.json")
+    assert f"spent by {spent['data']['txid']}\n" in status + "\n" and "unconfirmed" not in status
 
 
 def test_a_coin_that_cannot_pay_its_fee_is_not_called_open(desk):
@@ -478,3 +479,15 @@ def test_a_split_that_a_repeat_would_pay_again_is_refused(desk):
     assert desk.json(line)["ok"]
     payer.pay(file["address"], 40_000)
     assert desk.json(line)["error"]["code"] == "contract-coins"
+
+
+def test_a_split_leaves_too_little_in_the_contract_for_a_retry(desk):
+    address = funded(desk, "kept.json", "inheritance", "--delay 8", 1_000_000, 300_000)["address"]
+    owner, heir = (f"-w {name} contract spend kept.json --yes" for name in PARTIES)
+    # The heir cannot spend the second coin yet.
+    assert desk.json(f"{heir} --to {SOMEBODY} --pay payer:300000sat --dry-run")["ok"]
+    for line in f"{heir} --to {SOMEBODY} --pay payer:299999sat", f"{owner} --to {address} --pay {SOMEBODY}:5000sat":
+        assert (desk.json(line)["error"] or {}).get("code") == "contract-coins", line
+    withdrawal = f"{owner} --to {SOMEBODY} --pay {address}:1200000sat"
+    assert desk.json(withdrawal)["ok"]
+    assert desk.json(withdrawal)["error"]["code"] == "insufficient-funds"

@@ -147,6 +147,11 @@ pub enum ContractError {
         "a split must spend all coins at once, but there are more than {MAX_CONTRACT_INPUTS}, or too many are unconfirmed; wait for a block, or first spend them to the contract's own address"
     )]
     SplitCoins,
+    /// Given amounts that a repeat could pay from what stays in the contract, which is this many satoshis.
+    #[error(
+        "{0} sat would stay in the contract, from which a repeat of this split could pay the given amounts again; wait until the branch is open for all coins, and send the rest to another address"
+    )]
+    SplitRepeats(u64),
     /// Nothing to spend, or too many coins at once.
     #[error("a contract spend must have 1 to 100 inputs")]
     Coins,
@@ -179,7 +184,7 @@ impl ContractError {
             Self::FeeAboveCoins { .. } | Self::SharesAboveCoins { .. } => "insufficient-funds",
             Self::DustShare { .. } => "dust",
             Self::TooManyShares => "contract-too-large",
-            Self::Coins | Self::SplitCoins => "contract-coins",
+            Self::Coins | Self::SplitCoins | Self::SplitRepeats(_) => "contract-coins",
         }
     }
 
@@ -220,6 +225,7 @@ impl ContractError {
             | Self::DustShare { .. }
             | Self::TooManyShares
             | Self::SplitCoins
+            | Self::SplitRepeats(_)
             | Self::Coins => ErrorKind::InvalidData,
         }
     }
@@ -244,6 +250,9 @@ impl ContractError {
             Self::FeeAboveCoins { .. } => Some("a lower --fee-rate may be enough"),
             Self::SharesAboveCoins { .. } => {
                 Some("--to gets the rest, and pays the fee; give no amount for that party")
+            }
+            Self::SplitRepeats(_) => {
+                Some("to keep a part in the contract, give its address and that amount to --pay")
             }
             Self::Unsafe => Some("add pk(NAME) to that branch"),
             Self::Mistyped(_) => Some("copy it again in full"),

@@ -81,6 +81,7 @@ impl ContractSpender<'_, '_> {
             secrets: self.secrets,
             height: self.state.clock.height,
         })?;
+        self.check_repeat(&psbt.unsigned_tx, &coins)?;
         synod_wallet_core::stake::set_ticker(&mut psbt, wallet.ticker());
         let registered = wallet.register_spend(&mut psbt, self.party.contract, branch);
         registered.await?;
@@ -89,6 +90,24 @@ impl ContractSpender<'_, '_> {
         spend.effective_rate = (ancestor_fee > Amount::ZERO).then_some(fee_rate);
         spend.notes = self.refund_notes(branch, &coins, wallet);
         Ok(spend)
+    }
+
+    /// Refuses a split after which the contract could pay its given amounts again, since a retry would do that.
+    fn check_repeat(
+        &self,
+        spend: &Transaction,
+        coins: &[ContractCoin],
+    ) -> Result<(), ContractError> {
+        let sum = |coins: &[ContractCoin]| coins.iter().map(ContractCoin::amount).sum::<Amount>();
+        let script = self.party.contract.script_pubkey();
+        let returned = spend.output.iter().filter(|it| it.script_pubkey == script);
+        let staying =
+            sum(&self.state.coins) - sum(coins) + returned.map(|it| it.value).sum::<Amount>();
+        let given: Amount = spend.output.iter().skip(1).map(|it| it.value).sum();
+        if given > Amount::ZERO && staying > given {
+            return Err(ContractError::SplitRepeats(staying.to_sat()));
+        }
+        Ok(())
     }
 
     /// Returns a note for each refund of another party that competes with a claim of these coins.

@@ -119,7 +119,7 @@ fn text(
     for spend in &state.spent {
         let certainty = match spend.height {
             Some(_) => "",
-            None => " (unconfirmed: a higher fee can still replace it)",
+            None => "\n  unconfirmed: a higher fee can still replace it",
         };
         let _ = writeln!(
             text,
