@@ -73,7 +73,7 @@ pub(crate) use remembered::is_manual;
 pub(crate) use screen::interface_rows;
 pub(crate) use written_options::WrittenOptions;
 
-use clock::restore_clock;
+use clock::{restore_clock, save_jumps};
 use directory_watch::DirectoryWatch;
 use endpoints::last_endpoints;
 use ephemeral::NetworkFiles;
@@ -190,6 +190,8 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     drop(directory);
     if control.deletes_files() {
         delete_files(data.path())?;
+    } else if let Err(error) = save_jumps(data.path()) {
+        tracing::warn!(%error, "the jumps of the clock were not saved");
     }
     ended
 }

@@ -71,6 +71,19 @@ pub(super) fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> 
     restore_clock(data)
 }
 
+/// Saves the jumps, including those made on a node's own routes. The wallets' periods would otherwise be longer by them.
+///
+/// # Errors
+/// The file cannot be read or written.
+pub(super) fn save_jumps(data: &Path) -> Result<()> {
+    let (saved, jumped_s) = (read_clock(data)?.unwrap_or_default(), setting().jumped_s);
+    if saved.jumped_s >= jumped_s {
+        return Ok(());
+    }
+    let text = NetworkClock { jumped_s, ..saved }.to_string();
+    write_private(&data.join(CLOCK_FILE), &text)
+}
+
 /// Sets the clock of this process to the network's saved time, or lets it run.
 ///
 /// # Errors

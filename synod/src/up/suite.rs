@@ -14,7 +14,7 @@ use synod_wallet_service::SuspendedWallets;
 use tokio::sync::{mpsc, watch};
 
 use super::args::{MAX_NODES, UpArgs};
-use super::clock::{read_clock, restore_clock};
+use super::clock::{read_clock, restore_clock, save_jumps};
 use super::directory_watch::DirectoryWatch;
 use super::endpoints::{endpoints, save_endpoints, show_endpoints};
 use super::interfaces::Interfaces;
@@ -322,6 +322,7 @@ impl Suite<'_> {
         self.network.memory.wallets = services.suspend().await?;
         self.network.memory.start = Start::AfterSave;
         drop(services);
+        save_jumps(self.data.path())?;
         let data = self.data.path().to_owned();
         let producers = order.producers.clone();
         let copying = tokio::task::spawn_blocking(move || match order.operation {

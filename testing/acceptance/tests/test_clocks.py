@@ -20,6 +20,11 @@ def up(folder, *options):
     return Network.up(folder, "--test", "--nodes", "1", *WALLETS, *options)
 
 
+def first_node(network):
+    node = network.endpoints["nodes"][0]
+    return Service(node["url"], node.get("token") or network.endpoints["control"]["token"])
+
+
 def limited(network, **limits):
     """The shop's wallet, through a token with limits."""
     shop = network.wallet("shop")
@@ -117,6 +122,8 @@ def test_a_frozen_clock_stops_no_payout_and_a_clock_that_goes_back_changes_no_or
             # The order of unconfirmed transactions has whole seconds.
             time.sleep(1)
         assert [(it["txid"], it["time"]) for it in customer.items("/history")][:3] == paid
+        rows = customer.call("GET", "/history/statement?order=newest")["rows"]
+        assert [(it["txid"], it["time"]) for it in rows if it["kind"] == "payment"] == paid
         entries = Service(network.endpoints["nodes"][0]["url"]).items("/v1/mempool/entries?limit=1")
         assert [(it["txid"], it["time"]) for it in entries][1:] == paid[::-1]
         network.advance_time(10 * DAY)
@@ -151,3 +158,28 @@ def test_a_payment_follows_one_that_a_jump_has_expired(tmp_path, engine):
         second = shop.pay(SOMEBODY, 60_000)
         network.mine()
         assert [shop.payment(it)["state"] for it in (first, second)] == ["confirmed"] * 2
+
+
+def test_a_frozen_clock_does_not_delay_the_event_of_a_dropped_payment(tmp_path):
+    with up(tmp_path, "--time", "2026-02-01") as network, network.explorer.inbox(SOMEBODY) as inbox:
+        txid = network.faucet(SOMEBODY, 50_000)
+        inbox.next("payment.seen")
+        # Unlike `network.drop`, the node leaves the explorer to wait for a replacement.
+        first_node(network).call("DELETE", f"/dev/v1/mempool/{txid}")
+        assert txid in str(inbox.next("payment.dropped").body)
+
+
+@pytest.mark.parametrize("restart", ["snapshot", "down"])
+def test_a_jump_on_a_nodes_own_route_does_not_lengthen_a_reservation_after_a_restart(tmp_path, restart):
+    with projects(tmp_path) as create:
+        project = create().up("--ports auto --preset regtest --mine manual --nodes 1 --wallet shop=1btc")
+        network = Network.attach(project.directory)
+        first_node(network).call("POST", "/dev/v1/time", {"unix": int(time.time()) + 300 * DAY})
+        network.wallet("shop").call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 5000}]})
+        if restart == "snapshot":
+            network.save_snapshot("reserved")
+        else:
+            project.run("down")
+            network = Network.attach(project.up().directory)
+        network.advance_time(DAY)
+        network.wallet("shop").pay(SOMEBODY, 6000)

@@ -71,3 +71,15 @@ def test_named_wallets_are_found_and_differ_from_those_of_the_demo(tmp_path):
 def test_naming_no_wallet_gives_a_warning(tmp_path):
     assert Network(tmp_path, "--test", "--nodes", "1", "--name-wallets").stop() == 0
     assert "--name-wallets has no effect without --wallet" in (tmp_path / "up.log").read_text()
+
+
+def test_the_newest_demo_payment_is_first_while_the_clock_is_frozen(tmp_path):
+    network = Network(tmp_path, "--test", "--nodes", "1", "--time", "2026-02-01")
+    try:
+        operate(network, action="create", wallet="all")
+        network.control.mine()
+        txids = [network.control.wallet(f"demo-{name}").pay(SOMEBODY, 5000) for name in ("bob", "alice", "carol")]
+        shown = get(f"{network.pages}/network").text.partition("Alice →")
+        assert txids[2] in shown[0] and "Carol →" in shown[0] and "Bob →" in shown[2]
+    finally:
+        assert network.stop() == 0

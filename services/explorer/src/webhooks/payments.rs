@@ -105,7 +105,7 @@ pub(super) struct PaymentScan<'a> {
     pub(super) fork: &'a Fork,
     /// The height of the last final block; `None` if finality is not reported.
     pub(super) final_height: Option<u32>,
-    /// Unix seconds.
+    /// The machine's time, since [`DROP_DELAY_S`] must also pass while the network's clock is frozen.
     pub(super) now: i64,
     /// Whether payments that have left the mempool are known to have no replacement.
     pub(super) has_evicted: bool,

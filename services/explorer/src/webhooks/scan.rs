@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use synod_explorer_index::clock::system_time;
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::feed::FeedEntry;
 use synod_explorer_index::pool::script_key;
@@ -167,7 +168,7 @@ impl Scanner<'_> {
                 script_pubkey: &script_pubkey,
                 fork: &fork,
                 final_height: final_height.filter(|_| subscription.format == WebhookFormat::Events),
-                now,
+                now: system_time(),
                 has_evicted: self.has_evicted,
             };
             let entries = self

@@ -85,11 +85,11 @@ pub enum StatementKind {
 }
 
 impl Statement {
-    /// Selects a period from all rows.
+    /// Selects a period from all rows. Unconfirmed changes keep their order, since the clock of their times can go back.
     pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection, now: u64) -> Self {
         let (mut statement, period) = (Self::default(), selection.period());
         rows.retain(|it| it.booked_at(now) <= *period.end());
-        rows.sort_by_key(|it| it.time);
+        rows.sort_by_key(|it| (!it.awaits_block()).then_some(it.time));
         // The times of blocks can be ahead of the wallet's clock, so only a row that waits for no block is placed by its time.
         let mut reached = 0;
         let mut rows = Vec::from_iter(rows.into_iter().map(|row| {
@@ -147,10 +147,14 @@ impl StatementEntry {
         }
     }
 
+    fn awaits_block(&self) -> bool {
+        self.height.is_none() && self.kind != StatementKind::Signed
+    }
+
     /// Returns the time that decides its period. An unconfirmed change can be replaced, and gets the time of its block, so it
     /// belongs to no period that has ended.
     fn booked_at(&self, now: u64) -> u64 {
-        if self.height.is_none() && self.kind != StatementKind::Signed {
+        if self.awaits_block() {
             self.time.max(now)
         } else {
             self.time

@@ -10,6 +10,7 @@ use synod_api::wallet::{
     WalletStakeReport,
 };
 use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
+use synod_explorer_index::pool::PoolView;
 use synod_primitives::Txid;
 use tokio::time::timeout;
 
@@ -232,7 +233,7 @@ async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
 
 async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page) -> Vec<Payment> {
     let mut payments = Vec::new();
-    for (report, found) in newest_payments(reports) {
+    for (report, found) in newest_payments(reports, &explorer.snapshots.pool()) {
         let mut payment = Payment::of(found, report, reports, page);
         if page.has_validators
             && found.direction == PaymentDirection::Internal
@@ -246,7 +247,10 @@ async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page)
 }
 
 /// Lists a payment between two demo wallets once, as its payer has it.
-fn newest_payments(reports: &[Report]) -> Vec<(&Report, &WalletPayment)> {
+fn newest_payments<'r>(
+    reports: &'r [Report],
+    pool: &PoolView,
+) -> Vec<(&'r Report, &'r WalletPayment)> {
     let all = reports
         .iter()
         .flat_map(|report| report.payments.iter().map(move |it| (report, it)));
@@ -257,7 +261,12 @@ fn newest_payments(reports: &[Report]) -> Vec<(&Report, &WalletPayment)> {
                 .any(|it| it.has(payment, PaymentDirection::Outgoing))
     };
     let mut newest: Vec<_> = all.filter(|(_, it)| !is_listed_by_payer(it)).collect();
-    newest.sort_by_key(|(_, it)| Reverse((it.height.unwrap_or(u32::MAX), it.created_at)));
+    newest.sort_by_key(|(_, it)| {
+        // The network's clock can stand still or go back, so the mempool orders its payments.
+        let entry = pool.get(&Txid::from_bytes(it.txid.to_internal()));
+        let arrival = entry.map_or(u64::MAX, |entry| entry.arrival);
+        Reverse((it.height.unwrap_or(u32::MAX), arrival, it.created_at))
+    });
     newest.truncate(MAX_PAYMENTS);
     newest
 }

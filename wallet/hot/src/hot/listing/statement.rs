@@ -35,6 +35,8 @@ struct Sources {
     bumps: HashMap<Txid, Txid>,
     /// The times that are shown for unconfirmed transactions, where they are not those of the history.
     network_times: HashMap<Txid, u64>,
+    /// The machine's times of unconfirmed transactions, which give their order.
+    seen_at: HashMap<Txid, u64>,
 }
 
 impl HotWallet {
@@ -52,10 +54,7 @@ impl HotWallet {
             sources.add_stake(self, explorer).await?;
             sources.allocation = self.allocation(explorer).await?;
             sources.add_payments(self).await?;
-            let unconfirmed = self.read_recent(RecentWallet::history).await?;
-            let unconfirmed = unconfirmed.iter().filter(|it| it.height.is_none());
-            let unconfirmed = Vec::from_iter(unconfirmed.map(|it| it.txid));
-            sources.network_times = self.store.network_times(&unconfirmed).await?;
+            sources.add_times(self).await?;
             let (mut rows, others) = self.read(|wallet| sources.rows(wallet, now)).await?;
             for txid in others {
                 for payment in self.describe_with_recipients(&[txid], explorer).await? {
@@ -158,6 +157,18 @@ impl Sources {
         }
     }
 
+    async fn add_times(&mut self, hot: &HotWallet) -> Result<(), HotError> {
+        let recent = hot.read_recent(RecentWallet::history).await?;
+        for entry in recent {
+            if let (None, Some(time)) = (entry.height, entry.time) {
+                self.seen_at.insert(entry.txid, time);
+            }
+        }
+        let txids = Vec::from_iter(self.seen_at.keys().copied());
+        self.network_times = hot.store.network_times(&txids).await?;
+        Ok(())
+    }
+
     /// Returns a row for each change of the balance, and the signed transactions that have not changed it.
     fn rows(&self, wallet: &Wallet, now: u64) -> (Vec<StatementEntry>, BTreeSet<Txid>) {
         let mut txids = BTreeSet::from_iter(self.stake.keys().copied());
@@ -170,7 +181,9 @@ impl Sources {
                 .filter(|it| wallet.is_followed(*it)),
         );
         let mut rows = Vec::new();
-        for &txid in &txids {
+        let mut ordered = Vec::from_iter(txids.iter().copied());
+        ordered.sort_by_key(|txid| self.seen_at.get(txid).copied().unwrap_or(u64::MAX));
+        for txid in ordered {
             let entry = wallet.find_history_entry(txid);
             let found = self.stake.get(&txid).cloned().or_else(|| {
                 let entry = entry.as_ref()?;
@@ -179,13 +192,15 @@ impl Sources {
                     TransactionState::Pending => State::Pending,
                     TransactionState::Unsent => State::Unsent,
                 };
-                let time = self.network_times.get(&txid).copied().or(entry.time);
                 Some((
                     wallet.transaction(txid)?,
-                    StatementEntry::new(txid, state, entry.height, time.unwrap_or(now)),
+                    StatementEntry::new(txid, state, entry.height, entry.time.unwrap_or(now)),
                 ))
             });
-            if let Some((transaction, blank)) = found {
+            if let Some((transaction, mut blank)) = found {
+                if let Some(time) = self.network_times.get(&txid) {
+                    blank = StatementEntry::new(txid, blank.state, blank.height, *time);
+                }
                 let sent_sat = entry.map_or(0, |it| it.sent_sat);
                 let references = references::by_output(&transaction);
                 let movement = self.movement(wallet, txid, &transaction, sent_sat);
