@@ -143,12 +143,12 @@ impl ChainReport {
     /// Returns the warnings with their codes, also if an earlier release has reported them.
     #[must_use]
     pub fn warnings(&self) -> Vec<NodeWarning> {
-        if !self.coded_warnings.is_empty() {
-            return self.coded_warnings.clone();
-        }
-        let recognize = |message: &String| NodeWarning {
-            code: WarningCode::of_former_release(message),
-            message: message.clone(),
+        let recognize = |message: &String| {
+            let coded = self.coded_warnings.iter().find(|it| it.message == *message);
+            NodeWarning {
+                code: coded.map_or_else(|| WarningCode::of_former_release(message), |it| it.code),
+                message: message.clone(),
+            }
         };
         self.status.warnings.iter().map(recognize).collect()
     }
