@@ -162,10 +162,10 @@ def test_the_voting_probe_counts_a_standby_only_beside_a_spare_voter_and_never_a
         services = {get(f"{it['url']}/v1/status").json["keys"][0]["delegate"]: it for it in stakers.network.endpoints["validators"]}
         [standby] = [services.pop(key)["url"] for key, it in validators(stakers).items() if not it["is_voter"]]
         wait_for("the standby's state", lambda: get(f"{standby}/v1/status").json["state"] == "standby")
-        assert (probe(standby).status, get(f"{standby}/health/ready").status) == (200 if voters == 4 else 503, 200)
+        assert (probe(standby).status, get(f"{standby}/health/ready").status) == (200 if voters == 4 else 409, 200)
         assert [probe(it["url"]).status for it in services.values()] == [200] * voters
         _, voter = services.popitem()
-        for action, status in ("stop", 503), ("start", 200):
+        for action, status in ("stop", 409), ("start", 200):
             assert post(f"{voter['url']}/v1/{action}", headers=bearer(voter["token"])).status == 200
             assert probe(voter["url"]).status == status
 
@@ -231,7 +231,7 @@ def test_finality_resumes_when_a_delegate_returns_beside_a_restored_one(tmp_path
         run("synod-validator", "key", "restore", "--data", tmp_path / "new", "--node", url, *(data / "validators/1/keys").iterdir())
         restored = validator(tmp_path / "new")
         wait_for("its first block", lambda: get(f"{restored.url}/v1/status").json.get("last_error_code") == "withheld_votes")
-        assert (probe(restored.url).status, probe(other.url).status) == (503, 200)
+        assert (probe(restored.url).status, probe(other.url).status) == (409, 200)
 
         absent, until = get(f"{paused.url}/v1/status").json["keys"][0]["delegate"], get(f"{url}/v1/validators").json["epoch"] + 20
         paused.stop()

@@ -4,7 +4,7 @@ synod_service::problems! {
     /// Why a validator does not count toward the quorum.
     VotingProblem {
         /// With `voting`: the validator does not vote, so no other one may be stopped
-        NotVoting = 503 => "not-voting",
+        NotVoting = 409 => "validator-not-voting",
     }
 
     /// Why something is not signed.
