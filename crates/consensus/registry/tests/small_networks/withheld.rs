@@ -38,7 +38,7 @@ enum Fault {
     Pauses(usize),
     /// It is down for 30 rounds, in which a second voter misses every third slot.
     PauseBesideFlaky,
-    /// It is down for 20 rounds. A second voter stops for good after 7, when the first is more than halfway to the jail,
+    /// It is down for 20 rounds. A second voter stops for good after 6, when the first is at least halfway to the jail,
     /// but not yet one miss from it (ADR 43).
     PauseBesideStop,
     /// All the other voters are down for 20 rounds.
@@ -215,9 +215,9 @@ impl<E: Engine + Clone> Case<E> {
             }
             Fault::PauseBesideStop => {
                 self.set(first?, Conduct::Down);
-                self.rounds(7);
+                self.rounds(6);
                 self.set(second?, Conduct::Down);
-                self.pause(first?, 13);
+                self.pause(first?, 14);
             }
             Fault::Outage => self.pause(second.and(Some(others))?, 20),
             Fault::Partition => {
