@@ -208,13 +208,16 @@ impl DelegatedStake {
     fn voter_set(&self, keys: &BTreeSet<DelegateHash>) -> VoterSet {
         VoterSet::new(keys.iter().map(|key| {
             let missed = self.recent.missed_of_last(key, OFFLINE_TURNS);
-            let is_online = missed < OFFLINE_TURNS && !self.chain.votes().is_withholding(key);
+            let votes_above = self.chain.votes().votes_above(key);
+            // An unanswered request can explain one block without votes.
+            let is_withholding = missed == 0 && self.chain.votes().is_withholding(key);
+            let is_online = missed < OFFLINE_TURNS && votes_above.is_none() && !is_withholding;
             Voter {
                 delegate: *key,
                 weight: 1,
                 is_online,
                 is_punctual: is_online && missed == 0,
-                votes_above: self.chain.votes().votes_above(key),
+                votes_above,
             }
         }))
     }
