@@ -34,7 +34,7 @@ impl ActiveChain {
     ) -> Option<bool> {
         let own_height = self.votes.votes_above(key)?;
         let terms = self.terms();
-        // Where misses count without a quorum, an empty slot protects nobody.
+        // Where misses count without a quorum, an empty slot protects no voter.
         let needs_quorum = terms.orderly_turnover || self.settings.jail.needs_quorum;
         let idle_slots = slot.0.saturating_sub(self.slot.0);
         if !needs_quorum || idle_slots > MAX_IDLE_CYCLES * u64::from(terms.cycle_slots) {
