@@ -79,11 +79,13 @@ def test_every_guarantee_names_tests_that_exist():
     sources = [file for folder in folders for file in (ROOT / folder).rglob("*.rs")]
     sources += (ROOT / "testing/acceptance/tests").glob("test_*.py")
     defined = {name for file in sources for name in re.findall(r"(?:fn|def) (\w+)\(", file.read_text())}
-    rows = re.findall(r"^\| .* \|(.*)(?<!\| tests )\|$", (DOCS / "guarantees.md").read_text(), re.M)
-    assert rows
-    for row in rows:
-        named = set(re.findall(r"`(\w+)`", row))
-        assert named and not named - defined, row
+    page = (DOCS / "guarantees.md").read_text()
+    guarantees = re.findall(r"^### (.*)\n((?:(?!#).*\n)*)", page, re.M)
+    rows = re.findall(r"^\| (.*) \|(.*)(?<!\| tests )\|$", page, re.M)
+    assert guarantees and rows
+    for claim, tests in [(heading, text.partition("\nTests: ")[2]) for heading, text in guarantees] + rows:
+        named = set(re.findall(r"`(\w+)`", tests))
+        assert named and not named - defined, claim
 
 
 def test_the_chinese_readme_has_the_commands_of_the_english_one():
