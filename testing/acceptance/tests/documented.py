@@ -22,7 +22,7 @@ BUILDS = ("cargo run -- ", "cargo build")
 
 # Pages that begin with nothing, whose sections go on from each other.
 STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md", "docs/wallet-restore.md", "docs/webhooks.md"]
-STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")] + ["docs/tour.md"]
+STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")] + ["docs/tour.md", "docs/how-do-i.md"]
 # Pages about a program that is built on its own; its tests type them. The Chinese tour has the English one's commands (test_tour.py).
 TYPED_ELSEWHERE = ["docs/lightning.md", "docs/tour.zh.md"]
 # Its sections are alternatives, which test_replace_machine.py types.
