@@ -64,6 +64,8 @@ try {
     for (const page of context.pages()) {
       const found = await settle(page, deadline);
       if (found) faults.push(`${step}: ${page.url()} ${found}`);
+      // That page has used up the time in which the others could settle.
+      if (found) break;
     }
     // During a revert the explorer may respond with an error page.
     const isKept = step === 'revert' || (await field.isVisible() && await field.inputValue() === 'half a na');

@@ -54,9 +54,21 @@ def test_pages_follow_a_replacement_a_reorganization_the_clock_and_a_revert(netw
         "/miners", "/reorgs", "/reorg/1", "/stores", "/store/shop", "/store/shop/record?key=tea", "/names", "/developer", "/faucet",
         "/network",
     ]
+
+    def nonce():
+        replaced = get(f"{network.api}/block-height/{height}").text
+        return get(f"{network.api}/block/{replaced}").json["nonce"]
+
+    def reorganize():
+        """The form for other nonces starts with the block's own, and two easy blocks often have the same."""
+        before = nonce()
+        control.reorg(1, drop=[paid, write])
+        while nonce() == before:
+            control.reorg(int(get(f"{network.api}/blocks/tip/height").text) - height + 1, keep_mempool=True)
+
     assert_pages_follow(network, paths, {
         "replacement": lambda: bob.bump(pending, fee_rate=30),
-        "reorganization": lambda: control.reorg(1, drop=[paid, write]),
+        "reorganization": reorganize,
         "clock": lambda: control.advance_time(3 * 86400),
         "revert": lambda: control.revert("before"),
     })
