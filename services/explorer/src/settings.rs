@@ -245,6 +245,9 @@ impl Arguments {
         };
         let (own, http, _) = sources.with_environment(ENVIRONMENT).load_service(&[])?;
         let settings = Settings { http, ..own };
+        if settings.reindex {
+            synod_service::atomic_file::data_directory::check_user(&settings.data)?;
+        }
         settings.http.init_logging()?;
         synod_service::reload_on_sighup()?;
         let listeners = Listeners {

@@ -88,6 +88,7 @@ async fn execute(cli: Cli) -> Result<Option<Answer>, Failure> {
     let with_ticker = || async { service()?.select_ticker().await };
     let answer = match cli.command {
         Command::Id => {
+            data_directory::check_user(&data).map_err(anyhow::Error::from)?;
             data_directory::create(&data).map_err(anyhow::Error::from)?;
             let id = Seed::load_or_create(&data)?.node_id()?;
             Answer::new(serde_json::json!({"node_id": id}), id)

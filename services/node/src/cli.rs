@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, anyhow, bail};
 use clap::CommandFactory as _;
 use synod_node_core::StorageError;
+use synod_service::atomic_file::data_directory::check_user;
 use synod_service::config::{HttpSettings, Origin, Origins};
 use synod_service::{Limits, Shutdown, logging, outln};
 use synod_sqlite::{OpenError, StoreError};
@@ -60,7 +61,7 @@ pub async fn run() -> Result<ExitCode> {
         }
         Command::Import { node, file, json } => import(node, &file, json).await?,
         Command::Export { node, file } => {
-            let blocks = tools::export::run(node.load().await?, &file).await?;
+            let blocks = tools::export::run(node.load_to_write().await?, &file).await?;
             eprintln!("{blocks} blocks written");
         }
         Command::Verify {
@@ -74,7 +75,10 @@ pub async fn run() -> Result<ExitCode> {
             directory,
             no_verify,
         } => backup(node, &directory, !no_verify).await?,
-        Command::Compact(node) => outln!("{}", tools::compact::run(&node.load().await?).await?),
+        Command::Compact(node) => outln!(
+            "{}",
+            tools::compact::run(&node.load_to_write().await?).await?
+        ),
         Command::Repair {
             node,
             source,
@@ -170,6 +174,7 @@ async fn run_node(mut config: NodeConfig, origins: &Origins, run: &RunArgs) -> R
         config.stored_network = tools::network::to_run_with(&config).await?;
     }
     if run.reindex {
+        check_user(&config.data)?;
         tools::reindex::run(&config, None).await?;
     }
     serve(config).await.map_err(advise_on_damage)
@@ -213,7 +218,7 @@ async fn serve(mut config: NodeConfig) -> Result<()> {
 }
 
 async fn import(node: NodeArgs, file: &Path, json: bool) -> Result<()> {
-    let Imported { report, faults } = tools::import::run(node.load().await?, file).await?;
+    let Imported { report, faults } = tools::import::run(node.load_to_write().await?, file).await?;
     if json {
         outln!("{}", serde_json::to_string(&report)?);
     } else {
@@ -245,7 +250,7 @@ async fn backup(node: NodeArgs, directory: &Path, verifies: bool) -> Result<()> 
 }
 
 async fn repair(node: NodeArgs, source: &Path, reindexes: bool) -> Result<()> {
-    let config = node.load().await?;
+    let config = node.load_to_write().await?;
     let blocks = if reindexes {
         tools::repair::rebuild(&config, source).await?
     } else {
@@ -276,6 +281,8 @@ async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Re
     }
     if network.is_mined() {
         settings::prepare(&config, &origins)?;
+    } else {
+        check_user(&config.data)?;
     }
     outln!(
         "{}",
@@ -285,7 +292,7 @@ async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Re
 }
 
 async fn recover(node: NodeArgs, changes: &Changes, file: &Path) -> Result<()> {
-    let config = node.load().await?;
+    let config = node.load_to_write().await?;
     // Security: the stored spec lacks the list of nodes that may connect, which the new one has to keep.
     if config.stored_network.is_some() {
         bail!("specify the chain spec that the node runs with: --network FILE");
@@ -296,7 +303,7 @@ async fn recover(node: NodeArgs, changes: &Changes, file: &Path) -> Result<()> {
 
 async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
     let level = tools::verify::Level::new(level).context("--level must be 1 to 4")?;
-    let report = tools::verify::run(&node.load().await?, level, blocks).await?;
+    let report = tools::verify::run(&node.load_to_write().await?, level, blocks).await?;
     outln!("{report}");
     Ok(match report.is_sound() {
         true => ExitCode::SUCCESS,
@@ -317,13 +324,13 @@ async fn check_payment(node: NodeArgs, options: &tools::check_payment::Options) 
 async fn snapshot(command: SnapshotCommand) -> Result<()> {
     match command {
         SnapshotCommand::Write { node, file } => {
-            let header = tools::snapshot::write(&node.load().await?, &file).await?;
+            let header = tools::snapshot::write(&node.load_to_write().await?, &file).await?;
             eprintln!("{} coins at height {}", header.coins, header.height);
             // What a chain spec needs to trust it.
             outln!("{}", header.to_trust().to_toml().trim_end());
         }
         SnapshotCommand::Load { node, file } => {
-            let header = tools::snapshot::load(&node.load().await?, &file).await?;
+            let header = tools::snapshot::load(&node.load_to_write().await?, &file).await?;
             eprintln!(
                 "{} coins at height {}: the node can run",
                 header.coins, header.height

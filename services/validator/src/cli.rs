@@ -13,6 +13,7 @@ use anyhow::{Context as _, Result, bail};
 use clap::{Args, Parser, Subcommand};
 use synod_api::HashHex;
 use synod_service::DataDir;
+use synod_service::atomic_file::data_directory::check_user;
 
 use crate::data_files::KEYS;
 use crate::keys::{KeyFile, SealingKey, passphrase};
@@ -85,10 +86,16 @@ impl DataArgs {
         Ok(())
     }
 
+    /// Locks the data directory for a command that may create files in it.
+    fn lock(&self) -> Result<DataDir> {
+        check_user(&self.data)?;
+        Ok(DataDir::open(&self.data)?)
+    }
+
     /// Locks the data directory and opens its existing protection database.
     async fn open(&self) -> Result<(DataDir, Protection)> {
         self.check_directory_exists()?;
-        let data = DataDir::open(&self.data)?;
+        let data = self.lock()?;
         let paths = self.paths();
         let protection = open_existing(&paths, ProtectionOptions::default()).await?;
         Ok((data, protection))

@@ -243,6 +243,12 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
     if !is_about_directory {
         hot.select_wallet()?;
     }
+    if !matches!(
+        cli.command,
+        Command::Serve(_) | Command::Treasury(_) | Command::List { .. }
+    ) {
+        hot.session.home.check_user()?;
+    }
     Ok(hot)
 }
 

@@ -97,6 +97,7 @@ pub fn run() -> ExitCode {
 
 fn execute(cli: Cli) -> Result<Output, Failure> {
     let session = cli.common.session()?;
+    session.home.check_user()?;
     match cli.command {
         Command::Create(args) => create::run(&session, &args),
         Command::List => wallets::list(&session, &[]),

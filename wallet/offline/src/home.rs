@@ -131,6 +131,17 @@ impl Home {
         })
     }
 
+    /// Refuses to let root use the wallets of another user, who could not open the files that even a read can create.
+    ///
+    /// # Errors
+    /// When this process is root's, and the wallets are not.
+    pub fn check_user(&self) -> Result<(), Failure> {
+        let mut entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let wallet = entries.find(|it| it.file_name().to_str().and_then(wallet_of).is_some());
+        data_directory::check_user_by(&self.dir, wallet.map(|it| it.path()).as_deref())
+            .map_err(|error| Failure::new(Exit::Refused, "wallet-dir", error))
+    }
+
     /// Returns the directory.
     pub fn dir(&self) -> &Path {
         &self.dir
@@ -235,7 +246,7 @@ impl Home {
     fn not_found(&self, message: &str) -> Failure {
         let message = format!("{message} in {}", self.dir.display());
         Failure::new(Exit::NotFound, "wallet-not-found", message)
-            .hint("`synod-wallet list` shows the wallets; `synod-wallet create NAME` creates one")
+            .hint("`synod-wallet list` shows the wallets; `synod-wallet create NAME` creates a new one, and `synod-wallet create NAME --watch-only FILE` imports a shared one from its descriptor or BSMS file")
     }
 }
 

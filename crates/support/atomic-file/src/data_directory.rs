@@ -2,7 +2,10 @@
 
 use std::fs;
 use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+
+use rustix::process::geteuid;
 
 use crate::private;
 
@@ -29,6 +32,35 @@ pub fn create(path: &Path) -> io::Result<()> {
     {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
         file => file?.write_all(IGNORE_ALL),
+    }
+}
+
+/// Refuses to let root maintain the directory of a service that runs as another user, who could not open root's new files.
+///
+/// That user is the owner of the directory's lock file, or of the directory if the service has not run yet.
+///
+/// # Errors
+/// [`io::ErrorKind::PermissionDenied`], with a message that says how to run the command.
+pub fn check_user(path: &Path) -> io::Result<()> {
+    check_user_by(path, Some(&path.join(private::LOCK_FILE)))
+}
+
+/// As [`check_user`], where another file shows who uses the directory.
+///
+/// # Errors
+/// As [`check_user`].
+pub fn check_user_by(path: &Path, file: Option<&Path>) -> io::Result<()> {
+    let mut known = file.into_iter().chain([path]);
+    match known.find_map(|it| it.metadata().ok()).map(|it| it.uid()) {
+        Some(user) if user != 0 && geteuid().is_root() => {
+            let message = format!(
+                "{} belongs to user {user}, who could not open the files that root creates there; \
+                 run this command as that user, with `sudo -u '#{user}'` before it",
+                path.display()
+            );
+            Err(io::Error::new(io::ErrorKind::PermissionDenied, message))
+        }
+        _ => Ok(()),
     }
 }
 

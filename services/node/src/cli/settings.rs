@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::Result;
+use synod_service::atomic_file::data_directory::check_user;
 use synod_service::config::{Origin, Origins, Sources};
 use toml::{Table, Value};
 
@@ -18,6 +19,13 @@ impl NodeArgs {
         if origins.of("network") == Origin::Default {
             config.stored_network = tools::network::of_directory(&config.data).await?;
         }
+        Ok(config)
+    }
+
+    /// As [`Self::load`], for a tool that may create files in the data directory.
+    pub(super) async fn load_to_write(self) -> Result<NodeConfig> {
+        let config = self.load().await?;
+        check_user(&config.data)?;
         Ok(config)
     }
 

@@ -26,6 +26,7 @@ pub fn own_member_key(data: &Path) -> Result<MemberKey> {
     if let Some(key) = load(&path)? {
         return Ok(key);
     }
+    synod_service::atomic_file::data_directory::check_user(data)?;
     create_directory(data)?;
     let (key, text) = generate()?;
     if create_secret(&path, &text)? {

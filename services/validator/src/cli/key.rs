@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use synod_api::{HashHex, KeyHashHex};
 use synod_primitives::hex;
 use synod_seal::{OwnerHash, OwnerProof};
-use synod_service::{DataDir, outln};
+use synod_service::outln;
 
 use super::restore::RestoreKeys;
 use super::{DataArgs, FOUNDER_KEYS, KEYS, chain_id};
@@ -90,7 +90,7 @@ impl ChainArgs {
 
 impl NewKey {
     async fn run(self) -> Result<()> {
-        let data = DataDir::open(&self.chain.location.data)?;
+        let data = self.chain.location.lock()?;
         let (directory, protection) = if self.founder {
             let known = Protection::chain_of(&self.chain.location.paths())?;
             ensure!(
@@ -167,7 +167,7 @@ impl ProveOwner {
 /// directory.
 async fn activate(chain: &ChainArgs) -> Result<()> {
     chain.location.check_directory_exists()?;
-    let data = DataDir::open(&chain.location.data)?;
+    let data = chain.location.lock()?;
     let files = KeyFile::read_all(&data.join(FOUNDER_KEYS))?;
     ensure!(
         !files.is_empty(),

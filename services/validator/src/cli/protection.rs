@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, bail};
 use clap::{Args, Subcommand};
 use synod_service::atomic_file::private;
-use synod_service::{DataDir, outln};
+use synod_service::outln;
 
 use super::{DataArgs, chain_id};
 use crate::protection::{Interchange, MAX_INTERCHANGE_BYTES, Protection, ProtectionOptions};
@@ -61,7 +61,7 @@ fn write_new(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
 
 async fn import(transfer: &InterchangeArgs) -> Result<()> {
     let document = read(&transfer.file)?;
-    let data = DataDir::open(&transfer.location.data)?;
+    let data = transfer.location.lock()?;
     let paths = transfer.location.paths();
     let stated = Some(document.metadata.chain_id);
     let chain_id = chain_id(&paths, stated, None).await?;

@@ -55,7 +55,7 @@ impl RestoreKeys {
         if self.files.is_empty() {
             self.location.check_directory_exists()?;
         }
-        let data = DataDir::open(&self.location.data)?;
+        let data = self.location.lock()?;
         let paths = self.location.paths();
         let marker = paths.restore_marker();
         atomic_file::replace(&marker, b"", Mode::Private)
