@@ -81,6 +81,15 @@ pub(crate) async fn run(
     let route_limits = limits.clone();
     let router = App::deferred(move || {
         App::new(Document::openapi(), &route_limits)
+            .route_words(&[
+                ("down", "stop"),
+                ("env", "endpoints"),
+                ("net", "partition"),
+                ("heal", "partition"),
+                ("tx", "transactions"),
+                ("generate", "mine"),
+                ("send", "faucet"),
+            ])
             .routes(reads().with_state(state.clone()))
             .streams(
                 token

@@ -315,10 +315,15 @@ impl ServerContext {
             .route("/api/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
             .idempotency_keys(&self.config.handle.idempotency_keys)
-            .route_hints(|path| {
-                (path == "/v1/transactions")
-                    .then_some("POST /api/tx broadcasts a transaction; its body is the bare hex.")
-            })
+            .route_words(&[
+                ("tx", "transactions"),
+                ("send", "tx"),
+                ("broadcast", "tx"),
+                ("balance", "addresses"),
+                ("status", "network"),
+                ("record", "stores"),
+            ])
+            .route_hints(route_hint)
             .routes(routes)
             .long_polls(main_long_polls().with_state(explorer.clone()))
             .streams(v1::records::streams().with_state(explorer.clone()))
@@ -346,6 +351,20 @@ impl ServerContext {
             .streams(v1::records::streams().with_state(explorer.clone()))
             .pages(fallback)
     }
+}
+
+/// Returns the hint for a path whose job no route with a similar name does.
+fn route_hint(path: &str) -> Option<&'static str> {
+    Some(match path.strip_prefix("/v1").unwrap_or(path) {
+        "/transactions" if path.starts_with("/v1") => {
+            "POST /api/tx broadcasts a transaction; its body is the bare hex."
+        }
+        "/supply" => "The node's GET /v1/state has the sum of all coins.",
+        "/rich" | "/richlist" => {
+            "No route lists the largest balances. `synod-explorer export` writes all outputs to files, which SQL can add up."
+        }
+        _ => return None,
+    })
 }
 
 fn main_routes() -> OpenApiRouter<Explorer> {

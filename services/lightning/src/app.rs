@@ -173,6 +173,12 @@ fn router(
         ..AccessPolicy::default()
     };
     App::new(http::document(), &Limits::default())
+        .route_words(&[
+            ("pay", "payments"),
+            ("send", "payments"),
+            ("open", "channels"),
+            ("connect", "peers"),
+        ])
         .routes(http::routes(token).with_state(state.clone()))
         .streams(http::streams(token).with_state(state.clone()))
         .access(access)

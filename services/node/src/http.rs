@@ -140,6 +140,15 @@ fn app(state: &AppState, wiring: &Wiring) -> App {
         .idempotency_keys(&wiring.idempotency_keys)
         .health(&wiring.health)
         .metrics(&wiring.metrics)
+        .route_words(&[
+            ("tx", "transactions"),
+            ("send", "transactions"),
+            ("broadcast", "transactions"),
+            ("status", "chain"),
+            ("height", "chain"),
+            ("supply", "state"),
+            ("utxo", "outputs"),
+        ])
         .route_hints(route_hint);
     for (class, routes) in request_routes(&wiring.classes, Some(state)) {
         app = app.routes_of(class, routes.with_state(state.clone()));

@@ -29,6 +29,33 @@ use utoipa_axum::router::OpenApiRouter;
 
 use super::{AppState, dry_run, idempotency::replayable};
 
+/// The words of the command line and of other wallets, each with the path segment that does the job.
+pub(crate) const ROUTE_WORDS: &[(&str, &str)] = &[
+    ("send", "payments"),
+    ("pay", "payments"),
+    ("transfer", "payments"),
+    ("tx", "payments"),
+    ("bump", "{mending}"),
+    ("cancel", "{mending}"),
+    ("cpfp", "{mending}"),
+    ("receive", "addresses"),
+    ("utxo", "coins"),
+    ("utxos", "coins"),
+    ("broadcast", "transactions"),
+    ("sync", "rescan"),
+    ("create", "wallets"),
+    ("list", "wallets"),
+    ("record", "stores"),
+    ("treasury", "tokens"),
+    ("grant", "tokens"),
+    ("vote", "delegate"),
+    ("undelegate", "unbond"),
+    ("unstake", "unbond"),
+    ("claim", "withdraw"),
+    ("rewards", "stake"),
+    ("status", "stake"),
+];
+
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new()
         .routes(routes!(wallets::show, wallets::delete))

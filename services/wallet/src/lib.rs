@@ -295,6 +295,7 @@ fn router(
         let streams = examples::add(http::streams()).with_state(state.clone());
         let transfers = examples::add(http::transfers()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)
+            .route_words(http::ROUTE_WORDS)
             .routes(auth::protect(routes, &token, &state.wallets))
             .transfers(auth::protect(transfers, &token, &state.wallets))
             .streams(auth::protect(streams, &token, &state.wallets))

@@ -11,6 +11,7 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::docs::{self, Documents, LazyDocument};
 use crate::documented::{self, DocumentedStatuses};
 use crate::health::{self, Health};
+use crate::nearest_routes::RouteWords;
 use crate::per_address::RequestRates;
 use crate::stack::{BodyTimeout, Gate, RouteHints, Stack};
 use crate::telemetry::Telemetry;
@@ -37,6 +38,7 @@ pub struct App {
     idempotency_keys: IdempotencyKeys,
     checks_statuses: bool,
     route_hints: RouteHints,
+    route_words: RouteWords,
 }
 
 impl App {
@@ -63,6 +65,7 @@ impl App {
             idempotency_keys: IdempotencyKeys::default(),
             checks_statuses: documented::is_requested(),
             route_hints: |_| None,
+            route_words: &[],
         }
     }
 
@@ -148,6 +151,13 @@ impl App {
     #[must_use]
     pub fn route_hints(mut self, hints: RouteHints) -> Self {
         self.route_hints = hints;
+        self
+    }
+
+    /// Sets the words by which an unknown path finds its nearest routes, each with its path segment: `("send", "payments")`.
+    #[must_use]
+    pub fn route_words(mut self, words: RouteWords) -> Self {
+        self.route_words = words;
         self
     }
 
@@ -244,6 +254,7 @@ impl App {
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
             route_hints: self.route_hints,
+            route_words: self.route_words,
         };
         stack.wrap(router)
     }

@@ -100,7 +100,10 @@ fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool) -> ApiError
     let error = ApiError::unprocessable(code::BAD_BODY, detail);
     match field {
         // serde's message names a Rust type.
-        Some(field) if field.ends_with("_sat") && cause.to_string().contains("expected u64") => {
+        Some(field)
+            if (field.ends_with("_sat") || field == "amount")
+                && cause.to_string().contains("expected u64") =>
+        {
             error
                 .with("field", field)
                 .with_hint("Amounts are whole satoshis, without quotes: 0.001 BTC is 100000.")

@@ -12,7 +12,7 @@ use crate::ApiError;
 /// The most segments in the path of a main resource, as in `/control/v1/status`.
 const MAX_SEGMENTS: usize = 3;
 /// The prefix of the protocol between nodes, which is not for applications.
-const PEER_PREFIX: &str = "/p2p/";
+pub(crate) const PEER_PREFIX: &str = "/p2p/";
 
 #[derive(Serialize)]
 struct Index<'a> {

@@ -39,6 +39,7 @@ mod limits;
 mod log_once;
 pub mod logging;
 mod metrics;
+mod nearest_routes;
 mod origin;
 pub mod page;
 mod per_address;

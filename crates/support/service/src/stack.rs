@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::{ConnectInfo, DefaultBodyLimit, MatchedPath, Request, State};
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router, middleware};
@@ -21,6 +21,7 @@ use crate::disconnect::cancel_on_disconnect;
 use crate::docs::LazyDocument;
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
+use crate::nearest_routes::{self, RouteWords};
 use crate::per_address::{AddressSlot, AddressSlots, RequestRates};
 use crate::request_id::{self, RequestId};
 use crate::slots::Slots;
@@ -59,22 +60,37 @@ pub(crate) struct Stack {
     pub(crate) body_timeout: Duration,
     pub(crate) max_body_bytes: usize,
     pub(crate) route_hints: RouteHints,
+    pub(crate) route_words: RouteWords,
 }
 
 impl Stack {
     /// Wraps all routes and fallbacks.
     pub(crate) fn wrap(self, router: Router) -> Router {
-        let hints = self.route_hints;
-        let refuse = |error: fn() -> ApiError| {
-            move |uri: Uri| async move { error().with_hint(hints(uri.path()).unwrap_or(SEE_DOCS)) }
-        };
         router
-            .fallback(refuse(no_such_route))
-            .method_not_allowed_fallback(refuse(no_such_method))
+            .fallback(|| async { no_such_route() })
+            .method_not_allowed_fallback(|| async { no_such_method() })
             .layer(middleware::from_fn_with_state(
                 Arc::new(self),
                 handle_request,
             ))
+    }
+
+    /// Makes the hint of an unknown route or method specific, also where a service's own fallback has refused it.
+    fn suggest_routes(&self, response: &mut Response, path: &str) {
+        let is_unknown = response.status() == StatusCode::NOT_FOUND;
+        let Some(ProblemMark(problem)) = response.extensions_mut().get_mut() else {
+            return;
+        };
+        let Some(hint) = problem.hint.as_mut().filter(|it| *it == SEE_DOCS) else {
+            return;
+        };
+        if let Some(own) = (self.route_hints)(path) {
+            own.clone_into(hint);
+        } else if is_unknown
+            && let Some(routes) = nearest_routes::describe(&self.document, path, self.route_words)
+        {
+            *hint = format!("The nearest routes: {routes}. {SEE_DOCS}");
+        }
     }
 
     /// Adds the settings that extractors and inner middleware read.
@@ -102,6 +118,7 @@ fn no_such_method() -> ApiError {
         code::METHOD_NOT_ALLOWED,
         detail,
     )
+    .with_hint(SEE_DOCS)
 }
 
 async fn handle_request(
@@ -139,6 +156,7 @@ async fn handle_request(
         let accept = HeaderValue::from_static("accept");
         response.headers_mut().append(header::VARY, accept);
     }
+    stack.suggest_routes(&mut response, &path);
     write_id(&mut response, &id, &path);
     disable_proxy_buffering(&mut response);
     let status = response.status();

@@ -1,0 +1,91 @@
+//! The documented routes that are nearest to an unknown path.
+
+use std::cmp::Reverse;
+
+use utoipa::openapi::{OpenApi, PathItem};
+
+use crate::index::PEER_PREFIX;
+
+/// Words that users guess, each with the path segment that does the job, such as `("send", "payments")`.
+///
+/// A segment in braces is a parameter that takes the word as its value.
+pub(crate) type RouteWords = &'static [(&'static str, &'static str)];
+
+/// The most paths that a hint names.
+const MAX_NAMED: usize = 3;
+/// A longer path gets no suggestion, which bounds the work for a request.
+const MAX_PATH_BYTES: usize = 300;
+/// The Jaro-Winkler similarity above which a word is a plural or a misspelling of another.
+const SIMILAR: f64 = 0.92;
+
+/// Lists the nearest routes with their methods; `None` if none resembles the unknown part of the path.
+pub(crate) fn describe(document: &OpenApi, path: &str, words: RouteWords) -> Option<String> {
+    let paths = &document.paths.paths;
+    let routes = paths.keys().map(String::as_str);
+    let routes = Vec::from_iter(routes.filter(|it| !it.starts_with(PEER_PREFIX)));
+    let named = nearest(&routes, path, words).into_iter().map(|route| {
+        let mut shown = route.to_owned();
+        for (word, parameter) in words.iter().filter(|it| it.1.starts_with('{')) {
+            if segments(path).contains(word) {
+                shown = shown.replace(parameter, word);
+            }
+        }
+        format!("{} {shown}", methods(&paths[route]))
+    });
+    let named = Vec::from_iter(named);
+    (!named.is_empty()).then(|| named.join(", "))
+}
+
+fn nearest<'a>(routes: &[&'a str], path: &str, words: RouteWords) -> Vec<&'a str> {
+    if path.len() > MAX_PATH_BYTES {
+        return Vec::new();
+    }
+    let path = path.to_ascii_lowercase();
+    let guess = segments(&path);
+    let known = routes.iter().map(|route| shared_prefix(&guess, route));
+    // A path that is the start of a route has no unknown part, so its last segment takes that role.
+    let known = known.max().unwrap_or(0).min(guess.len().saturating_sub(1));
+    let resembles = |segment: &str, among: &[&str]| {
+        let is_fixed = !segment.starts_with('{');
+        among.iter().any(|&word| {
+            words.iter().any(|it| it.0 == word && it.1 == segment)
+                || (is_fixed && strsim::jaro_winkler(word, segment) > SIMILAR)
+        })
+    };
+    let mut ranked = Vec::from_iter(routes.iter().filter_map(|&route| {
+        let route_segments = segments(route);
+        let count = |among: &[&str]| {
+            let similar = route_segments.iter().filter(|it| resembles(it, among));
+            similar.count()
+        };
+        let rank = || (Reverse(count(&guess)), route_segments.len(), route);
+        (count(&guess[known..]) > 0).then(rank)
+    }));
+    ranked.sort_unstable();
+    let best = ranked.first().map(|it| it.0);
+    let closest = ranked.into_iter().filter(|it| Some(it.0) == best);
+    closest.take(MAX_NAMED).map(|it| it.2).collect()
+}
+
+fn segments(path: &str) -> Vec<&str> {
+    path.split('/').filter(|it| !it.is_empty()).collect()
+}
+
+/// Counts the first segments of a path that fit a route.
+fn shared_prefix(guess: &[&str], route: &str) -> usize {
+    let pairs = guess.iter().zip(segments(route));
+    pairs
+        .take_while(|(word, segment)| *word == segment || segment.starts_with('{'))
+        .count()
+}
+
+fn methods(item: &PathItem) -> String {
+    let all = [
+        ("GET", &item.get),
+        ("POST", &item.post),
+        ("PUT", &item.put),
+        ("PATCH", &item.patch),
+        ("DELETE", &item.delete),
+    ];
+    Vec::from_iter(all.iter().filter(|it| it.1.is_some()).map(|it| it.0)).join(" or ")
+}
