@@ -121,7 +121,7 @@ pub(super) async fn names(
     let validators = network.sealing.iter().flat_map(|it| &it.validators);
     for (number, key) in (1..).zip(validators) {
         let delegate = key.public().delegate_hash().to_string();
-        names.add_default(&delegate, &sealing::validator_name(number));
+        names.add_founder(&delegate, &sealing::validator_name(number));
     }
     for index in 0..miner_count(network) {
         let payout = super::payout::of_miner(index, payout, &network.faucet_seed)?;

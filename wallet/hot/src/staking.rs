@@ -1,6 +1,7 @@
 //! Staking as the command line and the service share it: the stake of a wallet, and the transaction of a request.
 
 mod error;
+mod names;
 mod notices;
 mod request;
 mod rewards;
@@ -18,6 +19,7 @@ use synod_wallet_core::{
 
 pub use self::{
     error::StakingError,
+    names::find_delegate,
     request::{Renewal, Selection, StakeRequest, parse_delegate, parse_registration},
 };
 use crate::{

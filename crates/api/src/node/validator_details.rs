@@ -15,6 +15,9 @@ pub struct ValidatorDetails {
     pub body: ValidatorBody,
     /// Its state; nodes of earlier releases leave it out.
     state: Option<KeyState>,
+    /// The name that the chain spec or `synod up` has given it. Unlike `name`, it cannot be registered or changed, so it selects this key in stake requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founder_name: Option<String>,
     /// Whether finality counts on its votes, whatever its state. If so, its validator must keep running. Absent from nodes up to 0.8.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_voter: Option<bool>,
@@ -57,6 +60,7 @@ impl ValidatorDetails {
             jailed_until: body.benched_until,
             body,
             state: Some(state),
+            founder_name: None,
             is_voter: None,
             is_online: None,
             votes_above_height: None,

@@ -37,6 +37,8 @@ pub struct Names {
     /// The names of those wallets, by the hash of the key that owns their stake.
     stake_owners: ArcSwap<HashMap<String, String>>,
     has_user_wallets: bool,
+    /// The names that `synod up` has given to its validators, by delegate hash. No label replaces them.
+    founders: HashMap<String, String>,
 }
 
 impl Names {
@@ -69,6 +71,17 @@ impl Names {
     /// Names a key, unless the file does.
     pub fn add_default(&mut self, public_key: &str, name: &str) {
         self.add_unless_named(named("pubkey", public_key, name));
+    }
+
+    /// Names a validator that the network began with.
+    pub fn add_founder(&mut self, delegate: &str, name: &str) {
+        self.add_default(delegate, name);
+        self.founders.insert(delegate.to_owned(), name.to_owned());
+    }
+
+    /// Finds the name of [`Self::add_founder`].
+    pub fn of_founder(&self, delegate: &str) -> Option<String> {
+        self.founders.get(delegate).cloned()
     }
 
     /// Names an address, unless the file does.

@@ -108,7 +108,7 @@ pub(super) enum Command {
     Recover {
         #[command(flatten)]
         node: NodeArgs,
-        /// The key of a lost member, or the delegate hash of a lost validator.
+        /// The key of a lost member, or the delegate hash of a lost validator, or its name in the chain spec.
         #[arg(long, value_name = "KEY", required_unless_present_any = ["keep_members", "renew_keys", "resume_finality", "resume_sealing"])]
         remove: Vec<String>,
         /// Remove no member, and only discard the votes: after all members were restored from backups (bft, raft

@@ -120,7 +120,7 @@ fn recovery_at_tip(node: &Node, spec: &ChainSpec, changes: &Changes) -> Result<R
         for earlier in spec.recoveries.iter().flat_map(|it| &it.excluded) {
             current.remove(earlier);
         }
-        recovery.excluded = lost_validators(current, changes)?;
+        recovery.excluded = lost_validators(current, changes, spec)?;
         let replaced = last.filter(|it| it.height == tip.height);
         let kept = replaced.into_iter().flat_map(|it| &it.excluded);
         recovery.excluded.extend(kept);
@@ -218,7 +218,11 @@ fn remaining_members(mut members: BTreeSet<[u8; 32]>, changes: &Changes) -> Resu
     Ok(members.into_iter().collect())
 }
 
-fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Result<Vec<[u8; 20]>> {
+fn lost_validators(
+    mut validators: BTreeSet<[u8; 20]>,
+    changes: &Changes,
+    spec: &ChainSpec,
+) -> Result<Vec<[u8; 20]>> {
     ensure!(
         changes.add.is_empty(),
         "--add is for bft, raft and paxos; a new validator bonds stake after the recovery"
@@ -232,7 +236,7 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
     );
     let current: Vec<String> = validators.iter().map(hex::encode).collect();
     let take = |text: &String| {
-        let delegate = hex::decode_array(text).ok();
+        let delegate = hex::decode_array(text).ok().or_else(|| founder(spec, text));
         delegate.and_then(|it| validators.take(&it)).with_context(|| {
             let current = current.join(", ");
             format!("--remove {text}: not a validator, or named twice; the delegate hashes are {current}")
@@ -244,6 +248,18 @@ fn lost_validators(mut validators: BTreeSet<[u8; 20]>, changes: &Changes) -> Res
         "no validator would be left to seal blocks"
     );
     Ok(lost)
+}
+
+/// Returns the delegate hash of the only founder to whom the chain spec gives this name.
+fn founder(spec: &ChainSpec, name: &str) -> Option<[u8; 20]> {
+    let bonds = &spec.consensus.bootstrap_seal.as_ref()?.bonds;
+    let mut named = bonds
+        .iter()
+        .filter(|it| !name.is_empty() && it.name == name);
+    named
+        .next()
+        .filter(|_| named.next().is_none())
+        .map(|it| it.delegate)
 }
 
 /// Checks that a database with this tip, which was last opened with the recoveries `stored`, can be opened with `wanted`.

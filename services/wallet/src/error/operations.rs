@@ -32,6 +32,10 @@ pub fn of_staking(error: StakingError) -> ApiError {
     match &error {
         E::Wallet(e) if is_wrong_stake_operation(e) => plain().with_hint(STATUS),
         E::Wallet(_) | E::Descriptor(_) => plain(),
+        E::Malformed(StakeError::Delegate) => plain().with("field", "delegate").with_hint(
+            "The explorer's GET /v1/validators lists the keys, and `synod-validator key new` creates one.",
+        ),
+        E::UnprovenName(_) => plain().with("field", "delegate"),
         E::Malformed(e) => plain().with("field", stake_field(e)),
         E::Amount { .. } => plain().with("field", "amount_sat"),
         E::NoStake => StakeProblem::NoStake

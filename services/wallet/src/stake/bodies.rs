@@ -10,10 +10,11 @@ use synod_api::{
 use synod_service::ApiError;
 use synod_wallet_core::bitcoin::Amount;
 use synod_wallet_hot::staking::{
-    Renewal, Selection, StakeRequest, parse_delegate, parse_registration,
+    Renewal, Selection, StakeRequest, StakingError, find_delegate, parse_delegate,
+    parse_registration,
 };
 
-use crate::{coins::outpoints, error::of_staking, problems::StakeProblem};
+use crate::{AppState, coins::outpoints, error::of_staking, problems::StakeProblem};
 
 /// A parsed body.
 pub(crate) struct Operation {
@@ -24,6 +25,27 @@ pub(crate) struct Operation {
 /// A body that describes one stake operation.
 pub(crate) trait StakeBody {
     fn parse(self) -> Result<Operation, ApiError>;
+
+    /// Returns the fields that select a registered validator, with their names.
+    fn validators(&mut self) -> Vec<(&'static str, &mut String)> {
+        Vec::new()
+    }
+}
+
+/// Parses a body in which validators may be given by name.
+pub(crate) async fn resolve(
+    state: &AppState,
+    mut body: impl StakeBody,
+) -> Result<Operation, ApiError> {
+    for (field, text) in body.validators() {
+        let found = Box::pin(find_delegate(state.wallets.explorer(), text)).await;
+        let found = found.map_err(|failure| match failure {
+            StakingError::Wallet(_) => of_staking(failure),
+            _ => of_staking(failure).with("field", field),
+        });
+        *text = found?.to_string();
+    }
+    body.parse()
 }
 
 impl StakeBody for BondRequest {
@@ -44,6 +66,10 @@ impl StakeBody for BondRequest {
 }
 
 impl StakeBody for DelegateStake {
+    fn validators(&mut self) -> Vec<(&'static str, &mut String)> {
+        vec![("delegate", &mut self.delegate)]
+    }
+
     fn parse(self) -> Result<Operation, ApiError> {
         let delegate = parse_delegate(&self.delegate).map_err(of_staking)?;
         let request = StakeRequest::Delegate(delegate, amount(self.amount_sat));
@@ -55,6 +81,12 @@ impl StakeBody for DelegateStake {
 }
 
 impl StakeBody for RedelegateStake {
+    fn validators(&mut self) -> Vec<(&'static str, &mut String)> {
+        let mut fields = vec![("delegate", &mut self.delegate)];
+        fields.extend(self.from.as_mut().map(|it| ("from", it)));
+        fields
+    }
+
     fn parse(self) -> Result<Operation, ApiError> {
         let stake = selection(&self.outputs, self.from.as_deref(), "from")?;
         let request =
@@ -67,6 +99,10 @@ impl StakeBody for RedelegateStake {
 }
 
 impl StakeBody for UnbondRequest {
+    fn validators(&mut self) -> Vec<(&'static str, &mut String)> {
+        Vec::from_iter(self.delegate.as_mut().map(|it| ("delegate", it)))
+    }
+
     fn parse(self) -> Result<Operation, ApiError> {
         let stake = selection(&self.outputs, self.delegate.as_deref(), "delegate")?;
         let request = StakeRequest::Unbond(stake, self.amount_sat.map(amount));
@@ -104,6 +140,15 @@ impl StakeBody for WithdrawStake {
 }
 
 impl StakeBody for CreateStakePsbts {
+    fn validators(&mut self) -> Vec<(&'static str, &mut String)> {
+        let all = [
+            self.delegate.as_mut().map(StakeBody::validators),
+            self.redelegate.as_mut().map(StakeBody::validators),
+            self.unbond.as_mut().map(StakeBody::validators),
+        ];
+        all.into_iter().flatten().flatten().collect()
+    }
+
     fn parse(self) -> Result<Operation, ApiError> {
         let all = [
             self.bond.map(StakeBody::parse),

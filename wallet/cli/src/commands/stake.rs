@@ -109,8 +109,8 @@ pub(crate) struct BondArgs {
 pub(crate) struct DelegateArgs {
     /// Amount: 50000, 50000sat or 0.0005btc
     amount: String,
-    /// The sealing key, or its delegate hash as `stake validators` lists it
-    #[arg(long, value_name = "HEX")]
+    /// The sealing key, its delegate hash as `stake validators` lists it, or a founder's name
+    #[arg(long, value_name = "KEY")]
     delegate: String,
     #[command(flatten)]
     transaction: TransactionArgs,
@@ -122,8 +122,8 @@ pub(crate) struct UnbondArgs {
     /// Stake outputs as TXID:VOUT, all for one delegate
     #[arg(required_unless_present = "delegate")]
     outputs: Vec<OutPoint>,
-    /// Select all stake with this sealing key or delegate hash
-    #[arg(long, value_name = "HEX", conflicts_with = "outputs")]
+    /// Select all stake with this sealing key, delegate hash or founder's name
+    #[arg(long, value_name = "KEY", conflicts_with = "outputs")]
     delegate: Option<String>,
     /// Unbond only this much: 50000, 50000sat or 0.0005btc [default: all]
     #[arg(long, value_name = "AMOUNT")]
@@ -138,11 +138,11 @@ pub(crate) struct RedelegateArgs {
     /// Delegations or votes as TXID:VOUT
     #[arg(required_unless_present = "from")]
     outputs: Vec<OutPoint>,
-    /// Select all delegations to this sealing key or delegate hash
-    #[arg(long, value_name = "HEX", conflicts_with = "outputs")]
+    /// Select all delegations to this sealing key, delegate hash or founder's name
+    #[arg(long, value_name = "KEY", conflicts_with = "outputs")]
     from: Option<String>,
-    /// The new delegate's sealing key, or its delegate hash
-    #[arg(long, value_name = "HEX")]
+    /// The new delegate's sealing key, its delegate hash, or a founder's name
+    #[arg(long, value_name = "KEY")]
     delegate: String,
     #[command(flatten)]
     transaction: TransactionArgs,
@@ -208,7 +208,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
         .await
         .map_err(failure)?;
     let withdraws_all = matches!(&command, StakeCommand::Withdraw(args) if args.all);
-    let Some((request, args)) = request(command)? else {
+    let Some((request, args)) = Box::pin(request(hot, command)).await? else {
         return Ok(status::output(&staking.status().await.map_err(failure)?));
     };
     let fee_rate = match &args.fee_rate {
@@ -248,7 +248,10 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
 }
 
 /// Parses a command that makes a transaction; `None` for the others.
-fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArgs)>, Failure> {
+async fn request(
+    hot: &HotSession,
+    command: StakeCommand,
+) -> Result<Option<(StakeRequest, TransactionArgs)>, Failure> {
     Ok(Some(match command {
         StakeCommand::Bond(args) => (
             StakeRequest::Bond(
@@ -258,17 +261,18 @@ fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArg
             args.transaction,
         ),
         StakeCommand::Delegate(args) => {
-            let (to, amount) = (parse_delegate(&args.delegate)?, parse_amount(&args.amount)?);
+            let to = find_delegate(hot, &args.delegate).await?;
+            let amount = parse_amount(&args.amount)?;
             (StakeRequest::Delegate(to, amount), args.transaction)
         }
         StakeCommand::Unbond(args) => {
             let amount = args.amount.as_deref().map(parse_amount).transpose()?;
-            let stake = selection(args.outputs, args.delegate.as_deref())?;
+            let stake = selection(hot, args.outputs, args.delegate.as_deref()).await?;
             (StakeRequest::Unbond(stake, amount), args.transaction)
         }
         StakeCommand::Redelegate(args) => {
-            let to = parse_delegate(&args.delegate)?;
-            let stake = selection(args.outputs, args.from.as_deref())?;
+            let to = find_delegate(hot, &args.delegate).await?;
+            let stake = selection(hot, args.outputs, args.from.as_deref()).await?;
             (StakeRequest::Redelegate(stake, to), args.transaction)
         }
         StakeCommand::Withdraw(args) => (StakeRequest::Withdraw(args.outputs), args.transaction),
@@ -288,14 +292,22 @@ fn request(command: StakeCommand) -> Result<Option<(StakeRequest, TransactionArg
     }))
 }
 
-/// Security: a validator chooses its own name, so a name does not select one.
-fn parse_delegate(text: &str) -> Result<Delegate, Failure> {
-    staking::parse_delegate(text).map_err(|it| {
-        failure(it).hint("use a hash from the first column of `synod-wallet stake validators`")
+async fn find_delegate(hot: &HotSession, text: &str) -> Result<Delegate, Failure> {
+    let found = staking::find_delegate(&hot.explorer, text).await;
+    found.map_err(|error| match error {
+        StakingError::Wallet(_) => failure(error),
+        _ => failure(error)
+            .hint("use a hash from the first column of `synod-wallet stake validators`"),
     })
 }
 
-fn selection(outputs: Vec<OutPoint>, delegate: Option<&str>) -> Result<Selection, Failure> {
-    let delegate = delegate.map(parse_delegate).transpose()?;
-    Ok(delegate.map_or(Selection::Outputs(outputs), Selection::Delegate))
+async fn selection(
+    hot: &HotSession,
+    outputs: Vec<OutPoint>,
+    delegate: Option<&str>,
+) -> Result<Selection, Failure> {
+    Ok(match delegate {
+        Some(text) => Selection::Delegate(find_delegate(hot, text).await?),
+        None => Selection::Outputs(outputs),
+    })
 }

@@ -21,6 +21,9 @@ pub struct Validator {
     pub delegate: KeyHashHex,
     /// Its name. Security: it comes from the network, so escape it for a terminal.
     pub name: Option<String>,
+    /// The name that the chain spec or `synod up` has given it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub founder_name: Option<String>,
     #[serde(skip_serializing)]
     status: DelegateStatus,
     state: Option<KeyState>,

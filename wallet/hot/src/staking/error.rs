@@ -21,6 +21,11 @@ pub enum StakingError {
     /// A part of a registration is malformed.
     #[error(transparent)]
     Malformed(#[from] StakeError),
+    /// A name selects no key; these delegate hashes have it.
+    #[error(
+        "anyone can register this name, so it selects no validator; ask the operator which of these keys is theirs: {0}"
+    )]
+    UnprovenName(String),
     /// The consensus engine has no stake.
     #[error("this network has no stake: its consensus engine is neither pos nor dpos")]
     NoStake,
@@ -84,6 +89,7 @@ impl StakingError {
             Self::Wallet(e) => e.code(),
             Self::Descriptor(e) => e.code(),
             Self::Malformed(e) => e.code(),
+            Self::UnprovenName(_) => StakeError::Delegate.code(),
             Self::NoStake => "no-stake",
             Self::Locked(..) => "stake-locked",
             Self::NothingFree => "nothing-free",
@@ -105,7 +111,7 @@ impl StakingError {
         match self {
             Self::Wallet(e) => e.kind(),
             Self::Descriptor(e) => e.kind(),
-            Self::Malformed(_) | Self::Amount { .. } => ErrorKind::Usage,
+            Self::Malformed(_) | Self::UnprovenName(_) | Self::Amount { .. } => ErrorKind::Usage,
             Self::NothingFree
             | Self::NotBonded(_)
             | Self::UnknownOutput(_)

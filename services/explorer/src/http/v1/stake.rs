@@ -55,9 +55,16 @@ pub(crate) async fn validators(
     let mut page = ranked_validators(&explorer, query)
         .await
         .map_err(|error| refusal(&error, NO_STAKE))?;
-    for ValidatorDetails { body, .. } in &mut page.validators {
+    for ValidatorDetails {
+        body, founder_name, ..
+    } in &mut page.validators
+    {
+        let delegate = body.delegate.to_string();
         if body.name.is_none() {
-            body.name = explorer.names.of(&body.delegate.to_string());
+            body.name = explorer.names.of(&delegate);
+        }
+        if founder_name.is_none() {
+            *founder_name = explorer.names.of_founder(&delegate);
         }
     }
     Ok(Json(page))

@@ -75,10 +75,22 @@ pub(crate) async fn list_validators(
     let (overview, emission, records) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
     let is_halted = monitor::is_halted(&state);
-    response::json(
-        &headers,
-        &body(engine, &overview, &emission, &records, &page, is_halted)?,
-    )
+    let mut page = body(engine, &overview, &emission, &records, &page, is_halted)?;
+    let seal = state.spec.consensus.bootstrap_seal.iter();
+    for bond in seal
+        .flat_map(|it| &it.bonds)
+        .filter(|it| !it.name.is_empty())
+    {
+        let key = KeyHashHex::from_bytes(bond.delegate);
+        if let Some(founder) = page
+            .validators
+            .iter_mut()
+            .find(|it| it.body.delegate == key)
+        {
+            founder.founder_name = Some(bond.name.clone());
+        }
+    }
+    response::json(&headers, &page)
 }
 
 /// Returns the owners and commissions of the registered keys; `None` before the stake amendment.

@@ -39,7 +39,18 @@ pub(crate) async fn bond(
     Path(name): Path<String>,
     Query(query): Query<StakeQuery>,
     headers: HeaderMap,
-    SpendBody(body, is_dry_run): SpendBody<BondRequest>,
+    body: Result<SpendBody<BondRequest>, ApiError>,
 ) -> Result<Response, ApiError> {
+    let SpendBody(body, is_dry_run) = body.map_err(explain_missing_key)?;
     submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
+}
+
+fn explain_missing_key(error: ApiError) -> ApiError {
+    let field = error.problem().more.get("field").and_then(|it| it.as_str());
+    if !matches!(field, Some("delegate" | "anchor")) {
+        return error;
+    }
+    error.with_hint(
+        "`synod-validator key new` prints a key and its anchor. To back an existing validator, use POST /v1/wallets/{name}/stake/delegate.",
+    )
 }

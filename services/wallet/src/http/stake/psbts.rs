@@ -14,7 +14,7 @@ use crate::{
     dry_run::SpendBody,
     idempotency::Key,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, bodies::StakeBody as _, draft, submit},
+    stake::{StakeQuery, bodies::resolve, draft, submit},
 };
 
 /// Create the unsigned PSBTs of a stake operation
@@ -42,7 +42,7 @@ pub(crate) async fn create_psbts(
     Query(query): Query<StakeQuery>,
     SpendBody(body, is_dry_run): SpendBody<CreateStakePsbts>,
 ) -> Result<Response, ApiError> {
-    let operation = body.parse()?;
+    let operation = resolve(&state, body).await?;
     if is_dry_run {
         return submit(&state, &name, &HeaderMap::new(), operation, query, true).await;
     }

@@ -8,7 +8,7 @@ use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, bodies::StakeBody as _, submit},
+    stake::{StakeQuery, bodies::resolve, submit},
 };
 
 /// Move delegations or votes to another key
@@ -41,5 +41,6 @@ pub(crate) async fn redelegate(
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<RedelegateStake>,
 ) -> Result<Response, ApiError> {
-    submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
+    let operation = resolve(&state, body).await?;
+    submit(&state, &name, &headers, operation, query, is_dry_run).await
 }

@@ -8,7 +8,7 @@ use crate::{
     AppState,
     dry_run::SpendBody,
     problems::{StakeProblem, WalletProblem},
-    stake::{StakeQuery, bodies::StakeBody as _, submit},
+    stake::{StakeQuery, bodies::resolve, submit},
 };
 
 /// Start unbonding stake
@@ -42,5 +42,6 @@ pub(crate) async fn unbond(
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<UnbondRequest>,
 ) -> Result<Response, ApiError> {
-    submit(&state, &name, &headers, body.parse()?, query, is_dry_run).await
+    let operation = resolve(&state, body).await?;
+    submit(&state, &name, &headers, operation, query, is_dry_run).await
 }
