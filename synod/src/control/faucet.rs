@@ -330,10 +330,13 @@ async fn confirmed_in_explorer(
         outcome = timeout(limit, polling) => outcome,
         () = noting => Ok(()),
     };
-    outcome.map_err(|_| {
-        let message = format!("the time limit has passed: {pending}");
-        Failure::new(Exit::Timeout, "timeout", message).hint(MINE_A_BLOCK)
-    })
+    if outcome.is_ok() {
+        return Ok(());
+    }
+    let cause = synod_wallet::network::notice_of(&format!("{}/api", explorer.root())).await;
+    let message = format!("the time limit has passed: {pending}");
+    let hint = cause.unwrap_or_else(|| MINE_A_BLOCK.to_owned());
+    Err(Failure::new(Exit::Timeout, "timeout", message).hint(hint))
 }
 
 #[cfg(test)]

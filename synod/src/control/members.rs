@@ -173,12 +173,16 @@ pub(crate) async fn change(
             return Ok(ApprovedChange::new(now, warnings));
         }
         if started.elapsed() > CHANGE_LIMIT {
+            let cause = super::obstacle::to_blocks(services).await;
             let message = format!(
                 "the members have not decided in {} s",
                 CHANGE_LIMIT.as_secs()
             );
-            return Err(Failure::new(Exit::Timeout, "timeout", message)
-                .hint("`synod members` shows who approves the change"));
+            return Err(Failure::new(Exit::Timeout, "timeout", message).hint(
+                cause
+                    .as_deref()
+                    .unwrap_or("`synod members` shows who approves the change"),
+            ));
         }
         sleep(POLL).await;
     }

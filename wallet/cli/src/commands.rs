@@ -12,6 +12,7 @@ pub(crate) mod history;
 pub(crate) mod label;
 pub(crate) mod manage;
 pub(crate) mod money;
+mod obstacle;
 pub(crate) mod payees;
 pub(crate) mod payout;
 pub(crate) mod psbt;

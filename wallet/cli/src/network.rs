@@ -16,7 +16,7 @@ use std::{
 use synod_api::endpoints::EndpointsFile;
 use synod_wallet_core::{amount::Ticker, text::displayable};
 use synod_wallet_hot::explorer::{
-    DEFAULT_URL,
+    DEFAULT_URL, Explorer,
     identity::{ExpectedNetwork, Instance, NetworkIdentity},
 };
 use synod_wallet_offline::{
@@ -128,6 +128,11 @@ pub fn default_explorers() -> Vec<String> {
     let urls = Network::from_environment().explorer;
     let urls = synod_service::upstreams::split_urls(&urls);
     urls.into_iter().map(str::to_owned).collect()
+}
+
+/// Returns what the explorer with this Esplora URL warns of, such as a halted network.
+pub async fn notice_of(url: &str) -> Option<String> {
+    Explorer::new(url, CONNECT_TIMEOUT).ok()?.notice().await
 }
 
 /// Returns the value of `SYNOD_EXPLORER`.

@@ -8,6 +8,7 @@ mod contract;
 mod feed;
 mod http;
 pub mod identity;
+mod notice;
 mod pool;
 mod records;
 mod scan;

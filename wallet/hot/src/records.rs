@@ -205,7 +205,7 @@ impl<'a> Writing<'a> {
             let write = match asked.await {
                 Ok(Ok(write)) => write,
                 Ok(Err(error)) => return Err(undecided(&error.to_string())),
-                Err(_) => return Err(undecided(self.missing())),
+                Err(_) => return Err(undecided(&Box::pin(self.missing_with_cause()).await)),
             };
             match (write.outcome, write.state) {
                 (_, state) if state < self.wait => {}
@@ -217,6 +217,15 @@ impl<'a> Writing<'a> {
                 }
                 (outcome, _) => return Err(self.refusal(outcome)),
             }
+        }
+    }
+
+    /// Adds what the explorer knows of a network that makes no progress.
+    async fn missing_with_cause(&self) -> String {
+        const LIMIT: std::time::Duration = std::time::Duration::from_millis(250);
+        match tokio::time::timeout(LIMIT, self.explorer.notice()).await {
+            Ok(Some(cause)) => format!("{} ({})", self.missing(), cause.trim_end_matches('.')),
+            _ => self.missing().to_owned(),
         }
     }
 

@@ -19,7 +19,7 @@ use synod_wallet_offline::{
 
 use super::{Wait, word};
 use crate::{
-    commands::HotSession,
+    commands::{HotSession, obstacle},
     failure::{explorer_failure, failure, undecided_write},
     interrupt,
 };
@@ -262,6 +262,7 @@ async fn submit_with_edit(
         },
         request_id: args.request_id,
     };
+    let needs_finality = request.wait == Some(synod_api::records::RecordState::Final);
     let mut writing = Writing::new(&wallet, explorer, request).map_err(failure)?;
     let keys = hot.session.wallet_keys()?;
     let deadline = tokio::time::Instant::now() + Duration::from_secs(args.timeout);
@@ -273,6 +274,15 @@ async fn submit_with_edit(
             let error = RecordError::Undecided(paid.txid, "interrupted".to_owned());
             Err(undecided_write(Exit::Interrupted, &error))
         }
+    };
+    let outcome = match outcome {
+        Err(failure) if tokio::time::Instant::now() >= deadline => {
+            let cause = obstacle::find(hot, needs_finality).await;
+            let hints = Vec::from_iter(cause.as_deref().into_iter().chain(failure.hint_text()));
+            let hint = Some(hints.join("; ")).filter(|it| !it.is_empty());
+            Err(failure.maybe_hint(hint.as_deref()))
+        }
+        outcome => outcome,
     };
     let data = serde_json::json!({"version": paid.txid});
     let write = outcome.map_err(|failure| failure.with_output(data, paid.txid.to_string()))?;

@@ -91,6 +91,11 @@ pub(super) async fn run(hot: &HotSession, args: &VerifyArgs) -> Result<Output, F
         Ok(output) => Ok(output.warn_all(warnings)),
         Err(failure) => {
             warnings.for_each(|warning| eprintln!("warning: {}", displayable(&warning)));
+            if failure.exit() == Exit::Timeout
+                && let Some(cause) = crate::commands::obstacle::find(hot, false).await
+            {
+                return Err(failure.hint(cause));
+            }
             Err(failure)
         }
     }

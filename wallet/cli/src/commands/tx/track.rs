@@ -15,7 +15,7 @@ use super::{StatusArgs, WaitArgs};
 use crate::commands::{
     HotSession,
     attempts::{self, to_txid},
-    explorer_failure, failure,
+    explorer_failure, failure, obstacle,
 };
 
 /// Pause between two requests to the explorer.
@@ -134,24 +134,35 @@ pub(super) async fn find(hot: &HotSession, txid: Txid) -> Result<TransactionStat
 pub(super) async fn wait(hot: &HotSession, args: &WaitArgs) -> Result<Output, Failure> {
     let txid = args.txid.anywhere(hot).await?;
     let mut tracker = Tracker::new(hot, txid);
+    let mut last = None;
     let reached = async {
         loop {
-            if let Some(status) = tracker.poll().await?
-                && status.confirmations >= args.conf
-            {
-                return Ok(output(txid, &status));
+            last = tracker.poll().await?;
+            if let Some(status) = last.as_ref().filter(|it| it.confirmations >= args.conf) {
+                return Ok(output(txid, status));
             }
             tokio::time::sleep(POLL).await;
         }
     };
-    let outcome = tokio::time::timeout(Duration::from_secs(args.timeout), reached).await;
-    outcome.unwrap_or_else(|_| {
-        let message = format!(
-            "{txid} did not reach {} confirmations within {} s",
-            args.conf, args.timeout
-        );
-        Err(tracker.explain(Failure::new(Exit::Timeout, "wait-timeout", message)))
-    })
+    if let Ok(outcome) = tokio::time::timeout(Duration::from_secs(args.timeout), reached).await {
+        return outcome;
+    }
+    let message = format!(
+        "{txid} did not reach {} confirmations within {} s",
+        args.conf, args.timeout
+    );
+    let failure = Failure::new(Exit::Timeout, "wait-timeout", message);
+    let Some(status) = last else {
+        return Err(tracker.explain(failure.hint("the explorer has not found this transaction")));
+    };
+    let cause = obstacle::find(hot, false).await;
+    Err(failure.hint(cause.unwrap_or_else(|| match status.confirmations {
+        0 => format!(
+            "it is in the mempool; if blocks come without it, its sender can raise the fee with `synod-wallet bump {}`",
+            status.txid
+        ),
+        count => format!("it has {count} so far; --timeout allows more time"),
+    })))
 }
 
 async fn look_up(hot: &HotSession, txid: Txid) -> Result<Option<TransactionStatus>, Failure> {
