@@ -22,6 +22,9 @@ const WALLET_PASSPHRASE = 'a wallet for tests';
  * @returns {Record<string, string>}
  */
 function listQuery(filter, address) {
+  if (address !== undefined && address !== null && typeof address !== 'string') {
+    throw new TypeError('expected an address or undefined, and then the options: (address, { state })');
+  }
   const { state, requestId, paymentId } = checkOptions(filter, 'state', 'requestId', 'paymentId');
   const entries = Object.entries({ address, state, request_id: requestId, payment_id: paymentId });
   return Object.fromEntries(entries.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])));
@@ -45,6 +48,22 @@ class Wallet extends WebhookService {
     this.name = name;
     this.webhooksPath = '/webhooks';
     this.#service = new Service(url, token);
+  }
+
+  /**
+   * Sends an HTTP request, as `Service.send`. To send coins, use `pay`.
+   * @param {string} method
+   * @param {string} path
+   * @param {unknown} [body]
+   * @param {string} [idempotencyKey]
+   * @param {string} [lastEventId]
+   * @returns {Promise<import('node:http').IncomingMessage>}
+   */
+  async send(method, path, body, idempotencyKey, lastEventId) {
+    if (typeof path !== 'string' || !/^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/i.test(method)) {
+      throw new TypeError('send() sends an HTTP request; to send coins, use pay(address, amountSat)');
+    }
+    return super.send(method, path, body, idempotencyKey, lastEventId);
   }
 
   /**

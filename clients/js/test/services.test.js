@@ -14,6 +14,8 @@ test('a payment is followed through wallets, explorer, events and a webhook', as
   const [ofBob, ofExplorer, ofNode] = [await bob.events(), await explorer.events(), await network.events()];
   const inbox = await explorer.inbox({ address });
 
+  await assert.rejects(alice.send(address, 50_000), { name: 'TypeError', message: /use pay\(address, amountSat\)/ });
+  await assert.rejects(bob.deposits({ address }), { name: 'TypeError', message: /\(address, \{ state \}\)/ });
   const options = { feeRate: 5, idempotencyKey: 'rent' };
   const first = await alice.pay(address, 50_000, options);
   assert.equal(await alice.pay(address, 50_000, options), first);

@@ -55,6 +55,18 @@ impl Export {
         let file = self.data.join("explorer.sqlite");
         let store = match &self.database {
             Some(url) => Store::read_server(url).await?,
+            None if matches!(file.try_exists(), Ok(false)) => {
+                // Where `synod up` keeps the index.
+                let inner = ["explorer", "ephemeral-network/explorer"].map(|it| self.data.join(it));
+                let advice = match inner.iter().find(|it| it.join("explorer.sqlite").exists()) {
+                    Some(inner) => format!("use --data {}", inner.display()),
+                    None => "--data takes the explorer's data directory".to_owned(),
+                };
+                bail!(
+                    "cannot read the index {}: there is no such file; {advice}",
+                    file.display()
+                );
+            }
             None => Store::read_file(&file)
                 .await
                 .with_context(|| format!("cannot read the index {}", file.display()))?,

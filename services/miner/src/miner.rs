@@ -66,6 +66,8 @@ pub(crate) struct Miner {
     search: SearchState,
     /// The timestamp of the last [`Decision::Refresh`] that was passed on to the template follower.
     renewed_for: Instant,
+    /// Whether the log has said that it waits for the block time.
+    has_explained_wait: bool,
 }
 
 impl Miner {
@@ -91,6 +93,7 @@ impl Miner {
                 rate,
                 search: SearchState::new(now),
                 renewed_for: now,
+                has_explained_wait: false,
             },
             receiver,
         )
@@ -178,12 +181,23 @@ impl Miner {
             }
             Decision::WaitUntil(moment) => {
                 self.assign(None);
+                self.explain_wait(controls);
                 Some(moment)
             }
             Decision::Wait => {
                 self.assign(None);
                 None
             }
+        }
+    }
+
+    /// Logs once why a miner that runs as its own program is idle.
+    fn explain_wait(&mut self, controls: &Controls) {
+        if !self.state.keeps_block_time && !std::mem::replace(&mut self.has_explained_wait, true) {
+            tracing::info!(
+                "waiting for the block time of {:?} after each block; a miner with a shorter --block-time-ms finds the blocks first",
+                controls.block_time
+            );
         }
     }
 

@@ -53,7 +53,7 @@ impl Clock {
 pub(crate) enum ClockRefusal {
     /// The local clock differs from the node's by more than half a slot.
     #[error(
-        "the node's clock is {ahead_ms} ms ahead of this machine's; half a slot is {limit_ms} ms"
+        "the node's clock is {ahead_ms} ms ahead of this machine's; half a slot is {limit_ms} ms; beside `synod up`, `synod doctor` gives the remedy"
     )]
     Skewed {
         /// How far the node's clock is ahead.

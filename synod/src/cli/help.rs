@@ -6,6 +6,9 @@ use clap::Command;
 use synod_wallet::help::{overview, show_only};
 use synod_wallet::resolve::TxidPrefix;
 
+const BLOCK_TIME_TIP: &str =
+    "to change the block time, run `synod down` and then `synod up --block-time 1s`";
+
 /// The commands that `-h` describes.
 const COMMON: [&str; 10] = [
     "up", "down", "status", "env", "wallet", "faucet", "balance", "block", "tx", "mine",
@@ -86,6 +89,7 @@ pub(super) fn tip(name: &str) -> Option<String> {
         "validators" => "wallet stake validators",
         "delegate" => "wallet -w NAME stake delegate AMOUNT --delegate KEY",
         "reset" | "clean" => return Some("`synod down --delete` erases the network and its wallets; `synod up` then starts a new one".to_owned()),
+        "block-time" | "blocktime" | "interval" => return Some(BLOCK_TIME_TIP.to_owned()),
         "cold" => return Some("use the program `synod-wallet-cold`".to_owned()),
         "miner" | "explorer" | "validator" | "rpc" => return Some(format!("use the program `synod-{name}`")),
         _ if synod_node::cli::command().find_subcommand(name).is_some() && synod_wallet::cli::command().find_subcommand(name).is_none() => return Some(format!("use `synod-node {name}`")),
@@ -112,6 +116,10 @@ pub(super) fn value_tip(command: &str, word: &str) -> Option<String> {
         "mine" if is_value => {
             Some("`--to ADDRESS` pays the blocks to an address or wallet".to_owned())
         }
+        "mine" if matches!(word, "--interval" | "--block-time" | "--every") => Some(BLOCK_TIME_TIP.to_owned()),
+        "up" if matches!(word, "--host" | "--bind" | "--peer-listen") => Some(
+            "`--listen 0.0.0.0:9300` serves other machines, and `--accept-peers` lets their nodes join".to_owned(),
+        ),
         "reorg" if word.parse::<u32>().is_ok() => Some(format!("write `--depth {word}`")),
         _ => None,
     }

@@ -156,7 +156,11 @@ pub(crate) async fn execute(command: &TimeCommand) -> Result<CommandOutput, Fail
     let unix = wanted.unwrap_or(machine_time()?);
     if network.is_sealed() {
         let jumped_s = synod_node::clock::jumped_s();
-        move_forward(&network, clock, unix).await?;
+        let moved = move_forward(&network, clock, unix).await;
+        moved.map_err(|failure| match wanted {
+            None if unix < clock.unix => failure.hint(super::outside_validators::explain(clock)),
+            _ => failure,
+        })?;
         if wanted.is_none() {
             // The wallets' periods have run on while the clock stood still, so catching up is no jump.
             synod_node::clock::restore_jumps(jumped_s);

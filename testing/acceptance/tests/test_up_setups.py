@@ -71,6 +71,7 @@ def test_mine_warns_of_the_users_validator_and_doctor_names_a_remedy_that_works(
         assert re.search(f"moves the network's clock.*{key['delegate']}", project.attempt("mine 2").stderr)
         assert "moves the network's clock" in project.attempt("time advance 3s").stderr
         wait_for("the validator to refuse", lambda: phase() == "clock-refused")
+        assert "`synod doctor`" in get(f"http://{listen}/v1/status").text
         assert f"cannot sign for {key['delegate']}" in project.attempt("doctor").stderr
         report = project.attempt(f"doctor --validator http://{listen}").stdout
         assert "`synod mine`" in report and "NTP" not in report

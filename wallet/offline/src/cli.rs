@@ -133,6 +133,14 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
     Some(match (command, word) {
         (_, "cold" | "--cold") => "a cold wallet is the separate program `synod-wallet-cold`",
         ("export", "-o" | "--output") => "say what to export, as in `export watch-only -o FILE`",
+        ("export", "--qr") => {
+            "only addresses and PSBTs have QR codes; copy the file of `export watch-only -o FILE`"
+        }
+        ("address", "--label") => "label the address afterwards, with `label set ADDRESS TEXT`",
+        // A shorter word is a misspelled command.
+        ("label", _) if word.len() >= 8 && word.starts_with(char::is_alphanumeric) => {
+            "use `label set REFERENCE TEXT`"
+        }
         ("send", "-o" | "--output" | "--psbt") => {
             "`psbt create RECIPIENT AMOUNT -o FILE` writes a payment to a file"
         }
@@ -157,7 +165,7 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
         }
         ("", "run" | "start") => "`synod wallet serve` starts the wallet service",
         ("", "new" | "init") => "`create NAME` creates a wallet",
-        ("", "recover" | "import") => {
+        ("", "recover" | "import") | ("restore", "<FILE>") => {
             "use `create NAME --recover` for seed words, `create NAME --watch-only FILE` for public keys, `restore FILE` for a backup"
         }
         ("", "use" | "select" | "switch" | "load") => {

@@ -115,18 +115,24 @@ pub fn write_output(path: &Path, bytes: &[u8], force: bool) -> Result<(), Failur
         .open(path);
     let written = opened.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()));
     written.map_err(|e| match e.kind() {
-        io::ErrorKind::AlreadyExists => Failure::new(
-            Exit::Refused,
-            "file-exists",
-            format!("{} already exists", path.display()),
-        )
-        .hint("--force"),
+        io::ErrorKind::AlreadyExists => file_exists(path),
         _ => Failure::new(
             Exit::Internal,
             "file-io",
             format!("{}: {e}", path.display()),
         ),
     })
+}
+
+/// Refuses a file that [`write_output`] would refuse, before the user is asked for anything.
+pub(crate) fn check_output(path: Option<&Path>, force: bool) -> Result<(), Failure> {
+    let taken = path.filter(|it| !force && it.symlink_metadata().is_ok());
+    taken.map_or(Ok(()), |path| Err(file_exists(path)))
+}
+
+fn file_exists(path: &Path) -> Failure {
+    let message = format!("{} already exists", path.display());
+    Failure::new(Exit::Refused, "file-exists", message).hint("--force")
 }
 
 /// Returns whether standard input is a terminal.

@@ -140,6 +140,7 @@ pub fn suggest(
     };
     if let Some(tip) = found {
         error.remove(ContextKind::SuggestedSubcommand);
+        error.remove(ContextKind::SuggestedArg);
         error.insert(
             ContextKind::Suggested,
             ContextValue::StyledStrs(vec![tip.into()]),

@@ -96,7 +96,8 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
     };
     if args.statement {
         let statement = wallet.statement(&selection, hot.network()).await;
-        return books::output(&statement.map_err(failure)?, args);
+        let labels = wallet.labels().await.map_err(failure)?;
+        return books::output(&statement.map_err(failure)?, &labels, args);
     }
     let limit = args
         .limit
@@ -218,10 +219,12 @@ fn write(path: &Path, table: &str, transactions: usize, force: bool) -> Result<O
         counted(transactions, "transaction"),
         path.display()
     );
-    Ok(Output::new(
-        json!({"file": path, "transactions": transactions}),
-        text,
-    ))
+    let extension = path.extension().unwrap_or_default().to_ascii_lowercase();
+    let warning = ["xlsx", "xls", "ods"].iter().any(|it| extension == *it).then(|| {
+        "the file is CSV, which a spreadsheet may not open under this name; let the name end in .csv".to_owned()
+    });
+    let data = json!({"file": path, "transactions": transactions});
+    Ok(Output::new(data, text).warn_all(warning))
 }
 
 /// Stores what `history --offline` needs to list the newest transactions with their fees and finality.

@@ -17,7 +17,7 @@ pub(crate) async fn look(hot: &HotSession, args: &CreateArgs, words: &SeedWords)
     }
     match search(&hot.explorer, words).await {
         Ok(search) => {
-            eprintln!("{}", reach_text(&search));
+            eprintln!("{}: {}", hot.local.name, reach_text(&search));
             for found in &search.found {
                 eprintln!("found: {}", found_text(found));
             }

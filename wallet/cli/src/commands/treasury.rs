@@ -140,6 +140,8 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
             .cloned(),
         _ => None,
     };
+    let is_own_wallet = matches!(args.command, TreasuryCommand::Grant(_))
+        && hot.session.home.find(Some(name)).is_ok();
     let sent = send(&client, name, args.command, &amounts).await;
     sent.map_err(|error| match (failure(&error), named) {
         (failure, _) if failure.message().contains("max_fee_rate_sat_vb") => failure.hint(
@@ -148,6 +150,9 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
         (failure, Some(wallet)) if failure.exit() == Exit::InvalidData => failure.hint(format!(
             "--address takes no wallet name; `synod-wallet address -w {wallet}` prints an address"
         )),
+        (failure, _) if is_own_wallet && failure.exit() == Exit::NotFound => failure.hint(
+            "tokens are for wallets of the service; to let someone read this one, give them the file of `synod-wallet export watch-only -o FILE`",
+        ),
         (failure, _) => failure,
     })
 }

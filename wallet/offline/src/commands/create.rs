@@ -9,7 +9,7 @@ use serde_json::json;
 use synod_wallet_core::{
     keys::ScriptKind,
     keystore::{KdfParams, Keystore, NewKeystore},
-    mnemonic::{SeedWords, WordCount},
+    mnemonic::{MnemonicError, SeedWords, WordCount},
 };
 use zeroize::Zeroizing;
 
@@ -304,7 +304,10 @@ fn seed_words(session: &Session, args: &CreateArgs) -> Result<SeedWords, Failure
                 let words = text
                     .split_whitespace()
                     .filter(|word| word.contains(char::is_alphabetic));
-                words.count() < 24 && SeedWords::parse(text).is_err()
+                // Further words cannot correct a misspelled one.
+                words.count() < 24
+                    && SeedWords::parse(text)
+                        .is_err_and(|it| !matches!(it, MnemonicError::UnknownWord(_)))
             };
             secret_prompt::read("Seed words: ", MAX_SEED_BYTES, is_partial)?
         }

@@ -1,6 +1,6 @@
 //! `history --statement`.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use serde_json::json;
 use synod_wallet_core::amount::format_btc;
@@ -9,22 +9,29 @@ use synod_wallet_hot::history::{
     csv,
 };
 use synod_wallet_offline::{
-    commands::label::shown,
     exit::Failure,
     output::{Output, table},
 };
 
-use super::{HistoryArgs, shown_reference, table::SHORT_TXID_CHARS, write};
+use super::{
+    HistoryArgs, shown_reference,
+    table::{SHORT_TXID_CHARS, shown_labels},
+    write,
+};
 
 const HEADER: [&str; 7] = [
     "DATE", "KIND", "TXID", "BALANCE", "STAKE", "STATE", "DETAILS",
 ];
 
-pub(super) fn output(statement: &Statement, args: &HistoryArgs) -> Result<Output, Failure> {
+pub(super) fn output(
+    statement: &Statement,
+    labels: &BTreeMap<String, String>,
+    args: &HistoryArgs,
+) -> Result<Output, Failure> {
     let text = if args.csv {
         csv::statement(statement, args.shows_references())
     } else {
-        text(statement, args.shows_references())
+        text(statement, labels, args.shows_references())
     };
     let Some(path) = &args.output else {
         return Ok(Output::new(statement, text));
@@ -33,15 +40,16 @@ pub(super) fn output(statement: &Statement, args: &HistoryArgs) -> Result<Output
     write(path, &text, txids.len(), args.force)
 }
 
-fn text(statement: &Statement, with_references: bool) -> String {
+fn text(statement: &Statement, labels: &BTreeMap<String, String>, with_references: bool) -> String {
     let rows = statement.rows.iter().map(|row| {
         let [kind, state] = [json!(row.kind), json!(row.state)]
             .map(|it| it.as_str().unwrap_or_default().to_owned());
         let [balance, stake] = [row.balance_change_sat, row.stake_change_sat]
             .map(|it| if it == 0 { String::new() } else { signed(it) });
+        let of_transaction = labels.get(&row.txid.to_string()).map(String::as_str);
         let details = [
             row.signed_sat.map(format_btc),
-            row.label.as_deref().map(shown).or(row.address.clone()),
+            shown_labels(row.label.as_deref(), of_transaction).or(row.address.clone()),
             row.reference
                 .as_deref()
                 .filter(|_| with_references)

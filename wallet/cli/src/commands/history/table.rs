@@ -1,5 +1,7 @@
 //! The history as a table with one row per recipient.
 
+use std::io::IsTerminal as _;
+
 use rustix::termios::tcgetwinsize;
 use synod_wallet_core::{amount::format_btc, dates::utc, text::counted, wallet::TransactionState};
 use synod_wallet_hot::{history::statement::StatementRow, hot::Labels};
@@ -29,7 +31,7 @@ pub(super) fn text(
             TransactionState::Confirmed => counted(entry.confirmations as usize, "confirmation"),
         };
         let sign = if row.amount_sat < 0 { '-' } else { '+' };
-        let label = row.label.or(labels.of_txid(entry.txid)).map(shown);
+        let label = shown_labels(row.label, labels.of_txid(entry.txid));
         let reference = row
             .reference
             .filter(|_| with_references)
@@ -54,6 +56,16 @@ pub(super) fn text(
     parts.extend(unconfirmed.map(|row| format!("Unconfirmed: {}", row.entry.txid)));
     parts.dedup();
     parts.join("\n")
+}
+
+/// Returns the label of a row, or else that of its transaction. A terminal gets both, and scripts the released column.
+pub(super) fn shown_labels(own: Option<&str>, of_transaction: Option<&str>) -> Option<String> {
+    match (own, of_transaction) {
+        (Some(own), Some(other)) if own != other && std::io::stdout().is_terminal() => {
+            Some(format!("{} ({})", shown(other), shown(own)))
+        }
+        _ => own.or(of_transaction).map(shown),
+    }
 }
 
 /// Puts address and label on a second line if the table is wider than the terminal; 0 columns mean no limit.

@@ -116,15 +116,16 @@ impl HotWallet {
         Ok(paid)
     }
 
-    /// Returns whether an address, transaction or coin belongs to the wallet.
+    /// Returns whether an address, transaction or coin belongs to the wallet, or is an address that it has paid.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn has_reference(&self, reference: &str) -> Result<bool, HotError> {
         let kind = LabelKind::of(reference.trim());
         let reference = normal_reference(kind, reference);
-        let locked = self.lock().await?;
-        Ok(locked.wallet().has_reference(kind, &reference))
+        let is_own = self.lock().await?.wallet().has_reference(kind, &reference);
+        Ok(is_own
+            || (kind == LabelKind::Addr && self.payee_addresses().await?.contains(&reference)))
     }
 
     /// Atomically imports the labels of a file that belong to this wallet, and applies their `spendable` flags.

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     exit::{Exit, Failure},
-    io::{can_prompt, confirm},
+    io::{can_prompt, check_output, confirm},
     output::Output,
 };
 
@@ -27,6 +27,7 @@ pub fn run_sign(
     psbts: Vec<Psbt>,
     chain_state: ChainState,
 ) -> Result<Output, Failure> {
+    check_output(args.output.output.as_deref(), args.output.force)?;
     super::adopt_ticker(&psbts);
     if psbts.len() > 1 {
         return batch::sign(session, args, psbts, chain_state);

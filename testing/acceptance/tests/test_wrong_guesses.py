@@ -1,0 +1,265 @@
+"""What a new user types by guessing leads to something that works."""
+
+import contextlib
+import fcntl
+import json
+import os
+import re
+import select
+import subprocess
+import termios
+import tomllib
+
+import pytest
+
+from network import PATIENCE_S, SOMEBODY, bearer, free_port, get, post, request, wait_for
+from newcomer import Newcomer
+
+UNKNOWN_WORD = "abandon " * 11 + "abuot"
+
+
+@contextlib.contextmanager
+def started(folder, options):
+    user = Newcomer(folder)
+    (folder / "pass").chmod(0o600)
+    try:
+        user.run(f"up --detach --nodes 1 --ports auto --wallet alice=100btc --wallet bob=1btc {options}")
+        user.urls = user.data("env")
+        user.token = bearer(user.urls["SYNOD_TOKEN"])
+        user.alice = f"{user.urls['SYNOD_URL_WALLET']}/v1/wallets/alice"
+        yield user
+    finally:
+        user.run("down", code=None)
+
+
+@pytest.fixture(scope="module")
+def user(tmp_path_factory):
+    with started(tmp_path_factory.mktemp("guesses"), "--test") as user:
+        user.run("wallet create petty --password-file pass")
+        yield user
+
+
+@pytest.fixture(scope="module", params=["pos", "dpos"])
+def staker(request, tmp_path_factory):
+    with started(tmp_path_factory.mktemp("stakers"), f"--test --engine {request.param} --validators 2") as user:
+        user.engine = request.param
+        user.keys = {it["name"]: it["delegate"] for it in user.data("wallet stake validators")["validators"]}
+        yield user
+
+
+def error_of(user, line):
+    return json.loads(user.run(f"{line} --json", code=None))["error"]
+
+
+@pytest.mark.parametrize(("service", "guess", "meant"), [
+    ("WALLET", "GET /v1/wallets/alice/address", "GET or POST /v1/wallets/{name}/addresses"),
+    ("WALLET", "POST /v1/wallets/alice/send", "GET or POST /v1/wallets/{name}/payments"),
+    ("WALLET", "POST /v1/wallets/alice/stake/vote", "POST /v1/wallets/{name}/stake/delegate"),
+    ("WALLET", "POST /v1/wallets/alice/bump", "POST /v1/wallets/{name}/payments/{txid}/bump"),
+    ("WALLET", "GET /v1/wallet/alice/balance", "GET /v1/wallets/{name}/balance"),
+    ("WALLET", "GET /wallets", "GET or POST /v1/wallets"),
+    ("EXPLORER", "GET /v1/addresses", "GET /v1/addresses/{address}"),
+    ("NODE", "GET /v1/mempol", "GET /v1/mempool"),
+    ("CONTROL", "POST /mine", "POST /control/v1/mine"),
+])
+def test_an_unknown_route_names_the_nearest_first(user, service, guess, meant):
+    method, path = guess.split()
+    refused = request(method, user.urls[f"SYNOD_URL_{service}"] + path, headers=user.token)
+    assert refused.status == 404 and re.match(rf"The nearest routes: {re.escape(meant)}[,.]", refused.json["hint"]), refused.json
+
+
+def test_a_path_without_a_near_route_gets_other_advice(user):
+    explorer = user.urls["SYNOD_URL_EXPLORER"]
+    assert get(f"{explorer}/v1/xyzzy").json["hint"] == "See /docs for the routes of this service."
+    assert "synod-explorer export" in get(f"{explorer}/richlist").json["hint"]
+    assert get(user.urls["SYNOD_URL_NODE"] + re.search(r"node's GET (\S+)", get(f"{explorer}/v1/supply").json["hint"])[1]).status == 200
+    assert get(f"{explorer}/api/adress").text == 'endpoint does not exist "/api/adress"'
+
+
+def test_the_faucet_names_its_unit(user):
+    assert "satoshis" in post(f"{user.urls['SYNOD_URL_EXPLORER']}/faucet", {"address": SOMEBODY, "amount": 1.5}).json["hint"]
+
+
+def test_a_bond_with_only_an_amount_leads_to_a_key(user):
+    assert "synod-validator key new" in post(f"{user.alice}/stake/bond", {"amount_sat": 10**9}, headers=user.token).json["hint"]
+
+
+@pytest.mark.parametrize(("line", "meant"), [
+    ("synod-wallet-cold export watch-only --qr", "export watch-only -o FILE"),
+    ("synod-wallet-cold address new --label Rent", "label set ADDRESS TEXT"),
+    (f"wallet label {'ab' * 32} text", "label set REFERENCE TEXT"),
+    ("wallet label lst", "'list'"),
+    ("wallet restore", "create NAME --recover"),
+    ("block-time 1s", "synod up --block-time 1s"),
+    ("mine --interval 1s", "synod up --block-time 1s"),
+    ("up --host 0.0.0.0", "--listen 0.0.0.0:9300"),
+    ("up --peer-listen 0.0.0.0", "--accept-peers"),
+])
+def test_a_guessed_command_has_one_tip(user, line, meant):
+    refused = user.run(line, code=2)
+    assert meant in refused and refused.count("tip:") == 1, refused
+
+
+def test_a_miner_refuses_a_name_as_its_payout(user):
+    refused = user.run(f"synod-miner --payout me --listen 127.0.0.1:{free_port()} --node {user.urls['SYNOD_URL_NODE']}", code=1)
+    assert "synod-wallet address" in refused
+
+
+def test_a_miner_says_that_it_waits_for_the_block_time(user):
+    options = f"--payout {SOMEBODY} --listen 127.0.0.1:{free_port()} --node {user.urls['SYNOD_URL_NODE']} --block-time-ms 3600000"
+    with open(user.folder / "miner.log", "w") as log, user.start(f"synod-miner {options} --policy interval", stderr=log) as miner:
+        try:
+            wait_for("the reason", lambda: "waiting for the block time" in (user.folder / "miner.log").read_text())
+        finally:
+            miner.terminate()
+
+
+def test_an_export_names_the_explorers_directory(user):
+    option = re.search(r"use (--data \S+)", user.run("synod-explorer export --data .synod --out tables", code=1))[1]
+    user.run(f"synod-explorer export {option} --out tables")
+
+
+def test_ones_own_wallet_is_shared_by_its_public_keys(user):
+    assert "export watch-only" in error_of(user, "wallet -w petty treasury grant read")["hint"]
+
+
+def test_a_cosigner_without_the_shared_wallet_is_told_to_import_it(user):
+    user.run(f"wallet -w bob psbt create {SOMEBODY} 5000sat -o m.psbt")
+    assert "--watch-only FILE" in error_of(user, "synod-wallet-cold --dir cosigner psbt sign m.psbt -w board")["hint"]
+    # Neither a password nor a confirmation is available.
+    assert error_of(user, "wallet -w petty psbt sign m.psbt -o m.psbt")["code"] == "file-exists"
+
+
+def test_a_misspelled_seed_word_is_reported_at_once(user):
+    keyboard, terminal = os.openpty()
+    process = user.start(
+        "synod-wallet-cold --dir cold create found --recover --password-file pass", stdin=terminal, stdout=terminal, stderr=terminal,
+        start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
+    )
+
+    def read_until(pattern):
+        shown = ""
+        while not re.search(pattern, shown) and select.select([keyboard], [], [], PATIENCE_S)[0]:
+            shown += os.read(keyboard, 4096).decode()
+        return shown
+
+    with process, open(keyboard, "wb", buffering=0) as keys, open(terminal):
+        try:
+            read_until("Seed words: ")
+            keys.write(f"{UNKNOWN_WORD}\n".encode())
+            assert "word 12" in read_until("word 12|Next line")
+        finally:
+            process.kill()
+
+
+def test_a_recovery_names_the_network_that_it_has_searched(user):
+    (user.folder / "words").write_text("legal winner thank year wave sausage worth useful legal winner thank yellow\n")
+    shown = user.on_terminal("wallet --dir recovered create found --recover --seed-file words --password-file pass")
+    assert re.search(r"pow network in \S+: searched", shown), shown
+
+
+def test_a_terminal_shows_the_labels_of_payment_and_recipient(user):
+    user.run("wallet -w alice send bob 0.1btc --label Lunch --yes")
+    user.run(f"wallet -w alice send {SOMEBODY} 0.1btc --label 'Rent April' --yes")
+    assert user.on_terminal(f"wallet -w alice label set {SOMEBODY} Landlord").strip() == ""
+    user.run("mine")
+    for line in "history", "history --statement":
+        shown = user.on_terminal(f"wallet -w alice {line}")
+        assert "Lunch (wallet bob)" in shown and "Rent April (Landlord)" in shown, shown
+    assert "Lunch" not in user.run("wallet -w alice history --by-recipient")
+    assert "end in .csv" in user.on_terminal("wallet -w alice history --csv -o books.xlsx")
+
+
+def test_a_wait_that_times_out_gives_the_cause(user):
+    miner = user.urls["SYNOD_URL_MINER"]
+    (user.folder / "contract.txt").write_text("agreed")
+    assert post(f"{miner}/v1/stop", headers=user.token).status == 200
+    try:
+        txid = user.run("wallet -w alice send bob 0.1btc --yes")
+        user.run("wallet -w alice stamp contract.txt --yes")
+        cause = error_of(user, f"wait --tx {txid} --timeout 1s")["hint"]
+        assert "the miner is stopped" in cause
+        for line in f"tx wait {txid}", "stamp verify contract.txt --wait", "record create notes --wait confirmed":
+            assert error_of(user, f"wallet -w alice {line} --timeout 1s")["hint"].startswith(cause), line
+        assert "has not found" in error_of(user, f"wallet tx wait {'ab' * 32} --timeout 1s")["hint"]
+    finally:
+        post(f"{miner}/v1/start", headers=user.token)
+
+
+def test_an_undecided_write_quotes_the_explorers_notice(tmp_path):
+    with started(tmp_path, "--block-time 1h") as user:
+        assert post(f"{user.urls['SYNOD_URL_MINER']}/v1/stop", headers=user.token).status == 200
+        cause = wait_for("the explorer to notice", lambda: get(f"{user.urls['SYNOD_URL_EXPLORER']}/v1/network/condition").json["detail"])
+        assert cause.rstrip(".") in error_of(user, "wallet -w alice record create notes --wait confirmed --timeout 1s")["message"]
+
+
+def test_a_founder_is_selected_by_its_name_and_no_other_validator(staker):
+    if staker.engine == "dpos":
+        for name, key in ("validator-1", "11"), ("acme", "22"):
+            staker.run(f"wallet -w alice stake bond 10btc --delegate {key * 20} --anchor {key * 32} --name {name} --yes")
+            staker.run("mine")
+        refused = error_of(staker, "wallet -w alice stake delegate 10btc --delegate acme --yes")
+        assert "anyone can register" in refused["message"] and "22" * 20 in refused["message"]
+        assert "22" * 20 in post(f"{staker.alice}/stake/delegate", {"delegate": "acme", "amount_sat": 10**9}, headers=staker.token).text
+    assert "stake validators" in error_of(staker, "wallet -w alice stake delegate 10btc --delegate nobody --yes")["hint"]
+
+    def delegated():
+        staker.run("mine")
+        listed = {it["delegate"]: it["delegated_sat"] for it in staker.data("wallet stake validators")["validators"]}
+        return [listed[staker.keys[name]] for name in ("validator-1", "validator-2")]
+
+    assert post(f"{staker.alice}/stake/delegate", {"delegate": "validator-1", "amount_sat": 2 * 10**9}, headers=staker.token).status == 201
+    assert delegated() == [2 * 10**9, 0]
+    staker.run("wallet -w alice stake redelegate --from validator-1 --delegate validator-2 --yes")
+    assert delegated()[0] == 0
+    staker.run("wallet -w alice stake unbond --delegate validator-2 --yes")
+    assert delegated() == [0, 0]
+
+
+def test_a_recovery_removes_a_founder_by_its_name(tmp_path):
+    with started(tmp_path, "--engine dpos --validators 2") as user:
+        keys = {it["name"]: it["delegate"] for it in user.data("wallet stake validators")["validators"]}
+    user.run("synod-node recover --data .synod/nodes/1 --network .synod/network.toml --remove validator-2 next.toml")
+    (recovery,) = tomllib.loads((tmp_path / "next.toml").read_text())["recoveries"]
+    assert recovery["excluded"] == [keys["validator-2"]]
+
+
+def test_a_clock_that_cannot_go_back_names_the_steps(tmp_path):
+    with started(tmp_path, "--engine pos --validators 1") as user:
+        user.run("time advance 1h")
+        assert "delete the file `clock`" in error_of(user, "time reset")["hint"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create the files of another user")
+def test_root_leaves_no_file_in_a_services_directory(tmp_path):
+    user = Newcomer(tmp_path)
+    (tmp_path / "pass").chmod(0o600)
+    key, chain = user.run("synod-node member --data node"), "--chain-id " + "ab" * 32
+    founding = f"--engine raft --member {key} --payout {SOMEBODY}"
+    user.run(f"synod-node create-network --data node {founding} network.toml")
+    user.run("synod-node export --data node blocks.dat")
+    user.run(f"synod-validator key new --data validator {chain} --passphrase-file pass")
+    user.run("synod-wallet --dir wallets create shop --password-file pass")
+    for name in "empty", "explorer":
+        (tmp_path / name).mkdir()
+    directories = [tmp_path / name for name in ("node", "validator", "wallets", "empty", "explorer")]
+    subprocess.run(["chown", "-R", "65534:65534", *directories], check=True)
+
+    listen = f"--listen 127.0.0.1:{free_port()}"
+    for line in [
+        *(f"synod-node {it} --data node" for it in (
+            "compact", "verify", "import blocks.dat", "export more.dat", "repair node", "snapshot write coins", "snapshot load coins",
+            f"run --reindex {listen}", "recover --network network.toml --keep-members next.toml",
+        )),
+        "synod-node member --data empty",
+        f"synod-node create-network --data empty {founding} other.toml",
+        f"synod-explorer --reindex --data explorer {listen}",
+        *(f"synod-validator {it} --data validator" for it in (f"key new {chain}", f"key activate {chain}", "protection show")),
+        "synod-wallet --dir wallets --offline address new",
+        "synod-wallet-cold --dir wallets create other --password-file pass",
+    ]:
+        assert "`sudo -u '#65534'`" in user.run(line, code=5 if "wallet" in line else 1), line
+    assert user.run("synod-node member --data node") == key
+    for line in "synod-node backup --data node copy", "synod-validator key list --data validator", "synod-wallet --dir wallets list":
+        user.run(line)
+    assert [it for folder in directories for it in folder.rglob("*") if it.stat().st_uid != 65534] == []
