@@ -127,7 +127,7 @@ def test_a_pipe_gets_the_plain_text_of_up_and_down_and_a_hint_for_a_validators_n
     try:
         assert "--data a b/net;" in user.run("up --detach --ports auto --nodes 1 --engine dpos --wallet bob --data 'a b/net'")
         user.variables["SYNOD_DATA"] = "a b/net"
-        assert "stake validators" in user.run("wallet -w bob stake delegate 1btc --delegate validator-1", code=2)
+        assert "stake validators" in user.run("wallet -w bob stake delegate 1btc --delegate validator-9", code=2)
         assert user.run("down --delete") == "deleted the network in a b/net"
     finally:
         user.run("down --data 'a b/net'", code=None)
