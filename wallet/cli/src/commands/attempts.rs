@@ -10,6 +10,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
+    request::Request,
     store::MAX_PAYMENTS_LISTED,
 };
 
@@ -55,9 +56,8 @@ pub(super) async fn same_payment(
     wallet: &HotWallet,
     order: &Order,
 ) -> Result<Option<Finding>, HotError> {
-    let wanted = &order.request.purpose;
     let mut rows = wallet.payments(None, MAX_PAYMENTS_LISTED).await?;
-    rows.retain(|row| wanted.pays_same(&row.request.purpose));
+    rows.retain(|row| repeats(&order.request, &row.request));
     for row in rows {
         for attempt in of(wallet, row.txid).await? {
             if matches!(
@@ -73,6 +73,19 @@ pub(super) async fn same_payment(
         }
     }
     Ok(None)
+}
+
+/// Returns whether two requests have the same recipients and amounts, unless each has a reference in both that differs.
+fn repeats(request: &Request, earlier: &Request) -> bool {
+    let differs = |address| {
+        let references = request
+            .references
+            .get(address)
+            .zip(earlier.references.get(address));
+        references.is_some_and(|(own, other)| own != other)
+    };
+    let mut payees = request.purpose.payees().iter();
+    request.purpose.pays_same(&earlier.purpose) && !payees.all(|(address, _)| differs(address))
 }
 
 pub(super) fn to_txid(hash: HashHex) -> Txid {

@@ -1,8 +1,8 @@
 //! The encrypted payload of a keystore.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bdk_wallet::bitcoin::{OutPoint, Txid};
+use bdk_wallet::bitcoin::{OutPoint, Txid, hashes::Hash as _};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
@@ -49,10 +49,38 @@ pub struct Revealed {
 pub struct SignedRecord {
     /// Id of the unsigned transaction.
     pub txid: Txid,
-    /// This wallet's coins that it spends.
+    /// This wallet's coins that it spends, and a mark for each reference if all its payments have one.
+    ///
+    /// Correctness: 0.8.0 refuses a keystore with further fields. It keeps a mark as a coin that nothing spends, and still
+    /// compares `payments`.
     pub inputs: Vec<OutPoint>,
     /// What it pays to others: script in hex and satoshis, sorted.
     pub payments: Vec<(String, u64)>,
+}
+
+impl SignedRecord {
+    /// The output index of a mark, which no transaction has.
+    const MARK_VOUT: u32 = u32::MAX;
+
+    /// Returns the mark of the reference that a script, in hex, is paid with.
+    pub(crate) fn mark(script: &str, reference: &str) -> OutPoint {
+        let hash = Txid::hash(format!("{script} {reference}").as_bytes());
+        OutPoint::new(hash, Self::MARK_VOUT)
+    }
+
+    pub(crate) fn is_mark(input: &OutPoint) -> bool {
+        input.vout == Self::MARK_VOUT
+    }
+
+    /// Returns whether it has the recipients and amounts of an earlier one, unless each has a reference in both that differs.
+    pub(crate) fn repeats(&self, earlier: &Self) -> bool {
+        if self.payments.is_empty() || self.payments != earlier.payments {
+            return false;
+        }
+        let [own, other] = [self, earlier]
+            .map(|it| BTreeSet::from_iter(it.inputs.iter().filter(|input| Self::is_mark(input))));
+        own.is_empty() || other.is_empty() || !own.is_disjoint(&other)
+    }
 }
 
 /// Text whose memory is erased when it is dropped and that debug output hides.
@@ -199,8 +227,6 @@ impl Payload {
 
 #[cfg(test)]
 mod tests {
-    use bdk_wallet::bitcoin::hashes::Hash as _;
-
     use super::*;
 
     #[test]

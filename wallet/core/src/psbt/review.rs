@@ -298,7 +298,7 @@ impl Review {
         })
     }
 
-    /// The payment as it is remembered: own coins, and what others are paid.
+    /// The payment as it is remembered: own coins, and what others are paid with which references.
     pub(super) fn record(&self) -> SignedRecord {
         let own = self
             .inputs
@@ -309,13 +309,17 @@ impl Review {
             .outputs
             .iter()
             .filter(|output| matches!(output.role, Role::Payment | Role::Stake));
+        let marks: Option<Vec<_>> = paid
+            .clone()
+            .map(|it| Some(SignedRecord::mark(&it.script, it.reference.as_deref()?)))
+            .collect();
         let mut payments: Vec<_> = paid
             .map(|output| (output.script.clone(), output.amount_sat))
             .collect();
         payments.sort();
         SignedRecord {
             txid: self.txid,
-            inputs: own.collect(),
+            inputs: own.chain(marks.into_iter().flatten()).collect(),
             payments,
         }
     }
@@ -347,11 +351,11 @@ impl Review {
             if earlier
                 .inputs
                 .iter()
-                .any(|coin| this.inputs.binary_search(coin).is_ok())
+                .any(|coin| !SignedRecord::is_mark(coin) && this.inputs.binary_search(coin).is_ok())
             {
                 self.findings
                     .push(Finding::ConflictsWithSigned(earlier.txid));
-            } else if !this.payments.is_empty() && earlier.payments == this.payments {
+            } else if this.repeats(earlier) {
                 self.findings.push(Finding::SamePaymentSigned(earlier.txid));
             }
         }
