@@ -121,9 +121,11 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     snapshots::finish_revert(data.path())?;
     restore_clock(data.path())?;
     let network = Network::open(data, &args)?;
+    args.coin = network.spec.ticker;
     shared_port::check_clock(&args, &network)?;
     screen::warn_of_older_rules(&network.spec, &args);
     screen::warn_of_nothing_to_name(&args);
+    screen::warn_of_units(&args);
     let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
     let listener = bind_control(args.ports(), last.as_ref()).await?;
     let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;

@@ -1,7 +1,7 @@
 //! Parses amounts, recipients and BIP21 links, for services that must not depend on the wallet.
 
 pub use synod_payment_text::Ticker;
-use synod_payment_text::{AmountError, Payment, PaymentError, parse_btc, parse_sat};
+use synod_payment_text::{AmountError, Payment, PaymentError, format_btc, parse_btc, parse_sat};
 
 use crate::AmountSat;
 
@@ -40,6 +40,17 @@ pub fn parse_amount(text: &str, bare: BareNumber) -> Result<AmountSat, PaymentTe
         BareNumber::Satoshis => parse_sat(text).map_err(amount_error),
     };
     to_amount(parsed?)
+}
+
+/// Returns the warning for a whole number without a unit, which is read as satoshis. There is none without a current [`Ticker`].
+#[must_use]
+pub fn unit_warning(text: &str) -> Option<String> {
+    let (ticker, unit) = (Ticker::current()?, Ticker::typed_unit());
+    let number = text.trim().parse::<u64>().ok().filter(|it| *it > 0)?;
+    Some(format!(
+        "'{number}' has no unit, so it means {} ({number} sat), not {number} {ticker}; write {number}{unit} for that, or else {number}sat",
+        format_btc(number)
+    ))
 }
 
 fn to_amount(sat: u64) -> Result<AmountSat, PaymentTextError> {

@@ -65,7 +65,9 @@ pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,
     WalletEvent, WalletEventKind,
 };
-pub use self::references::{FullHistoryEntry, FullHistoryPage, OutputReference};
+pub use self::references::{
+    FullCoinBody, FullCoinPage, FullHistoryEntry, FullHistoryPage, FullPsbtBody, OutputReference,
+};
 pub use self::requests::{AddressRequest, PaymentRequest, RescanWallet};
 pub use self::reserves::{
     PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport, PrivateReservesStatus,

@@ -5,6 +5,7 @@
 //! never know it.
 
 mod encoding;
+pub mod spreadsheet;
 mod text;
 
 use std::collections::BTreeMap;

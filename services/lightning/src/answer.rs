@@ -5,6 +5,7 @@
 use std::fmt;
 use std::io::{self, ErrorKind, Write as _};
 use std::process::ExitCode;
+use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -97,6 +98,16 @@ impl Answer {
     }
 }
 
+/// The warnings that the JSON document repeats.
+static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Prints a warning at once.
+pub(crate) fn warn(warning: String) {
+    let _ = writeln!(io::stderr(), "warning: {warning}");
+    let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    warnings.push(warning);
+}
+
 /// Prints how a command ended and returns its exit code.
 pub(crate) fn print(outcome: &Result<Option<Answer>, Failure>, as_json: bool) -> ExitCode {
     let printed = match outcome {
@@ -125,6 +136,7 @@ pub(crate) fn print(outcome: &Result<Option<Answer>, Failure>, as_json: bool) ->
 
 fn print_json(data: Option<&Value>, failure: Option<&Failure>) -> io::Result<()> {
     let error = failure.map(|it| json!({"code": it.code, "message": it.message, "hint": it.hint}));
-    let document = synod_cli_output::envelope(data, &[], error.as_ref());
+    let warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    let document = synod_cli_output::envelope(data, &warnings, error.as_ref());
     writeln!(io::stdout(), "{document}")
 }

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use synod_api::client::Method;
-use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount};
+use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount, unit_warning};
 use synod_api::{AmountSat, LightningClient};
 use synod_service::Token;
 
@@ -89,6 +89,9 @@ fn typed_amount(text: &str) -> Result<String, PaymentTextError> {
 
 /// Reads an amount; a number without a unit is in satoshis, as in the wallet.
 fn amount(text: &str) -> Result<AmountSat, Failure> {
+    if let Some(warning) = unit_warning(text) {
+        crate::answer::warn(warning);
+    }
     let parsed = parse_amount(text, BareNumber::Satoshis);
     parsed.map_err(|error| Failure::new(Exit::Usage, "usage", error))
 }

@@ -9,7 +9,7 @@ use synod_wallet_core::{
     bitcoin::FeeRate,
     descriptors::Descriptors,
     psbt::{Review, encode_base64},
-    references::Reference,
+    references::{Reference, device_warning},
     text::displayable,
 };
 use synod_wallet_hot::{
@@ -84,6 +84,19 @@ pub(crate) fn draft_body(review: &Review) -> Result<(StatusCode, Json<wire::Psbt
         is_complete: false,
     };
     Ok((StatusCode::CREATED, Json(body)))
+}
+
+/// As [`draft_body`], with the warning for a wallet that may be signed on a device.
+pub(crate) fn noted_draft_body(
+    wallet: &crate::OpenWallet,
+    review: &Review,
+) -> Result<(StatusCode, Json<wire::FullPsbtBody>), ApiError> {
+    let (status, Json(draft)) = draft_body(review)?;
+    let warning = device_warning(&review.psbt().unsigned_tx).filter(|_| wallet.is_watch_only());
+    Ok((
+        status,
+        Json(wire::FullPsbtBody::new(draft, Vec::from_iter(warning))),
+    ))
 }
 
 /// Reads the label of a new payment or address; an empty one is none.

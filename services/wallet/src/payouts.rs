@@ -23,7 +23,7 @@ pub(crate) use self::{
 };
 use crate::{
     AppState, OpenWallet,
-    bodies::{broadcast_deadline, draft_body},
+    bodies::{broadcast_deadline, noted_draft_body},
     error::of_hot,
     idempotency::Key,
 };
@@ -135,8 +135,8 @@ pub(crate) fn pay_batch<'a>(
         batch.order.response_key = key.map(|key| key.0);
         if wallet.is_watch_only() {
             let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;
-            let (_, draft) = draft_body(&preview.review)?;
-            body.draft = Some(draft.0);
+            let (_, draft) = noted_draft_body(wallet, &preview.review)?;
+            (body.draft, body.warnings) = (Some(draft.0.draft), draft.0.warnings);
         } else {
             let paid = wallet
                 .pay(explorer, &batch.order, sleep_until(deadline))

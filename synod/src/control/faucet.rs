@@ -74,7 +74,10 @@ impl FaucetArgs {
             PaymentText::parse(&self.address).map_err(|error| usage(&error.to_string()))?;
         let linked = || payment.amount.map(TypedAmount::from);
         let typed = self.amount()?.or_else(linked).ok_or_else(|| {
-            usage("no amount was given").hint("give one after the address, such as 0.5btc")
+            usage("no amount was given").hint(format!(
+                "give one after the address, such as 0.5{}",
+                Ticker::typed_unit()
+            ))
         })?;
         let mut recipient = payment.address.clone();
         let warnings = match self.explorer {
@@ -111,8 +114,13 @@ impl TypedAmount {
         let amount = parse_amount(text, BareNumber::Bitcoin)?;
         let (text, sat) = (text.trim(), amount.to_sat());
         let has_unit = text.ends_with(|it: char| it.is_ascii_alphabetic());
-        let note =
-            format!("'{text}' has no unit and was read as bitcoin: write {text}btc or {sat}sat");
+        let unit = Ticker::typed_unit();
+        let reading = Ticker::current().map_or("bitcoin".to_owned(), |it| {
+            format!("{text} {it}, not as {text} sat")
+        });
+        let note = format!(
+            "'{text}' has no unit and was read as {reading}: write {text}{unit} or {sat}sat"
+        );
         Ok(Self {
             amount,
             note: (!has_unit).then_some(note),
@@ -181,7 +189,10 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
     };
     let paid = paid.map_err(|failure| match failure.code() {
         "bad-amount" if typed.note.is_some() => {
-            failure.hint("a number without a unit is in bitcoin; write satoshis as in 50000sat")
+            let coin = Ticker::current().map_or("bitcoin".to_owned(), |it| it.to_string());
+            failure.hint(format!(
+                "a number without a unit is in {coin}; write satoshis as in 50000sat"
+            ))
         }
         _ => failure,
     })?;

@@ -24,7 +24,14 @@ pub(crate) const UNKNOWN_TRANSACTION: &str = "unknown-transaction";
 pub enum TxCommand {
     /// Show a transaction: its block, fee, inputs and outputs.
     #[command(alias = "status")]
-    Show(TxArgs),
+    Show {
+        /// Add the references of the outputs [default on a terminal].
+        #[arg(long)]
+        references: bool,
+        /// The transaction.
+        #[command(flatten)]
+        target: TxArgs,
+    },
     /// Replace a payment of the faucet or the wallet service by a conflicting one, with a reorganization if it is confirmed.
     DoubleSpend {
         /// The address or wallet that gets the coins [default: the wallet that paid].
@@ -59,7 +66,7 @@ impl TxArgs {
 /// No network runs, or the transaction is unknown, final or not the network's to sign.
 pub async fn run(command: &TxCommand) -> Result<CommandOutput, Failure> {
     match command {
-        TxCommand::Show(target) => show::run(target).await,
+        TxCommand::Show { references, target } => show::run(target, *references).await,
         TxCommand::DoubleSpend { to, target } => {
             // The keys are in the network's process.
             let control = RunningNetwork::find(&target.network)

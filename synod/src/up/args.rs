@@ -9,7 +9,7 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use synod_api::AmountSat;
 use synod_api::miner::MiningPolicy;
-use synod_api::payment_text::{BareNumber, Ticker, parse_amount};
+use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
 use synod_chainspec::{ChainSpec, EngineKind};
 use synod_miner::MiningSettings;
 use synod_service::WebOrigin;
@@ -252,6 +252,9 @@ pub struct UpArgs {
     /// The options of this start as they were written, which a lease compares with those of a test.
     #[arg(skip)]
     pub(super) written: WrittenOptions,
+    /// The ticker of the network, once that is open.
+    #[arg(skip)]
+    pub(super) coin: Option<Ticker>,
 }
 
 impl UpArgs {
@@ -263,6 +266,18 @@ impl UpArgs {
         let wallets = self.typed_wallets.iter().map(|it| parse_wallet(it));
         self.wallet = Ticker::with(ticker, || wallets.collect::<Result<_, _>>())?;
         Ok(self)
+    }
+
+    /// Returns a warning for each amount of `--wallet` that has no unit, on a network with a ticker.
+    pub(super) fn unit_warnings(&self) -> Vec<String> {
+        let typed = self
+            .typed_wallets
+            .iter()
+            .filter_map(|it| it.split_once('='));
+        let warnings = typed.filter_map(|(name, amount)| {
+            Some(format!("--wallet {name}: {}", unit_warning(amount)?))
+        });
+        Ticker::with(self.coin, || warnings.collect())
     }
 
     /// Sets the options that `--test` implies and that are not given.

@@ -6,6 +6,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use synod_api::endpoints::AllEndpoints;
+use synod_api::payment_text::Ticker;
 use synod_chainspec::ChainSpec;
 
 use super::args::UpArgs;
@@ -28,6 +29,13 @@ pub(super) fn warn_of_nothing_to_name(args: &UpArgs) {
             std::io::stderr(),
             "warning: --name-wallets has no effect without --wallet; add --wallet NAME for each wallet to show, also for an existing one"
         );
+    }
+}
+
+/// Warns of amounts without a unit.
+pub(super) fn warn_of_units(args: &UpArgs) {
+    for warning in args.unit_warnings() {
+        let _ = writeln!(std::io::stderr(), "warning: {warning}");
     }
 }
 
@@ -112,12 +120,16 @@ pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
 /// Returns what a terminal shows instead of the table.
 pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let (ends, flag) = (&all.services, data_flag(args));
+    let unit = Ticker::with(args.coin, Ticker::typed_unit);
+    let small = args
+        .coin
+        .map_or("10000sat".to_owned(), |_| format!("0.0001{unit}"));
     let next = match &args.wallet[..] {
-        [] => format!("synod wallet create alice{flag} && synod faucet alice 1btc{flag}"),
+        [] => format!("synod wallet create alice{flag} && synod faucet alice 1{unit}{flag}"),
         [(payer, funds), (payee, _), ..] if funds.to_sat() >= 100_000 => {
-            format!("synod wallet -w {payer} send {payee} 10000sat{flag}")
+            format!("synod wallet -w {payer} send {payee} {small}{flag}")
         }
-        [(name, _), ..] => format!("synod faucet {name} 0.5btc{flag}"),
+        [(name, _), ..] => format!("synod faucet {name} 0.5{unit}{flag}"),
     };
     let rows = [
         ("explorer", ends.explorer.url.clone()),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use synod_api::endpoints::TokenEndpoint;
+use synod_api::payment_text::Ticker;
 use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_api::{AmountSat, MinerClient, NodeClient, WalletClient};
 use synod_chainspec::ChainSpec;
@@ -74,7 +75,11 @@ pub(super) async fn open(
         let paid = fs::read_to_string(folder.join(name))?;
         ensure!(
             paid.is_empty() || amount.to_sat() == 0 || paid == amount.to_sat().to_string(),
-            "the wallet {name} has got its first coins already ({paid}sat); send it more with `synod faucet`"
+            "the wallet {name} has got its first coins already ({}); send it more with `synod faucet`",
+            match (args.coin, paid.parse()) {
+                (Some(_), Ok(sat)) => Ticker::with(args.coin, || format_btc(sat)),
+                _ => format!("{paid}sat"),
+            }
         );
     }
     Ok(())
@@ -183,15 +188,26 @@ async fn pay(
                 available_sat >= needed_sat
             });
         let Some((miner, last)) = miner.zip(last) else {
-            bail!(
-                "not enough coins: they need {} and a fee, and it can get {}; give --wallet smaller amounts, or none",
-                format_btc(total_sat),
-                format_btc(available_sat)
-            );
+            bail!(shortage(spec, total_sat, available_sat));
         };
         miner.mine(MINE_BATCH.min(u32::try_from(last)? + 1)).await?;
         faucet.refresh(services.wallets.explorer()).await?;
     }
+}
+
+/// Explains that the faucet has too little.
+fn shortage(spec: &ChainSpec, needed_sat: u64, available_sat: u64) -> String {
+    let [needed, available] =
+        Ticker::with(spec.ticker, || [needed_sat, available_sat].map(format_btc));
+    let fee = if spec.min_fee_sat_kvb == Some(0) {
+        ""
+    } else {
+        " and a fee"
+    };
+    format!(
+        "not enough coins: they need {needed}{fee}, and it can get {available}; give --wallet smaller amounts, or none. \
+         For larger ones, create a network with first balances: `synod-node create-network --balance ADDRESS=AMOUNT` (docs/coin.md)"
+    )
 }
 
 /// Lists the faucet's rewards, in satoshis and without fees, that the blocks after a tip make spendable: one for each.

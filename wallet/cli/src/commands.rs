@@ -35,6 +35,7 @@ use std::{
     time::Duration,
 };
 
+use synod_api::payment_text::unit_warning;
 use synod_wallet_core::{
     amount::{Ticker, parse_amount},
     bitcoin::{Amount, FeeRate},
@@ -46,8 +47,12 @@ use synod_wallet_hot::{
     hot::{HotWallet, NetworkSource},
 };
 use synod_wallet_offline::{
-    cli::CommonArgs, commands::Session, exit::Failure, hints::Invocation, home::WalletName,
-    output::Output,
+    cli::CommonArgs,
+    commands::Session,
+    exit::Failure,
+    hints::Invocation,
+    home::WalletName,
+    output::{Output, print_warning, shown_amount},
 };
 
 use crate::{
@@ -104,12 +109,18 @@ impl HotSession {
 
     /// Prints a warning at once, so that it precedes a prompt.
     pub(crate) fn warn(&self, warning: String) {
-        eprintln!("warning: {}", self.invocation.complete_text(&warning));
+        let _ = print_warning(&self.invocation.complete_text(&warning));
         if self.as_json {
             self.warnings
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .push(warning);
+        }
+    }
+
+    pub(crate) fn warn_all(&self, warnings: impl IntoIterator<Item = String>) {
+        for warning in warnings {
+            self.warn(warning);
         }
     }
 
@@ -135,7 +146,7 @@ impl HotSession {
             _ if output.data()["is_repeat"] == true => {
                 "This request was sent before; nothing was paid again".to_owned()
             }
-            Some(fee) => format!("{what}, with a fee of {fee} sat"),
+            Some(fee) => format!("{what}, with a fee of {}", shown_amount(fee)),
             None => what.to_owned(),
         };
         let link = self
@@ -212,14 +223,21 @@ impl HotSession {
 
     /// Parses an amount before a wallet is open.
     pub(crate) async fn amount(&self, text: &str) -> Result<Amount, Failure> {
-        if parse_amount(text).is_err() {
+        if parse_amount(text).is_err() || !text.contains(char::is_alphabetic) {
             self.find_ticker().await;
             if self.offline {
                 // The wallet has stored the ticker. Without a wallet, the error is that of the amount.
                 drop(Box::pin(self.wallet()).await);
             }
         }
-        Ok(parse_amount(text)?)
+        self.parse_amount(text)
+    }
+
+    /// Parses an amount once the ticker is known, and warns if it has no unit.
+    pub(crate) fn parse_amount(&self, text: &str) -> Result<Amount, Failure> {
+        let amount = parse_amount(text)?;
+        self.warn_all(unit_warning(text));
+        Ok(amount)
     }
 
     /// Returns the given fee rate, or else the network's.
@@ -255,7 +273,7 @@ impl HotSession {
     /// Prints the warnings that syncs have collected.
     pub(crate) async fn show_notices(&self, wallet: &HotWallet) {
         for notice in wallet.take_notices().await {
-            eprintln!("warning: {}", self.invocation.complete_text(&notice));
+            let _ = print_warning(&self.invocation.complete_text(&notice));
         }
     }
 }

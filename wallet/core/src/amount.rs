@@ -12,6 +12,32 @@ pub fn format_amount(sat: u64) -> String {
     }
 }
 
+/// Rewrites the amounts in one of the wallet's sentences, such as `5000 sat` and `0.1 BTC`, in the current [`Ticker`].
+///
+/// It is for terminals. The sentences themselves cannot change: scripts read them, and some are stored or come from a service.
+/// Fee rates stay, and so does an amount that begins a quotation or parenthesis.
+pub fn in_coins(sentence: &str) -> String {
+    let Some(ticker) = Ticker::current() else {
+        return sentence.to_owned();
+    };
+    let mut words: Vec<String> = Vec::new();
+    for word in sentence.split(' ') {
+        let unit = word.trim_end_matches([',', ';', ':', '.', ')']);
+        let (number, end) = (words.last().map_or("", String::as_str), &word[unit.len()..]);
+        let rewritten = match (unit, number.parse()) {
+            ("sat", Ok(sat)) => format_btc(sat),
+            ("BTC", _) if parse_decimal(number, 8, number).is_ok() => format!("{number} {ticker}"),
+            _ => {
+                words.push(word.to_owned());
+                continue;
+            }
+        };
+        words.pop();
+        words.push(rewritten + end);
+    }
+    words.join(" ")
+}
+
 /// Parses an amount: whole numbers and `sat` are satoshis, `btc` are bitcoin with up to 8 decimals. Units
 /// are read in any letter case, with or without a space before them.
 ///
@@ -62,6 +88,31 @@ mod tests {
         assert_eq!(format_btc(1), "0.00000001 BTC");
         for text in ["sats", "mBTC", "bits", "X", "ABCDEFGHI", "A1", "<b>", "ÄÖ"] {
             assert!(text.parse::<Ticker>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn sentences_get_their_amounts_in_the_ticker() {
+        for (sentence, expected) in [
+            (
+                "a limit of 50000000000 sat per day",
+                "a limit of 500.00000000 EUR per day",
+            ),
+            (
+                "1 sat, or 0.1 BTC; 2 sat.",
+                "0.00000001 EUR, or 0.1 EUR; 0.00000002 EUR.",
+            ),
+            ("2 sat/vB  or 0.1 BTC/kvB", "2 sat/vB  or 0.1 BTC/kvB"),
+            (
+                "'5 sat' (5 sat) in sat or BTC",
+                "'5 sat' (5 sat) in sat or BTC",
+            ),
+        ] {
+            assert_eq!(
+                Ticker::with("EUR".parse().ok(), || in_coins(sentence)),
+                expected
+            );
+            assert_eq!(in_coins(sentence), sentence);
         }
     }
 

@@ -4,10 +4,16 @@ use std::collections::BTreeMap;
 
 use bdk_wallet::bitcoin::{Address, Amount, Script, ScriptBuf, Transaction, TxOut};
 pub use synod_references::{
-    MAX_REFERENCE_BYTES, Reference, ReferenceError, ScriptHash, script_bytes,
+    MAX_REFERENCE_BYTES, Reference, ReferenceError, ScriptHash, script_bytes, spreadsheet,
 };
 
 use crate::NETWORK;
+
+/// What hardware signers accept, with HWI 3.2.
+pub const DEVICE_LIMITS: &str =
+    "Trezor signs at most 77 bytes, Ledger 83, and BitBox02 no references";
+/// The lowest of those limits that allows any reference.
+const MAX_DEVICE_BYTES: usize = 77;
 
 /// The references of a request or transaction by address. An address that has one is paid only once.
 pub type References = BTreeMap<String, Reference>;
@@ -42,6 +48,22 @@ pub fn by_address(transaction: &Transaction) -> References {
 pub fn is_data(output: &TxOut) -> bool {
     output.value == Amount::ZERO
         && synod_references::is_data_script(output.script_pubkey.as_bytes())
+}
+
+/// Returns the length of the script that carries the references of a transaction; 0 without one.
+pub fn data_bytes(transaction: &Transaction) -> usize {
+    let data = transaction.output.iter().find(|it| is_data(it));
+    data.map_or(0, |it| it.script_pubkey.len())
+}
+
+/// Returns a warning if the references of a transaction are too long for hardware signers that accept some.
+pub fn device_warning(transaction: &Transaction) -> Option<String> {
+    let bytes = data_bytes(transaction);
+    (bytes > MAX_DEVICE_BYTES).then(|| {
+        format!(
+            "the references need {bytes} bytes, which a hardware signer may refuse: {DEVICE_LIMITS}; use fewer in each payment or batch (docs/wallet-keys.md#hardware-signers)"
+        )
+    })
 }
 
 /// Returns the output that carries some references, given by script; `None` without any.

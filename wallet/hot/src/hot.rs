@@ -45,7 +45,10 @@ pub use self::{
         consolidation::ConsolidationRun,
         stake::{MAX_STAKE_TRANSACTIONS, SlashedStake, Stake, StakeEntry, stake_sat},
     },
-    payouts::{Batch, BatchOptions, Conditions, PayoutError, Payouts, Remedy, Rescue, Surplus},
+    payouts::{
+        Batch, BatchOptions, Conditions, FileError, PayoutError, Payouts, QueuedFile, Remedy,
+        Rescue, Surplus,
+    },
     sending::{backlog::Backlog, delivery::Deliveries, payment_id::unsigned_txid},
     spending::{
         amend::{AmendRequest, MAX_ANCESTORS},

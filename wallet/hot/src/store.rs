@@ -26,6 +26,7 @@ mod network_times;
 pub(crate) mod networks;
 mod payment_list;
 mod payments;
+mod payout_file;
 mod payout_queue;
 mod payouts;
 pub(crate) mod recipient_labels;
@@ -79,6 +80,7 @@ pub(crate) use self::{
     delivery::Ending,
     labels::OnExisting,
     payment_list::Listed,
+    payout_file::FileAdmission,
     payout_queue::UNECONOMICAL,
     payouts::{Admission, PayoutRow},
     restore::NewSpend,

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 use synod_wallet_core::{
     ErrorKind,
-    amount::AmountError,
+    amount::{AmountError, Ticker},
     codes::CodeError,
     contract::ContractError,
     definition::DefinitionError,
@@ -255,8 +255,12 @@ impl From<BuildError> for Failure {
             BuildError::LaterPayments { .. } => {
                 failure.hint("--cancel-later cancels them too; pay them again afterwards")
             }
-            BuildError::Dust(_) => failure.hint(
-                "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis",
+            BuildError::Dust(_) => failure.hint(match Ticker::current() {
+                Some(ticker) => format!("the limit is 0.00000294 to 0.00000546 {ticker}, by address type; a number without a unit is in satoshis"),
+                None => "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis".to_owned(),
+            }),
+            BuildError::AmbiguousReference(_) => failure.hint(
+                "`synod-wallet(hot) payout add --payees FILE --reference-column TITLE --request-id ID` queues a file with several invoices of one payee",
             ),
             BuildError::UnknownCoin(_) => failure.hint("`synod-wallet utxo list` shows the coins"),
             BuildError::HeldCoin(_) => failure.hint(

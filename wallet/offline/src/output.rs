@@ -1,10 +1,14 @@
 //! The output of a command, as text or as one JSON envelope.
 
-use std::{io::Write, process::ExitCode};
+use std::{
+    io::{IsTerminal, Write},
+    process::ExitCode,
+};
 
 use comfy_table::{Row, Table, presets::NOTHING};
 use serde::Serialize;
 use serde_json::{Value, json};
+use synod_wallet_core::amount::in_coins;
 
 use crate::exit::{Exit, Failure};
 
@@ -105,6 +109,29 @@ impl Output {
     }
 }
 
+/// Returns one of the wallet's sentences for a stream: a terminal gets its amounts in the network's coin.
+pub fn sentence_for(stream: &impl IsTerminal, sentence: &str) -> String {
+    match stream.is_terminal() {
+        true => in_coins(sentence),
+        false => sentence.to_owned(),
+    }
+}
+
+/// Formats an amount for standard output: in satoshis, but on a terminal in the network's coin if that has a ticker.
+pub fn shown_amount(sat: u64) -> String {
+    sentence_for(&std::io::stdout(), &format!("{sat} sat"))
+}
+
+/// Prints a warning on standard error.
+///
+/// # Errors
+/// When that cannot be written.
+pub fn print_warning(warning: &str) -> std::io::Result<()> {
+    let mut stderr = std::io::stderr();
+    let warning = sentence_for(&stderr, &plain(warning));
+    writeln!(stderr, "warning: {warning}")
+}
+
 /// Aligns rows in columns. Scripts can split the lines at whitespace: there is no header, border or wrapping.
 pub fn table(rows: impl IntoIterator<Item = impl Into<Row>>) -> String {
     let mut table = Table::new();
@@ -186,7 +213,7 @@ fn print_text(outcome: Result<Output, Failure>) -> std::io::Result<()> {
             let warned = output
                 .warnings
                 .iter()
-                .try_for_each(|warning| writeln!(std::io::stderr(), "warning: {}", plain(warning)));
+                .try_for_each(|warning| print_warning(warning));
             if output.text.is_empty() {
                 return warned;
             }
@@ -201,7 +228,8 @@ fn print_text(outcome: Result<Output, Failure>) -> std::io::Result<()> {
             if let Some((_, text)) = failure.output() {
                 writeln!(std::io::stdout().lock(), "{}", plain(text))?;
             }
-            writeln!(std::io::stderr(), "error: {failure}")?;
+            let message = sentence_for(&std::io::stderr(), &failure.to_string());
+            writeln!(std::io::stderr(), "error: {message}")?;
             match failure.hint_text() {
                 Some(hint) => writeln!(std::io::stderr(), "hint: {}", plain(hint)),
                 None => Ok(()),

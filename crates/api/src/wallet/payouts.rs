@@ -273,6 +273,9 @@ pub struct PayoutQueue {
     /// Where the surplus goes; absent if it stays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sweep: Option<SurplusSweep>,
+    /// The name of the network's coin; absent if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticker: Option<String>,
     /// Why the queued payouts or a batch are delayed.
     pub error: Option<String>,
     /// Its settings.
@@ -319,4 +322,7 @@ pub struct PayoutBatch {
     /// Its transaction, with `dry_run`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preview: Option<super::SpendPreview>,
+    /// Notes on `draft`, such as references that hardware signers refuse; absent if there are none, and in a repeated request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }

@@ -2,7 +2,7 @@
 
 use synod_payment_text::{Ticker, parse_sat};
 
-use super::vocabulary::is_ticker;
+use super::vocabulary::{is_ticker, is_ticker_sign};
 
 /// Characters that only ever separate groups of thousands.
 const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '\u{2019}'];
@@ -24,8 +24,14 @@ impl Unit {
     }
 }
 
-/// Splits a cell into its number and the unit after it.
+/// Splits a cell into its number and the unit after it, or the ticker's sign on either side.
 fn split(cell: &str) -> (&str, Option<Unit>) {
+    if let Some(number) = cell
+        .strip_prefix(is_ticker_sign)
+        .or(cell.strip_suffix(is_ticker_sign))
+    {
+        return (number.trim(), Some(Unit::Btc));
+    }
     let number = cell.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     match Unit::parse(&cell[number.len()..]) {
         Some(unit) => (number.trim_end(), Some(unit)),
@@ -42,7 +48,7 @@ pub(super) fn is_number(cell: &str) -> bool {
         .is_some()
 }
 
-/// Returns whether a cell ends with a unit.
+/// Returns whether a cell has a unit.
 pub(super) fn has_unit(cell: &str) -> bool {
     split(cell).1.is_some()
 }
@@ -114,7 +120,9 @@ impl Notation {
             return Ok(());
         };
         let is_thousands = next.split(|c: char| !c.is_ascii_digit()).next() == Some("000");
-        if has_unit(amount) || !(is_thousands || is_number(next)) {
+        // A sign before the number does not show where that ends.
+        let has_end = has_unit(amount) && !amount.starts_with(is_ticker_sign);
+        if has_end || !(is_thousands || is_number(next)) {
             return Ok(());
         }
         let with_previous = cells[..at]
@@ -131,7 +139,9 @@ impl Notation {
                 || (may_have_decimals && is_number(number))
             {
                 return Err(format!(
-                    "'{joined}' may be one number or two cells: write the number without a comma, or put sat or btc after '{amount}'"
+                    "'{joined}' may be one number or two cells: write the number without a comma, or put sat or {} after '{}'",
+                    Ticker::typed_unit(),
+                    split(amount).0
                 ));
             }
         }
@@ -154,7 +164,7 @@ impl Notation {
         let number = expanded.as_deref().unwrap_or(number);
         let readings = (normalize(number, '.', ','), normalize(number, ',', '.'));
         let has_separator = number.contains(['.', ',']);
-        let unit = own.or(column);
+        let (unit, has_sign) = (own.or(column), cell.contains(is_ticker_sign));
         let number = match readings {
             (None, None) => {
                 return Err(format!(
@@ -170,8 +180,16 @@ impl Notation {
             (Some(number), Some(_)) if !has_separator => number,
             // One separator before three digits: only whole satoshis and decimal bitcoin in the file's notation are accepted.
             (Some(point), Some(comma)) => match self.decimal {
-                Some(decimal) if number.contains(decimal) == (unit == Some(Unit::Btc)) => {
-                    if decimal == '.' { point } else { comma }
+                // No currency with a sign has three decimals, and those whose sign comes first group thousands with commas.
+                Some('.') if has_sign && !cell.contains('€') && number.contains(',') => point,
+                Some(decimal)
+                    if !has_sign && number.contains(decimal) == (unit == Some(Unit::Btc)) =>
+                {
+                    if decimal == '.' {
+                        point
+                    } else {
+                        comma
+                    }
                 }
                 _ => {
                     return Err(format!(

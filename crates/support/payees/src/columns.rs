@@ -61,6 +61,11 @@ impl Columns {
             )),
         };
         let mut amounts = header.columns(is_amount_title);
+        // A column with only a sign may be a conversion of the one to pay.
+        let is_signless = |at: &usize| !header.cell(*at).contains(vocabulary::is_ticker_sign);
+        if amounts.iter().any(is_signless) {
+            amounts.retain(is_signless);
+        }
         if amounts.is_empty() && content == Content::Balances {
             amounts = header.columns(vocabulary::is_balance_title);
         }
@@ -122,6 +127,17 @@ impl Columns {
         };
         self.named = Some((column, encoding));
         Ok(())
+    }
+
+    /// Returns the title of a column that is named like references and has some, unless the caller has asked for it.
+    pub(super) fn unread_references(&self, data: &[Row]) -> Option<String> {
+        let mut titles = self.titles.iter().flatten().enumerate();
+        let (_, title) = titles.find(|(at, title)| {
+            vocabulary::has_any(&words(title), "reference references")
+                && self.named.is_none_or(|(named, _)| named != *at)
+                && data.iter().any(|row| !row.cell(*at).is_empty())
+        })?;
+        Some(title.clone())
     }
 
     /// Looks for a unit in the titles and comments, and in the other columns.
@@ -241,7 +257,8 @@ impl Columns {
         match Unit::parse(cell) {
             _ if cell.is_empty() => Ok(self.unit),
             None => Err(format!(
-                "the unit '{cell}' is neither sat nor BTC; convert the amount"
+                "the unit '{cell}' is neither sat nor {}; convert the amount",
+                Ticker::unit()
             )),
             Some(unit) if self.unit.is_some_and(|header| header != unit) => Err(format!(
                 "the unit '{cell}' differs from that of the header; correct one of them"
@@ -255,7 +272,8 @@ impl Columns {
         let number = row.cell(self.amount);
         if self.currency.is_some() {
             return Err(format!(
-                "the unit of '{number}' is missing; fill in sat or BTC"
+                "the unit of '{number}' is missing; fill in sat or {}",
+                Ticker::unit()
             ));
         }
         let in_row = row.cells.iter().enumerate().find(|(at, cell)| {
@@ -264,7 +282,8 @@ impl Columns {
         });
         match in_row.map(|(_, cell)| cell).or(self.other_unit.as_ref()) {
             Some(unit) => Err(format!(
-                "'{unit}' may be the unit of '{number}'; write the amount with sat or btc after it, converted if necessary, or name its column amount_sat"
+                "'{unit}' may be the unit of '{number}'; write the amount with sat or {} after it, converted if necessary, or name its column amount_sat",
+                Ticker::typed_unit()
             )),
             None => Ok(()),
         }
@@ -283,7 +302,8 @@ impl Columns {
                     || vocabulary::competes(&words(title), &words(chosen), has_unit))
             {
                 return Err(format!(
-                    "both '{chosen}' and '{title}' could hold the amount; name the right column amount_sat or amount_btc, and remove the other"
+                    "both '{chosen}' and '{title}' could hold the amount; name the right column amount_sat or amount_{}, and remove the other",
+                    Ticker::typed_unit()
                 ));
             }
         }

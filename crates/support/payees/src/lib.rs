@@ -53,6 +53,16 @@ pub struct Payee<A> {
     pub named_cell: String,
 }
 
+/// What a file has that may not be read as its author meant.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Doubts {
+    /// A word that might have been meant as the unit of the amounts.
+    pub unit: Option<String>,
+    /// The title of a column of references that the caller has not named.
+    pub references: Option<String>,
+}
+
 /// A row that is not empty.
 struct Row {
     line: u64,
@@ -65,7 +75,7 @@ struct Row {
     address: Option<usize>,
 }
 
-/// Returns the payees, and a word that might have been meant as their unit.
+/// Returns the payees, and what is doubtful about them.
 ///
 /// # Errors
 /// The first row that is invalid or ambiguous.
@@ -73,7 +83,7 @@ pub fn parse<A>(
     bytes: &[u8],
     content: Content,
     parse_address: ParseAddress<A>,
-) -> Result<(Vec<Payee<A>>, Option<String>), LineError> {
+) -> Result<(Vec<Payee<A>>, Doubts), LineError> {
     parse_with_column(bytes, content, parse_address, None)
 }
 
@@ -86,7 +96,7 @@ pub fn parse_with_column<A>(
     content: Content,
     parse_address: ParseAddress<A>,
     title: Option<&str>,
-) -> Result<(Vec<Payee<A>>, Option<String>), LineError> {
+) -> Result<(Vec<Payee<A>>, Doubts), LineError> {
     let (text, encoding) = Encoding::decode(bytes);
     // The delimiter is the first under which most rows have an address in a cell of its own.
     let tables = DELIMITERS
@@ -123,7 +133,11 @@ pub fn parse_with_column<A>(
             .map_err(|reason| (row.line, reason))
     };
     let payees = data.iter().map(payee).collect::<Result<Vec<_>, _>>()?;
-    Ok((payees, columns.doubtful_word))
+    let doubts = Doubts {
+        references: columns.unread_references(data),
+        unit: columns.doubtful_word,
+    };
+    Ok((payees, doubts))
 }
 
 /// Finds the columns and the rows with payees.

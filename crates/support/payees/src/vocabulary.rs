@@ -71,10 +71,21 @@ pub(super) fn words(title: &str) -> Vec<String> {
 
 /// Returns whether a lowercase word names the network's coin. Security: a column `value` stays in satoshis, whatever the ticker.
 pub(super) fn is_ticker(word: &str) -> bool {
-    Ticker::is_current(word)
-        && ![AMOUNTS, PAYMENTS, FILLERS]
-            .iter()
-            .any(|list| is_in(list, word))
+    let is_title = [AMOUNTS, PAYMENTS, FILLERS]
+        .iter()
+        .any(|list| is_in(list, word));
+    word.parse().is_ok_and(is_ticker_sign) || (Ticker::is_current(word) && !is_title)
+}
+
+/// Returns whether a character is the currency sign of the network's coin.
+pub(super) fn is_ticker_sign(sign: char) -> bool {
+    match sign {
+        '€' => Ticker::is_current("EUR"),
+        '$' => Ticker::is_current("USD"),
+        '£' => Ticker::is_current("GBP"),
+        '¥' | '￥' => Ticker::is_current("JPY") || Ticker::is_current("CNY"),
+        _ => false,
+    }
 }
 
 /// Returns whether a text is a currency or unit other than sat and BTC.
@@ -154,7 +165,11 @@ pub(super) fn competes(title: &[String], chosen: &[String], has_unit: bool) -> b
     if has_any(title, IDENTIFIERS) {
         return false;
     }
-    if title.iter().any(|word| Unit::parse(word).is_some()) {
+    // A sign does not count, because sheets put it on every column of money, such as the tax.
+    if title
+        .iter()
+        .any(|word| Unit::parse(word).is_some() && !word.contains(is_ticker_sign))
+    {
         let is_detail = title.iter().all(|word| {
             is_in(DETAILS, word)
                 || word == "in"

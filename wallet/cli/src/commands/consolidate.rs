@@ -21,7 +21,7 @@ use synod_wallet_offline::{
     commands::psbt::is_prompted,
     exit::{Exit, Failure},
     io::{confirm, write_output},
-    output::Output,
+    output::{Output, sentence_for},
 };
 
 use super::{
@@ -82,7 +82,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
     if args.dry_run || run.remaining().is_empty() {
         return Ok(Output::new(run.report(), summary(&run)));
     }
-    eprintln!("{}", summary(&run));
+    eprintln!("{}", sentence_for(&std::io::stderr(), &summary(&run)));
     run.check_fees(run.remaining().len()).map_err(failure)?;
     let result = match &args.output {
         Some(path) => draft(&mut run, path).await,

@@ -17,6 +17,7 @@ use synod_wallet_core::{
     amount::format_btc,
     bitcoin::Txid,
     dates::utc,
+    references::spreadsheet::Marking,
     text::counted,
     wallet::{HistoryEntry, TransactionState},
 };
@@ -63,6 +64,9 @@ pub(crate) struct HistoryArgs {
     /// Add the references of the outputs, in CSV as a last column [default on a terminal, except with --csv]
     #[arg(long)]
     references: bool,
+    /// Add that column with an apostrophe before each reference, so that spreadsheets keep 0001002 as text
+    #[arg(long, requires = "csv")]
+    references_as_text: bool,
     /// Write the CSV to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE", requires = "csv")]
     output: Option<PathBuf>,
@@ -77,14 +81,26 @@ impl HistoryArgs {
         !self.csv && std::io::stdout().is_terminal()
     }
 
-    fn shows_references(&self) -> bool {
-        self.references || self.is_interactive()
+    /// Returns how references are marked in CSV; `None` if they are not shown.
+    fn references(&self) -> Option<Marking> {
+        Marking::of_options(
+            self.references || self.is_interactive(),
+            self.references_as_text,
+        )
     }
 }
 
 /// Marks a reference, so that the text of a stranger does not pass for one of the user's labels.
 pub(crate) fn shown_reference(text: &str) -> String {
     format!("reference \"{text}\"")
+}
+
+/// Returns the text of a CSV file, and warns if a spreadsheet would change one of its references.
+fn csv_text(hot: &HotSession, table: csv::Table) -> String {
+    hot.warn_all(table.numeric_reference.map(|it| {
+        format!("a spreadsheet may read a reference such as {it:?} as a number, and change it; --references-as-text keeps it text")
+    }));
+    table.text
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, Failure> {
@@ -97,7 +113,7 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
     if args.statement {
         let statement = wallet.statement(&selection, hot.network()).await;
         let labels = wallet.labels().await.map_err(failure)?;
-        return books::output(&statement.map_err(failure)?, &labels, args);
+        return books::output(hot, &statement.map_err(failure)?, &labels, args);
     }
     let limit = args
         .limit
@@ -115,7 +131,7 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
     let final_height = wallet.final_height(explorer).await.map_err(failure)?;
     let by_recipient = args.by_recipient || args.is_interactive();
     let mut payments = HashMap::new();
-    if by_recipient || args.references || hot.as_json {
+    if by_recipient || args.references().is_some() || hot.as_json {
         let txids = Vec::from_iter(entries.iter().map(|entry| entry.txid));
         let described = wallet
             .describe_with_recipients(&txids, None)
@@ -128,7 +144,8 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         payments,
         labels,
         final_height,
-        with_references: args.shows_references(),
+        references: args.references(),
+        hot,
     };
     let text = if by_recipient {
         wallet
@@ -158,7 +175,8 @@ struct Listing<'a> {
     payments: HashMap<Txid, FullWalletPayment>,
     labels: Labels,
     final_height: Option<u32>,
-    with_references: bool,
+    references: Option<Marking>,
+    hot: &'a HotSession,
 }
 
 impl Listing<'_> {
@@ -168,21 +186,26 @@ impl Listing<'_> {
         });
         let rows = Vec::from_iter(rows.flatten());
         if as_csv {
-            return csv::by_recipient(&rows, &self.labels, self.with_references);
+            return csv_text(
+                self.hot,
+                csv::by_recipient(&rows, &self.labels, self.references),
+            );
         }
-        table::text(&rows, &self.labels, self.final_height, self.with_references)
+        table::text(
+            &rows,
+            &self.labels,
+            self.final_height,
+            self.references.is_some(),
+        )
     }
 
     fn by_transaction(&self, as_csv: bool) -> String {
-        let payments = self.payments.iter().filter(|_| self.with_references);
+        let payments = self.payments.iter().filter(|_| self.references.is_some());
         let references =
             HistoryReferences::from_iter(payments.map(|(txid, it)| (*txid, it.references.clone())));
         if as_csv {
-            return csv::text(
-                self.entries,
-                &self.labels,
-                self.with_references.then_some(&references),
-            );
+            let marked = self.references.map(|marking| (&references, marking));
+            return csv_text(self.hot, csv::text(self.entries, &self.labels, marked));
         }
         let lines = self.entries.iter().map(|entry| {
             let mut fields = vec![line(entry, &self.labels, entry.height <= self.final_height)];

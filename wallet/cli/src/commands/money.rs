@@ -1,7 +1,10 @@
 //! `balance`, `utxo` and `sync`.
 
+use std::io::IsTerminal as _;
+
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use synod_api::wallet::FullCoinBody;
 use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, text::counted, wallet::Balance};
 use synod_wallet_hot::{
     holdings::Holdings,
@@ -16,13 +19,17 @@ use synod_wallet_offline::{
     output::{Output, table},
 };
 
-use super::{HotSession, failure};
+use super::{HotSession, failure, history::shown_reference};
 
 /// The coin commands.
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum UtxoCommand {
     /// List the unspent coins
-    List,
+    List {
+        /// Add their references [default on a terminal]
+        #[arg(long)]
+        references: bool,
+    },
     /// Exclude coins from automatic coin selection
     Freeze(FreezeArgs),
     /// Include frozen coins in coin selection again
@@ -109,7 +116,9 @@ fn balance_json(balance: &Balance) -> Result<Value, Failure> {
 
 pub(crate) async fn utxo(hot: &HotSession, command: &UtxoCommand) -> Result<Output, Failure> {
     match command {
-        UtxoCommand::List => list(hot).await,
+        UtxoCommand::List { references } => {
+            list(hot, *references || std::io::stdout().is_terminal()).await
+        }
         UtxoCommand::Freeze(args) => freeze(hot, &args.coins, true).await,
         UtxoCommand::Unfreeze(args) => freeze(hot, &args.coins, false).await,
         UtxoCommand::Release(args) => {
@@ -146,12 +155,13 @@ async fn freeze(hot: &HotSession, coins: &[OutPoint], is_frozen: bool) -> Result
     ))
 }
 
-async fn list(hot: &HotSession) -> Result<Output, Failure> {
+async fn list(hot: &HotSession, with_references: bool) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
     let coins = wallet.coins().await.map_err(failure)?;
     let labels = wallet.labels_for(&[]).await.map_err(failure)?;
     let (mut data, mut text) = (Vec::new(), Vec::new());
-    for held @ (coin, payment) in &coins {
+    let references = wallet.coin_references(&coins).await.map_err(failure)?;
+    for (held @ (coin, payment), reference) in coins.iter().zip(references) {
         let label = labels.of_coin(coin);
         let mut line = format!(
             "{}  {}  {} confirmations",
@@ -175,6 +185,9 @@ async fn list(hot: &HotSession) -> Result<Output, Failure> {
         if let Some(label) = label {
             line.push_str(&format!("  {}", shown(label)));
         }
+        if let Some(reference) = reference.as_deref().filter(|_| with_references) {
+            line.push_str(&format!("  {}", shown_reference(reference)));
+        }
         text.push(line);
         let fields = json!({
             "is_change": coin.is_change,
@@ -182,7 +195,7 @@ async fn list(hot: &HotSession) -> Result<Output, Failure> {
             "is_frozen": coin.is_frozen,
         });
         data.push(with_fields(
-            coin_body(held, &labels).map_err(failure)?,
+            FullCoinBody::new(coin_body(held, &labels).map_err(failure)?, reference),
             fields,
         ));
     }

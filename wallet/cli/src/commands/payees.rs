@@ -2,8 +2,11 @@
 
 #[cfg(test)]
 mod properties;
+#[cfg(test)]
+mod signs;
 
-use synod_payees::{Content, LineError, MAX_FILE_BYTES};
+use synod_api::payment_text::{Ticker, unit_warning};
+use synod_payees::{Content, Doubts, LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
     bitcoin::Amount,
     payment_text::{PaymentText, parse_address},
@@ -13,41 +16,57 @@ use synod_wallet_core::{
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
+    hints::quote,
     io::read_input,
 };
 
+use super::HotSession;
 use crate::resolve::is_name;
+
+/// A payee with its line number.
+pub(crate) type Row = (u64, PaymentText);
 
 /// Reads the payees of a file, or of standard input for `-`. Only the column that the user names is published as references.
 pub(crate) fn read(
+    hot: &HotSession,
     file: &str,
     reference_column: Option<&str>,
-) -> Result<Vec<PaymentText>, Failure> {
+) -> Result<Vec<Row>, Failure> {
     let bytes = read_input(file, MAX_FILE_BYTES)?;
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    let (payees, doubtful_word) =
-        parse_file(&bytes, reference_column).map_err(|(line, reason)| {
-            let message = format!("{file}, line {line}: {reason}");
-            Failure::new(Exit::InvalidData, "payees-invalid", message)
-        })?;
-    if let Some(word) = doubtful_word {
-        eprintln!(
-            "warning: {file}: the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
-            displayable(&word)
-        );
-    }
+    let (payees, warnings) = parse_file(&bytes, reference_column).map_err(|(line, reason)| {
+        let message = format!("{file}, line {line}: {reason}");
+        Failure::new(Exit::InvalidData, "payees-invalid", message)
+    })?;
+    hot.warn_all(
+        warnings
+            .iter()
+            .map(|it| format!("{}: {it}", displayable(file))),
+    );
     Ok(payees)
 }
 
-/// Returns the payees, and a word that might have been meant as their unit.
+fn describe(doubts: Doubts) -> impl Iterator<Item = String> {
+    let unit = doubts.unit.map(|word| format!(
+        "the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
+        displayable(&word)
+    ));
+    let references = doubts.references.as_deref().map(displayable).map(|title| format!(
+        "the column '{title}' is not published, so the payees will not see it; --reference-column {} publishes it",
+        quote(&title)
+    ));
+    unit.into_iter().chain(references)
+}
+
+/// Returns the payees, and the warnings about them.
 fn parse_file(
     bytes: &[u8],
     reference_column: Option<&str>,
-) -> Result<(Vec<PaymentText>, Option<String>), LineError> {
-    let (payees, doubtful_word) = synod_payees::parse_with_column(
+) -> Result<(Vec<Row>, Vec<String>), LineError> {
+    let (payees, doubts) = synod_payees::parse_with_column(
         bytes,
         Content::Payments,
         |text| {
@@ -64,19 +83,31 @@ fn parse_file(
         let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
         return Err((payee.line, reason));
     }
+    let bare = payees.iter().filter(|it| !it.has_unit).filter_map(|payee| {
+        let (warning, unit) = (
+            unit_warning(&payee.amount_sat.to_string())?,
+            Ticker::typed_unit(),
+        );
+        Some(format!(
+            "line {}: {warning}; or name the column amount_{unit} or amount_sat",
+            payee.line
+        ))
+    });
+    let warnings = describe(doubts).chain(bare).collect();
     let payments = payees.into_iter().map(|payee| {
         let reference =
             (!payee.named_cell.is_empty()).then(|| payee.named_cell.parse::<Reference>());
-        Ok(PaymentText {
+        let payment = PaymentText {
             reference: reference
                 .transpose()
                 .map_err(|error| (payee.line, error.to_string()))?,
             address: payee.address,
             amount: Some(Amount::from_sat(payee.amount_sat)),
             label: Some(displayable(&payee.label)).filter(|label| !label.is_empty()),
-        })
+        };
+        Ok((payee.line, payment))
     });
-    Ok((payments.collect::<Result<_, LineError>>()?, doubtful_word))
+    Ok((payments.collect::<Result<_, LineError>>()?, warnings))
 }
 
 #[cfg(test)]
@@ -86,7 +117,7 @@ mod tests {
     const A: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
     pub(super) fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
-        parse_file(bytes, None).map(|(payees, _)| payees)
+        parse_file(bytes, None).map(|(rows, _)| rows.into_iter().map(|(_, payee)| payee).collect())
     }
 
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
@@ -287,7 +318,8 @@ mod tests {
             ("@,4500sat,Rent", None),
         ] {
             let (_, found) = parse_file(text.replace('@', A).as_bytes(), None).expect(text);
-            assert_eq!(found.as_deref(), word, "{text}");
+            let words = Vec::from_iter(found.iter().filter_map(|it| it.split('\'').nth(1)));
+            assert_eq!(words, Vec::from_iter(word), "{text}");
         }
     }
 
@@ -300,7 +332,7 @@ mod tests {
             Ok::<_, u64>(Vec::from_iter(
                 payees
                     .into_iter()
-                    .map(|it| it.reference.map(|it| it.to_string())),
+                    .map(|(_, it)| it.reference.map(|it| it.to_string())),
             ))
         };
         let rows = "@,5000,1002,private,a,b\n@,6000,,private,a,b";
@@ -336,7 +368,7 @@ mod tests {
             (b"#REF!", None),
         ] {
             let file = [b"address,amount_sat,no\n", A.as_bytes(), b",5000,", cell].concat();
-            let read = parse_file(&file, Some("no")).map(|(it, _)| it[0].reference.clone());
+            let read = parse_file(&file, Some("no")).map(|(it, _)| it[0].1.reference.clone());
             let expected = expected.map(|it| it.parse::<Reference>().ok());
             assert_eq!(read.map_err(|it| it.0), expected.ok_or(2), "{cell:?}");
         }

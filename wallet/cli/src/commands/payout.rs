@@ -1,21 +1,24 @@
 //! `payout`: the queue of payments that are sent in batches.
 
+mod add;
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_api::wallet::{ConfigurePayouts, Payout, PayoutQueue, PayoutState, TokenName};
-use synod_wallet_core::{dates::utc, labels::clean, references::Reference, text::displayable};
+use synod_wallet_core::{dates::utc, text::displayable};
 use synod_wallet_hot::{
     hot::{Batch, BatchOptions, HotWallet},
     request::Caller,
-    store::{NewPayout, PayoutFilter},
+    store::PayoutFilter,
 };
 use synod_wallet_offline::{
     commands::read_public_wallet,
     exit::{Exit, Failure},
     home::WalletKind,
-    output::Output,
+    output::{Output, sentence_for, shown_amount},
 };
 
+use self::add::AddArgs;
 use super::{
     HotSession,
     history::shown_reference,
@@ -27,7 +30,7 @@ use crate::{failure::failure, resolve::TxidPrefix};
 /// The payout commands.
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum PayoutCommand {
-    /// Queue a payout; `payout flush` pays it, or a service that has the wallet unlocked
+    /// Queue a payout, or a file of them; `payout flush` pays, or a service that has the wallet unlocked
     Add(AddArgs),
     /// List payouts, newest first
     List(ListArgs),
@@ -52,26 +55,6 @@ pub(crate) enum PayoutCommand {
     },
     /// Show the queue, or change its settings
     Queue(QueueArgs),
-}
-
-/// Options of `payout add`.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct AddArgs {
-    /// Recipient as ADDRESS:AMOUNT or payment URI
-    #[arg(long, value_name = "ADDRESS:AMOUNT")]
-    to: String,
-    /// Label of the payout [default: that of the payment URI]
-    #[arg(long, value_name = "TEXT")]
-    label: Option<String>,
-    /// Public text of up to 35 bytes that the payee sees, such as an invoice number
-    #[arg(long, value_name = "TEXT")]
-    reference: Option<Reference>,
-    /// Text of your own that the payout and its events carry; can be repeated
-    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_metadata)]
-    metadata: Vec<(String, String)>,
-    /// Idempotency key: a request that is repeated with the same id is queued once
-    #[arg(long, value_name = "ID")]
-    request_id: Option<String>,
 }
 
 /// Options of `payout list`.
@@ -145,7 +128,7 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
     let explorer = hot.network();
     let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
     match command {
-        PayoutCommand::Add(args) => add(hot, &wallet, args).await,
+        PayoutCommand::Add(args) => add::run(hot, &wallet, args).await,
         PayoutCommand::List(args) => list(hot, &wallet, args).await,
         PayoutCommand::Show { id } => wallet
             .payouts()
@@ -186,32 +169,6 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
         }
         PayoutCommand::Queue(args) => queue(hot, &wallet, &args).await,
     }
-}
-
-async fn add(hot: &HotSession, wallet: &HotWallet, args: AddArgs) -> Result<Output, Failure> {
-    let payee = super::recipients::parse(hot, &args.to).await?;
-    let amount = payee.amount.ok_or_else(|| {
-        Failure::new(
-            Exit::Usage,
-            "recipient-malformed",
-            "the recipient has no amount (expected ADDRESS:AMOUNT)",
-        )
-    })?;
-    let (label, _) = clean(&args.label.or(payee.label).unwrap_or_default());
-    let request = NewPayout {
-        request_id: args.request_id,
-        address: payee.address,
-        amount,
-        label: (!label.is_empty()).then_some(label),
-        reference: args.reference,
-        metadata: args.metadata.into_iter().collect(),
-    };
-    let payout = wallet
-        .payouts()
-        .enqueue(request, &Caller::Operator)
-        .await
-        .map_err(failure)?;
-    Ok(Output::new(&payout, payout.id.to_string()).of_payment())
 }
 
 async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Output, Failure> {
@@ -357,17 +314,12 @@ async fn sweep_target(hot: &HotSession, wallet: &HotWallet) -> Result<Option<Hot
     Ok(Some(target))
 }
 
-fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
-    Ok((key.to_owned(), value.to_owned()))
-}
-
 pub(super) fn format_payout(payout: &Payout) -> String {
     let mut fields = vec![
         payout.id.to_string(),
         utc(payout.created_at),
         payout.address.clone(),
-        format!("{} sat", payout.amount_sat.to_sat()),
+        shown_amount(payout.amount_sat.to_sat()),
         json!(payout.state).as_str().unwrap_or_default().to_owned(),
     ];
     fields.extend(
@@ -402,7 +354,12 @@ pub(super) fn format_payout(payout: &Payout) -> String {
                 .map_or("the operator".to_owned(), who)
         )
     }));
-    fields.extend(payout.error.clone());
+    fields.extend(
+        payout
+            .error
+            .as_deref()
+            .map(|it| sentence_for(&std::io::stdout(), it)),
+    );
     fields.join("  ")
 }
 
@@ -414,9 +371,9 @@ pub(super) fn format_queue(queue: &PayoutQueue) -> String {
         .map(|rate| format!("{rate} sat/vB"));
     let mut lines = vec![
         format!(
-            "queued      {} ({} sat)",
+            "queued      {} ({})",
             queue.queued,
-            queue.queued_sat.to_sat()
+            shown_amount(queue.queued_sat.to_sat())
         ),
         format!(
             "next batch  {}",
@@ -438,12 +395,17 @@ pub(super) fn format_queue(queue: &PayoutQueue) -> String {
     );
     lines.extend((queue.set_aside > 0).then(|| format!("set aside   {}", queue.set_aside)));
     lines.extend(queue.held.map(|it| format!("held        {it}")));
-    lines.extend(queue.shortfall_sat.map(|it| format!("short by    {it}")));
     lines.extend(
         queue
-            .sweep
-            .as_ref()
-            .map(|it| format!("sweep       above {} to {}", it.above_sat, it.to)),
+            .shortfall_sat
+            .map(|it| format!("short by    {}", shown_amount(it.to_sat()))),
     );
+    lines.extend(queue.sweep.as_ref().map(|it| {
+        format!(
+            "sweep       above {} to {}",
+            shown_amount(it.above_sat.to_sat()),
+            it.to
+        )
+    }));
     lines.join("\n")
 }

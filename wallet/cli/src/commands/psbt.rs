@@ -7,6 +7,7 @@ use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction},
     psbt::{ChainState, Review},
+    references,
 };
 use synod_wallet_hot::{
     hot::{HotWallet, unsigned_txid},
@@ -170,5 +171,13 @@ pub(crate) fn draft_output(
     let data = json!({"payment": payment.id, "fee_sat": review.fee_sat, "held_until": payment.held_until()});
     let warnings = review.warnings();
     let output = psbt_output(review.psbt(), output, data)?;
-    Ok(output.warn_all(warnings.iter().map(ToString::to_string)))
+    let warnings = warnings.iter().map(ToString::to_string);
+    Ok(output.warn_all(warnings.chain(device_warning(hot, review))))
+}
+
+/// Warns of references that hardware signers refuse, if the wallet is watch-only.
+pub(super) fn device_warning(hot: &HotSession, review: &Review) -> Option<String> {
+    let warning = references::device_warning(&review.psbt().unsigned_tx)?;
+    let kind = hot.session.public_wallet().ok()?.wallet_kind;
+    (kind == WalletKind::WatchOnly).then_some(warning)
 }

@@ -1,6 +1,7 @@
 //! The ways to write recipients and amounts on the command line.
 
 use clap::Args;
+use synod_api::payment_text::unit_warning;
 use synod_wallet_core::{
     amount::{Ticker, parse_amount},
     bitcoin::Amount,
@@ -29,6 +30,14 @@ pub(super) struct RecipientArgs {
 }
 
 impl RecipientArgs {
+    /// Returns the note for a payment link whose reference is not published.
+    pub(super) fn link_note(&self) -> Option<String> {
+        self.to
+            .iter()
+            .chain(&self.recipient)
+            .find_map(|it| link_note(it))
+    }
+
     pub(super) async fn read(&self, hot: &HotSession) -> Result<Vec<PaymentText>, Failure> {
         let amount = self.amount.as_ref().or(self.amount_option.as_ref());
         let (recipient, amount) = match (&self.to[..], &self.recipient, amount) {
@@ -46,12 +55,12 @@ impl RecipientArgs {
             _ => return Err(malformed("a separate amount needs exactly one recipient")),
         };
         let mut payee =
-            parse(hot, recipient)
-                .await
-                .map_err(|failure| match parse_amount(recipient) {
+            parse_silently(hot, recipient).await.map_err(|failure| {
+                match parse_amount(recipient) {
                     Ok(_) => failure.hint("write the recipient first, then the amount"),
                     Err(_) => failure,
-                })?;
+                }
+            })?;
         if let Some(amount) = amount {
             if payee.amount.is_some() {
                 return Err(malformed("the recipient has two amounts"));
@@ -64,8 +73,28 @@ impl RecipientArgs {
     }
 }
 
-/// Reads a recipient, in which a wallet's name can take the place of the address.
+/// Returns a note if a payment link has the parameter `reference`. Its author is not the user, so it is never published.
+pub(super) fn link_note(text: &str) -> Option<String> {
+    let mut fields = text
+        .split_once('?')?
+        .1
+        .split('&')
+        .filter_map(|it| it.split_once('='));
+    let has_reference =
+        fields.any(|(name, value)| name.eq_ignore_ascii_case("reference") && !value.is_empty());
+    has_reference.then(|| {
+        "the parameter 'reference' of the payment link is not published, so the payee will not see it; --reference TEXT publishes one".to_owned()
+    })
+}
+
+/// Reads a recipient, in which a wallet's name can take the place of the address. Warns of an amount without a unit.
 pub(super) async fn parse(hot: &HotSession, text: &str) -> Result<PaymentText, Failure> {
+    let payee = parse_silently(hot, text).await?;
+    hot.warn_all(split(text).and_then(|(_, amount)| unit_warning(amount)));
+    Ok(payee)
+}
+
+async fn parse_silently(hot: &HotSession, text: &str) -> Result<PaymentText, Failure> {
     let (name, amount) = split(text).map_or((text, None), |(name, amount)| (name, Some(amount)));
     if !is_name(name) {
         return Ok(PaymentText::parse(text)?);

@@ -119,8 +119,14 @@ impl PaymentArgs {
     ) -> Result<Order, Failure> {
         let mut payees = self.recipients.read(hot).await?;
         add_references(&mut payees, &self.reference)?;
+        hot.warn_all(
+            self.recipients
+                .link_note()
+                .filter(|_| self.reference.is_empty()),
+        );
         if let Some(file) = &self.payees {
-            payees.extend(payees::read(file, self.reference_column.as_deref())?);
+            let rows = payees::read(hot, file, self.reference_column.as_deref())?;
+            payees.extend(rows.into_iter().map(|(_, payee)| payee));
         }
         let recipients = payees.iter().map(|payee| recipient(payee, self.max));
         let recipients = recipients.collect::<Result<_, _>>()?;

@@ -14,7 +14,10 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, failure, psbt::draft_output};
+use super::{
+    HotSession, failure,
+    psbt::{device_warning, draft_output},
+};
 use crate::interrupt;
 
 /// How often the user is prompted when each transaction becomes invalid before it is confirmed.
@@ -88,7 +91,8 @@ impl Submission<'_> {
             .map_err(failure)?;
         preview.review.findings.extend(warning.cloned());
         let output = Output::new(&preview.review, render(&self.hot.session, &preview.review));
-        Ok(output.warn_all(cancellations(&preview)))
+        Ok(output
+            .warn_all(cancellations(&preview).chain(device_warning(self.hot, &preview.review))))
     }
 
     /// Builds the transaction, has it reviewed, and signs and sends exactly that one. If it has become invalid meanwhile, a new

@@ -1,6 +1,6 @@
 //! `treasury`: tokens, approvals and the sweep. These are requests to a wallet service, so an approver needs no wallet files.
 
-use std::path::PathBuf;
+use std::{io::IsTerminal as _, path::PathBuf};
 
 use clap::{Args, Subcommand, builder::StringValueParser};
 use serde_json::json;
@@ -9,10 +9,10 @@ use synod_api::{
     client::WalletClient,
     wallet::{CreateWalletToken, Payout, SurplusSweep, TokenLimits, TokenScope, WalletToken},
 };
-use synod_wallet_core::{dates::utc, text::displayable};
+use synod_wallet_core::{amount::Ticker, dates::utc, text::displayable};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
-    output::Output,
+    output::{Output, shown_amount},
     password,
 };
 
@@ -105,17 +105,6 @@ struct GrantArgs {
 }
 
 pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, Failure> {
-    let mut amounts = Amounts::default();
-    match &args.command {
-        TreasuryCommand::Grant(grant) => {
-            amounts.per_payment = amount(hot, grant.per_payment.as_deref()).await?;
-            amounts.per_day = amount(hot, grant.per_day.as_deref()).await?;
-        }
-        TreasuryCommand::Sweep { above, .. } => {
-            amounts.above = amount(hot, above.as_deref()).await?;
-        }
-        _ => {}
-    }
     let usage = |message| Failure::new(Exit::Usage, "usage", message);
     let name = hot
         .session
@@ -131,6 +120,29 @@ pub(crate) async fn run(hot: &HotSession, args: TreasuryArgs) -> Result<Output, 
     };
     let client = WalletClient::new(&url).and_then(|it| it.with_token(token.trim()));
     let client = client.map_err(|error| failure(&error))?;
+    let typed = match &args.command {
+        TreasuryCommand::Grant(grant) => {
+            [grant.per_payment.as_deref(), grant.per_day.as_deref(), None]
+        }
+        TreasuryCommand::Sweep { above, .. } => [None, None, above.as_deref()],
+        _ => [None; 3],
+    };
+    // An approver may have nothing of the network but the service's URL. A failure is reported by the command's own request.
+    if (typed != [None; 3] || std::io::stdout().is_terminal())
+        && let Ok(queue) = client.payout_queue(name).await
+    {
+        Ticker::select(
+            queue
+                .ticker
+                .and_then(|it| it.parse().ok())
+                .or(Ticker::current()),
+        );
+    }
+    let amounts = Amounts {
+        per_payment: amount(hot, typed[0]).await?,
+        per_day: amount(hot, typed[1]).await?,
+        above: amount(hot, typed[2]).await?,
+    };
     let named = match &args.command {
         TreasuryCommand::Grant(grant) => grant
             .address
@@ -226,8 +238,16 @@ fn format_token(token: &WalletToken) -> String {
         token.scope.to_string(),
     ];
     fields.extend(token.label.as_deref().map(displayable));
-    fields.extend(limits.per_payment_sat.map(|it| format!("{it} per payment")));
-    fields.extend(limits.per_day_sat.map(|it| format!("{it} per day")));
+    fields.extend(
+        limits
+            .per_payment_sat
+            .map(|it| format!("{} per payment", shown_amount(it.to_sat()))),
+    );
+    fields.extend(
+        limits
+            .per_day_sat
+            .map(|it| format!("{} per day", shown_amount(it.to_sat()))),
+    );
     fields.extend(
         limits
             .addresses
@@ -237,7 +257,6 @@ fn format_token(token: &WalletToken) -> String {
 }
 
 /// The amounts of a command, whose unit may be the network's ticker.
-#[derive(Default)]
 struct Amounts {
     per_payment: Option<AmountSat>,
     per_day: Option<AmountSat>,

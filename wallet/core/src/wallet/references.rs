@@ -47,8 +47,7 @@ impl Required {
 /// # Errors
 /// [`BuildError::ReferencesTooLarge`].
 pub fn check_data_size(unsigned: &Transaction, max_data_bytes: usize) -> Result<(), BuildError> {
-    let data = unsigned.output.iter().find(|it| references::is_data(it));
-    match data.map_or(0, |it| it.script_pubkey.len()) {
+    match references::data_bytes(unsigned) {
         bytes if bytes > max_data_bytes => Err(BuildError::ReferencesTooLarge {
             bytes,
             max_data_bytes,

@@ -5,7 +5,11 @@
 //! every text cell, which would change the columns that scripts cut out.
 
 use serde_json::json;
-use synod_wallet_core::{dates::utc, wallet::HistoryEntry};
+use synod_wallet_core::{
+    dates::utc,
+    references::spreadsheet::{Marking, is_formula, is_numeric},
+    wallet::HistoryEntry,
+};
 
 use super::{HistoryReferences, books::Statement, labels::Labels, statement::StatementRow};
 use crate::store::accounts::name;
@@ -15,17 +19,22 @@ const RECIPIENT_HEADER: &str =
     "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label";
 const STATEMENT_HEADER: &str =
     "date,kind,txid,vout,state,height,address,balance_change_sat,stake_change_sat,signed_sat,label";
-/// The characters that start a formula; the last four are the full-width forms of the first four.
-const FORMULA: [char; 11] = [
-    '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
-];
+
+/// The text of a CSV file.
+#[derive(Debug)]
+pub struct Table {
+    /// Its lines.
+    pub text: String,
+    /// The first reference in it that a spreadsheet may read as a number.
+    pub numeric_reference: Option<String>,
+}
 
 /// Formats transactions as CSV. With `references`, their column has a line for each reference of a transaction.
 pub fn text(
     entries: &[HistoryEntry],
     labels: &Labels,
-    references: Option<&HistoryReferences>,
-) -> String {
+    references: Option<(&HistoryReferences, Marking)>,
+) -> Table {
     let rows = entries.iter().map(|entry| {
         let cells = [
             entry.time.map(utc),
@@ -37,15 +46,19 @@ pub fn text(
             entry.fee_sat.map(|fee| fee.to_string()),
             labels.of_transaction(entry).map(cell),
         ];
-        let own = references.and_then(|it| it.get(&entry.txid));
+        let own = references.and_then(|(it, _)| it.get(&entry.txid));
         let own = Vec::from_iter(own.into_iter().flatten().map(|it| it.reference.as_str()));
         (cells, own.join("\n"))
     });
-    table(HEADER, rows, references.is_some())
+    table(HEADER, rows, references.map(|(_, marking)| marking))
 }
 
 /// Formats one row per recipient as CSV.
-pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels, with_references: bool) -> String {
+pub fn by_recipient(
+    rows: &[StatementRow<'_>],
+    labels: &Labels,
+    references: Option<Marking>,
+) -> Table {
     let rows = rows.iter().map(|row| {
         let entry = row.entry;
         let cells = [
@@ -63,11 +76,11 @@ pub fn by_recipient(rows: &[StatementRow<'_>], labels: &Labels, with_references:
         ];
         (cells, row.reference.unwrap_or_default().to_owned())
     });
-    table(RECIPIENT_HEADER, rows, with_references)
+    table(RECIPIENT_HEADER, rows, references)
 }
 
 /// Formats the rows of a statement as CSV.
-pub fn statement(statement: &Statement, with_references: bool) -> String {
+pub fn statement(statement: &Statement, references: Option<Marking>) -> Table {
     let rows = statement.rows.iter().map(|row| {
         let cells = [
             Some(row.date.clone()),
@@ -84,7 +97,7 @@ pub fn statement(statement: &Statement, with_references: bool) -> String {
         ];
         (cells, row.reference.clone().unwrap_or_default())
     });
-    table(STATEMENT_HEADER, rows, with_references)
+    table(STATEMENT_HEADER, rows, references)
 }
 
 /// Joins rows, each with its cells and its reference. That column is the last, and only added on request, since scripts
@@ -92,16 +105,22 @@ pub fn statement(statement: &Statement, with_references: bool) -> String {
 fn table<const N: usize>(
     header: &str,
     rows: impl Iterator<Item = ([Option<String>; N], String)>,
-    with_references: bool,
-) -> String {
-    let line = |cells: &str, reference: &str| match with_references {
-        true => format!("{cells},{}\r\n", reference_cell(reference)),
-        false => format!("{cells}\r\n"),
-    };
-    let lines = rows.map(|(cells, reference)| {
-        line(&cells.map(Option::unwrap_or_default).join(","), &reference)
-    });
-    line(header, "reference") + &lines.collect::<String>()
+    references: Option<Marking>,
+) -> Table {
+    let title = references.map_or("", |_| ",reference");
+    let (mut text, mut numeric_reference) = (format!("{header}{title}\r\n"), None);
+    for (cells, reference) in rows {
+        let mut cells = Vec::from(cells.map(Option::unwrap_or_default));
+        cells.extend(references.map(|marking| reference_cell(&reference, marking)));
+        text += &(cells.join(",") + "\r\n");
+        if references == Some(Marking::Formulas) && is_numeric(&reference) {
+            numeric_reference.get_or_insert(reference);
+        }
+    }
+    Table {
+        text,
+        numeric_reference,
+    }
 }
 
 /// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.
@@ -112,25 +131,26 @@ pub fn file(text: &str) -> Vec<u8> {
 
 /// Quotes free text. An apostrophe before a formula marks it as text for spreadsheets.
 fn cell(text: &str) -> String {
-    let is_formula = text.trim_start_matches(' ').starts_with(FORMULA);
-    if !is_formula && !text.contains([',', ';', '"', '\r', '\n', '\t', ' ']) {
-        return text.to_owned();
+    if is_formula(text) {
+        quoted(&format!("'{text}"))
+    } else if text.contains([',', ';', '"', '\r', '\n', '\t', ' ']) {
+        quoted(text)
+    } else {
+        text.to_owned()
     }
-    let mark = if is_formula { "'" } else { "" };
-    format!("\"{mark}{}\"", text.replace('"', "\"\""))
 }
 
-/// As [`cell`], with an apostrophe also before a formula that follows a semicolon or begins a further line.
-///
-/// Security: where the list separator is a semicolon, a spreadsheet does not see this cell begin, and so ignores its quotes.
-fn reference_cell(text: &str) -> String {
-    let parts = text.split_inclusive([';', '\n']).enumerate();
-    let marked = parts.flat_map(|(at, part)| {
-        let start = part.trim_start_matches([' ', '"', '\n']);
-        let is_formula = at > 0 && start.starts_with(FORMULA);
-        [if is_formula { "'" } else { "" }, part]
-    });
-    cell(&marked.collect::<String>())
+/// Quotes the references of a row.
+fn reference_cell(text: &str, marking: Marking) -> String {
+    let marked = marking.apply(text);
+    match is_formula(text) {
+        true => quoted(&marked),
+        false => cell(&marked),
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('"', "\"\""))
 }
 
 #[cfg(test)]
@@ -148,7 +168,11 @@ mod tests {
             ("a\n@b", "\"a\n'@b\""),
             ("a;\nb", "\"a;\nb\""),
         ] {
-            assert_eq!(reference_cell(text), expected, "{text:?}");
+            assert_eq!(
+                reference_cell(text, Marking::Formulas),
+                expected,
+                "{text:?}"
+            );
         }
     }
 
@@ -184,7 +208,7 @@ mod tests {
             state: synod_wallet_core::wallet::TransactionState::Pending,
         };
         let row = format!(",{},pending,,0,-5,,\r\n", entry.txid);
-        let written = text(&[entry], &Labels::default(), None);
+        let written = text(&[entry], &Labels::default(), None).text;
         assert_eq!(written, format!("{HEADER}\r\n{row}"));
         assert!(!file(&written).starts_with(b"\xef\xbb\xbf"));
         assert!(file("é").starts_with(b"\xef\xbb\xbf"));

@@ -6,6 +6,7 @@ mod batch;
 mod build;
 mod choice;
 mod fees;
+mod file;
 mod intake;
 mod rescue;
 mod selection;
@@ -24,6 +25,7 @@ use tokio::sync::Mutex;
 pub use self::{
     batch::{Batch, BatchOptions},
     choice::Conditions,
+    file::{FileError, QueuedFile},
     rescue::{Remedy, Rescue},
     surplus::Surplus,
 };
@@ -240,6 +242,7 @@ impl Payouts<'_> {
         let mut queue = self.queue().await?;
         queue.unexplained_spends = unexplained.iter().map(|it| txid_hex(it.txid)).collect();
         queue.unclaimed_outputs = unclaimed_outputs(&unexplained);
+        queue.ticker = self.hot.ticker().map(|it| it.to_string());
         queue.shortfall_sat = self.shortfall(&queue, explorer).await?;
         if queue.error.is_none() {
             queue.error = self

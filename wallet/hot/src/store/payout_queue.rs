@@ -24,6 +24,7 @@ impl Store {
              (SELECT count(*) AS queued, count(error) FILTER (WHERE hold IS NULL) AS set_aside, nullif(count(hold), 0) AS held, \
              count(*) FILTER (WHERE NOT is_held) AS payable, \
              count(*) FILTER (WHERE error IS NOT ? AND NOT is_held) AS economical, coalesce(min(coalesce(queued_at, created_at)) FILTER (WHERE hold IS NULL), 0) AS oldest, \
+             count(*) FILTER (WHERE queued_at = 0 AND error IS NULL AND NOT is_held) AS deferred, \
              CAST(min(total(amount_sat), 21e14) AS INTEGER) AS queued_sat \
              FROM (SELECT *, hold IS NOT NULL OR error IS NOT NULL AND (SELECT instruction != 'pay' FROM requests WHERE request = payouts.request) AS is_held \
              FROM payouts WHERE stage = 'queued'))";
@@ -51,7 +52,8 @@ impl Store {
         }
         // Counting from the last batch keeps a payout that cannot be funded from making all later ones due at once.
         let mut due_at = number("oldest")?.max(number("batched_at")?);
-        if row.try_get::<u32, _>("economical")? < queue.settings.batch_size {
+        let is_full = row.try_get::<u32, _>("economical")? >= queue.settings.batch_size;
+        if !is_full && number("deferred")? == 0 {
             due_at += u64::from(queue.settings.max_age_s);
         }
         let due_at = self.clock.now().to_network(due_at);
@@ -101,6 +103,14 @@ impl Store {
              AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
         let query = sqlx::query(update).bind(json!(reasons).to_string());
         let query = query.bind(last).bind(later);
+        query.execute(&mut *self.connection().await?).await?;
+        Ok(())
+    }
+
+    /// Keeps payouts due after the batch that has left them out. A `queued_at` of 0 marks them.
+    pub(crate) async fn defer_payouts(&self, ids: &[i64]) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET queued_at = 0 WHERE id IN (SELECT value FROM json_each(?)) AND queued_at IS NOT 0";
+        let query = sqlx::query(update).bind(json!(ids).to_string());
         query.execute(&mut *self.connection().await?).await?;
         Ok(())
     }

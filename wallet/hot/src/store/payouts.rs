@@ -141,31 +141,8 @@ impl Store {
         &self,
         payouts: Vec<PayoutRow>,
     ) -> Result<Vec<Admission>, StoreError> {
-        // Speed: the range of the queued ids is at least their number, so they are counted only if the queue may become full.
-        let status = "SELECT iif(span <= ?, span, (SELECT count(*) FROM payouts WHERE stage = 'queued') \
-             - (SELECT count(*) FROM payouts INDEXED BY held_payouts WHERE stage = 'queued' AND hold IS NOT NULL)), is_reconciling \
-             FROM restore, (SELECT coalesce((SELECT max(id) FROM payouts) - min(id) + 1, 0) AS span FROM payouts WHERE stage = 'queued')";
-        let safe_span = MAX_QUEUED_PAYOUTS.saturating_sub(crate::responses::count(payouts.len()));
-        self.write_unversioned(async |connection| {
-            let (mut queued, is_restored): (u32, bool) = sqlx::query_as(status)
-                .bind(safe_span)
-                .fetch_one(&mut *connection)
-                .await?;
-            let mut admissions = Vec::new();
-            for payout in payouts {
-                admissions.push(
-                    match admit(connection, payout, &mut queued, &self.clock).await {
-                        Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
-                        Ok(Some(row)) => Admission::Stored(Box::new(row)),
-                        Ok(None) => Admission::QueueFull,
-                        Err(StoreError::RequestIdTaken) => Admission::RequestIdTaken,
-                        Err(error) => return Err(error),
-                    },
-                );
-            }
-            Ok(admissions)
-        })
-        .await
+        self.write_unversioned(async |connection| admit_all(connection, payouts, &self.clock).await)
+            .await
     }
 
     async fn fetch_payouts(
@@ -312,6 +289,34 @@ pub(super) async fn assign(
             .await?;
     }
     Ok(())
+}
+
+/// Queues payouts in the caller's transaction, and returns a result for each.
+pub(super) async fn admit_all(
+    connection: &mut SqliteConnection,
+    payouts: Vec<PayoutRow>,
+    clock: &Clock,
+) -> Result<Vec<Admission>, StoreError> {
+    // Speed: the range of the queued ids is at least their number, so they are counted only if the queue may become full.
+    let status = "SELECT iif(span <= ?, span, (SELECT count(*) FROM payouts WHERE stage = 'queued') \
+             - (SELECT count(*) FROM payouts INDEXED BY held_payouts WHERE stage = 'queued' AND hold IS NOT NULL)), is_reconciling \
+             FROM restore, (SELECT coalesce((SELECT max(id) FROM payouts) - min(id) + 1, 0) AS span FROM payouts WHERE stage = 'queued')";
+    let safe_span = MAX_QUEUED_PAYOUTS.saturating_sub(crate::responses::count(payouts.len()));
+    let (mut queued, is_restored): (u32, bool) = sqlx::query_as(status)
+        .bind(safe_span)
+        .fetch_one(&mut *connection)
+        .await?;
+    let mut admissions = Vec::new();
+    for payout in payouts {
+        admissions.push(match admit(connection, payout, &mut queued, clock).await {
+            Ok(Some(row)) if is_restored => Admission::Unreconciled(row.id),
+            Ok(Some(row)) => Admission::Stored(Box::new(row)),
+            Ok(None) => Admission::QueueFull,
+            Err(StoreError::RequestIdTaken) => Admission::RequestIdTaken,
+            Err(error) => return Err(error),
+        });
+    }
+    Ok(admissions)
 }
 
 /// Returns the stored payout that one repeats, or else inserts it and counts it as `queued`; `None` if the queue is full.

@@ -24,7 +24,7 @@ use synod_wallet_core::{
 
 pub use self::{
     batch::{batch_output, read_batch_file, read_psbts, render_batch},
-    device::{DeviceSigned, sign_on_device},
+    device::{DeviceSigned, REFERENCE_FAILURES, sign_on_device},
     output::{OutputArgs, psbt_output},
     qr::QrArgs,
     show::{render, render_prompt},

@@ -3,6 +3,7 @@
 //! Block n pays founder n an equal share of the initial allocation, most of it as a bond. The rest goes to the founder's
 //! address, which is also how its wallet finds the bond.
 
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use synod_chainspec::{ChainSpec, EngineKind, StakeSettings};
 use synod_gossip::MemberKey;
 use synod_ledger::StakeRules;
+use synod_payment_text::{Ticker, format_btc};
 use synod_service::seconds_in;
 
 use super::{Coin, NewNetwork, period_blocks};
@@ -114,16 +116,20 @@ pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
         },
         |blocks| format!("they accrue, and are paid every {blocks} blocks"),
     );
+    let [bond, delegation] =
+        [rules.min_bond, rules.min_delegation].map(|it| {
+            match Ticker::current().is_some() && std::io::stdout().is_terminal() {
+                true => format_btc(it.sat().unsigned_abs()),
+                false => format!("{} sat", it.sat()),
+            }
+        });
     Some(format!(
         "Slashing: a key that signs conflicting blocks or votes is removed, and loses {} % of {liable}\n\
          A slashing starts a new unbonding period for the rest, also if that was unbonding already\n\
          Unbonding, and notice of a higher commission: {} blocks ({days:.1} days)\n\
          Rewards: {rewards}\n\
-         Minimum bond: {} sat; minimum delegation: {} sat",
-        rules.slash_percent,
-        rules.unbonding_blocks,
-        rules.min_bond.sat(),
-        rules.min_delegation.sat(),
+         Minimum bond: {bond}; minimum delegation: {delegation}",
+        rules.slash_percent, rules.unbonding_blocks,
     ))
 }
 

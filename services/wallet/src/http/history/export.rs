@@ -4,11 +4,12 @@ use std::ops::RangeInclusive;
 
 use axum::{
     extract::State,
-    http::header::{CONTENT_DISPOSITION, CONTENT_TYPE},
+    http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, WARNING},
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
 use synod_service::{ApiError, Path, Query};
+use synod_wallet_core::references::spreadsheet::Marking;
 use synod_wallet_hot::history::{Order, Selection, csv, parse_date};
 use utoipa::IntoParams;
 
@@ -17,6 +18,9 @@ use crate::{
     error::of_hot,
     problems::{HistoryProblem, WalletProblem},
 };
+
+/// The header `Warning` of a file with a reference that looks like a number.
+const NUMERIC_REFERENCE: &str = "299 - \"A spreadsheet may read a reference as a number; references_as_text=true keeps it text\"";
 
 /// Which transactions the table has.
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
@@ -34,6 +38,9 @@ pub(crate) struct ExportQuery {
     statement: Option<bool>,
     /// Adds the column `reference`.
     references: Option<bool>,
+    /// Adds that column with an apostrophe before each reference, so that spreadsheets keep `0001002` as text. Without it, the header
+    /// `Warning` reports such a reference.
+    references_as_text: Option<bool>,
 }
 
 /// Export a wallet's transactions as CSV
@@ -66,28 +73,34 @@ pub(crate) async fn export(
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
-    let with_references = query.references == Some(true);
+    let marking = Marking::of_options(
+        query.references == Some(true),
+        query.references_as_text == Some(true),
+    );
     let table = if query.statement == Some(true) {
         csv::statement(
             &hot.statement(&selection, explorer).await.map_err(of_hot)?,
-            with_references,
+            marking,
         )
     } else {
         let mut entries = selection.read(hot).await.map_err(of_hot)?;
         hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
         let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
         let mut references = None;
-        if with_references {
+        if marking.is_some() {
             references = Some(hot.references_for(&entries).await.map_err(of_hot)?);
         }
-        csv::text(&entries, &labels, references.as_ref())
+        csv::text(&entries, &labels, references.as_ref().zip(marking))
     };
     let file = format!("attachment; filename=\"{}.csv\"", wallet.hot().name());
     let head = [
         (CONTENT_TYPE, "text/csv; charset=utf-8"),
         (CONTENT_DISPOSITION, &file),
     ];
-    Ok((head, csv::file(&table)).into_response())
+    let warning = table
+        .numeric_reference
+        .map(|_| [(WARNING, NUMERIC_REFERENCE)]);
+    Ok((head, warning, csv::file(&table.text)).into_response())
 }
 
 pub(super) fn date(text: Option<&str>) -> Result<Option<RangeInclusive<u64>>, ApiError> {

@@ -7,14 +7,14 @@ use axum::{
 };
 use synod_api::{
     HashHex,
-    wallet::{FeeBumpKind, MendPayment, PsbtBody},
+    wallet::{FeeBumpKind, FullPsbtBody, MendPayment},
 };
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::Caller;
 
 use crate::{
     AppState,
-    bodies::draft_body,
+    bodies::noted_draft_body,
     coins::amend_request,
     dry_run::{SpendBody, preview},
     error::of_hot,
@@ -38,7 +38,7 @@ use crate::{
     ),
     request_body = MendPayment,
     responses(
-        (status = 201, description = "The PSBT.", body = PsbtBody),
+        (status = 201, description = "The PSBT.", body = FullPsbtBody),
         WalletProblem,
         AmendProblem,
     ),
@@ -64,5 +64,5 @@ pub(crate) async fn amend_psbt(
     order.request.token = caller.token();
     order.response_key = key.map(|key| key.0);
     let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
-    Ok(draft_body(&draft.review)?.into_response())
+    Ok(noted_draft_body(&wallet, &draft.review)?.into_response())
 }

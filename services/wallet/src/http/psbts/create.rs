@@ -5,7 +5,7 @@ use axum::{
     extract::State,
     response::{IntoResponse, Response},
 };
-use synod_api::wallet::{PaymentRequest, PsbtBody};
+use synod_api::wallet::{FullPsbtBody, PaymentRequest};
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::Caller;
 use utoipa::{
@@ -15,7 +15,7 @@ use utoipa::{
 
 use crate::{
     AppState,
-    bodies::draft_body,
+    bodies::noted_draft_body,
     dry_run::{SpendBody, preview},
     error::of_hot,
     http::payments::{parse_payment, payment_order},
@@ -59,7 +59,7 @@ impl ToSchema for CreatePsbt {
     params(("name" = String, Path, description = "The wallet's name.")),
     request_body = CreatePsbt,
     responses(
-        (status = 201, description = "The PSBT.", body = PsbtBody),
+        (status = 201, description = "The PSBT.", body = FullPsbtBody),
         WalletProblem,
         PaymentProblem,
         RestoredPaymentProblem,
@@ -83,5 +83,5 @@ pub(crate) async fn create(
     }
     order.response_key = key.map(|key| key.0);
     let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
-    Ok(draft_body(&draft.review)?.into_response())
+    Ok(noted_draft_body(&wallet, &draft.review)?.into_response())
 }

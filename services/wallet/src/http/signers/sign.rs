@@ -3,9 +3,9 @@
 use axum::extract::State;
 use synod_api::wallet::{SignPsbt, SignedPsbt};
 use synod_service::{ApiError, Json, Path};
-use synod_wallet_core::psbt::encode_base64;
+use synod_wallet_core::{psbt::encode_base64, references};
 use synod_wallet_hot::responses::txid_hex;
-use synod_wallet_offline::commands::psbt::{check_unattended, sign_on_device};
+use synod_wallet_offline::commands::psbt::{REFERENCE_FAILURES, check_unattended, sign_on_device};
 
 use crate::{
     AppState,
@@ -13,6 +13,11 @@ use crate::{
     problems::{SignerProblem, WalletProblem},
     signers::{call_device, fingerprint},
 };
+
+/// The way out if a device refuses references.
+const FEWER_REFERENCES: &str = "If GET /v1/signers lists the device, withdraw the PSBT: DELETE /v1/wallets/{name}/psbts/{payment}, then \
+    POST /v1/wallets/{name}/payments/{txid}/{mending}/psbt with `cancel`, and sign and broadcast that. Pay again with fewer references or none. Cancel the \
+    payouts of a batch and queue them again, because a retry has the same references.";
 
 /// Sign a PSBT with a hardware signer
 ///
@@ -48,6 +53,7 @@ pub(crate) async fn sign_psbt(
         .chain_state(Some(state.wallets.explorer()), &psbt)
         .await;
     let chain_state = chain_state.map_err(crate::error::of_hot)?;
+    let has_references = !references::by_output(&psbt.unsigned_tx).is_empty();
     let signed = call_device(&state, move || {
         let descriptors = wallet.hot().descriptors();
         sign_on_device((signer, descriptors), psbt, |review| {
@@ -56,7 +62,12 @@ pub(crate) async fn sign_psbt(
             check_unattended(&review)
         })
     });
-    let signed = signed.await?;
+    let signed = signed.await.map_err(|error| {
+        match has_references && REFERENCE_FAILURES.contains(&error.problem().code.as_str()) {
+            true => error.with_hint(FEWER_REFERENCES),
+            false => error,
+        }
+    })?;
     let inputs = signed.inputs.iter();
     let inputs = inputs.map(|input| u32::try_from(*input).map_err(ApiError::internal));
     Ok(Json(SignedPsbt {

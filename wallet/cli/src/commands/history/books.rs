@@ -14,7 +14,7 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HistoryArgs, shown_reference,
+    HistoryArgs, HotSession, csv_text, shown_reference,
     table::{SHORT_TXID_CHARS, shown_labels},
     write,
 };
@@ -24,14 +24,15 @@ const HEADER: [&str; 7] = [
 ];
 
 pub(super) fn output(
+    hot: &HotSession,
     statement: &Statement,
     labels: &BTreeMap<String, String>,
     args: &HistoryArgs,
 ) -> Result<Output, Failure> {
     let text = if args.csv {
-        csv::statement(statement, args.shows_references())
+        csv_text(hot, csv::statement(statement, args.references()))
     } else {
-        text(statement, labels, args.shows_references())
+        text(statement, labels, args.references().is_some())
     };
     let Some(path) = &args.output else {
         return Ok(Output::new(statement, text));

@@ -5,7 +5,10 @@ use std::io::IsTerminal as _;
 use rustix::termios::tcgetwinsize;
 use synod_wallet_core::{amount::format_btc, dates::utc, text::counted, wallet::TransactionState};
 use synod_wallet_hot::{history::statement::StatementRow, hot::Labels};
-use synod_wallet_offline::{commands::label::shown, output::table};
+use synod_wallet_offline::{
+    commands::label::shown,
+    output::{shown_amount, table},
+};
 
 use super::shown_reference;
 
@@ -41,9 +44,7 @@ pub(super) fn text(
             entry.txid.to_string()[..SHORT_TXID_CHARS].to_owned(),
             row.address.unwrap_or("-").to_owned(),
             format!("{sign}{}", format_btc(row.amount_sat.unsigned_abs())),
-            row.fee_sat
-                .map(|fee| format!("{fee} sat"))
-                .unwrap_or_default(),
+            row.fee_sat.map(shown_amount).unwrap_or_default(),
             state,
             Vec::from_iter(label.into_iter().chain(reference)).join("  "),
         ]

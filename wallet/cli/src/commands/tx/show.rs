@@ -9,7 +9,7 @@ use synod_wallet_hot::responses::with_fields;
 use synod_wallet_offline::{
     commands::label::shown,
     exit::Failure,
-    output::{Output, table},
+    output::{Output, shown_amount, table},
 };
 
 use crate::commands::{
@@ -120,8 +120,8 @@ fn state(payment: &FullWalletPayment) -> String {
 fn fee(payment: &FullWalletPayment) -> Option<String> {
     let size = payment.vsize.map(|size| format!(" for {size} vB"));
     Some(format!(
-        "{} sat{}",
-        payment.fee_sat?.to_sat(),
+        "{}{}",
+        shown_amount(payment.fee_sat?.to_sat()),
         size.unwrap_or_default()
     ))
 }

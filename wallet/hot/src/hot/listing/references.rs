@@ -7,7 +7,7 @@ use synod_wallet_core::{bitcoin::Transaction, references, wallet::HistoryEntry};
 
 use crate::{
     history::HistoryReferences,
-    hot::{HotError, HotWallet},
+    hot::{HeldCoin, HotError, HotWallet},
 };
 
 impl HotWallet {
@@ -32,6 +32,23 @@ impl HotWallet {
             }));
         }
         Ok(found)
+    }
+
+    /// Returns the reference of each of some coins.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn coin_references(
+        &self,
+        coins: &[HeldCoin],
+    ) -> Result<Vec<Option<String>>, HotError> {
+        let locked = self.lock_recent().await?;
+        let found = coins
+            .iter()
+            .map(|(coin, _)| locked.wallet().reference(coin.outpoint));
+        Ok(found
+            .map(|it| it.as_ref().map(ToString::to_string))
+            .collect())
     }
 }
 

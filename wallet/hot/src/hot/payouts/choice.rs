@@ -92,13 +92,31 @@ impl Payouts<'_> {
             if !is_dry_run {
                 self.store_reasons(&choice).await?;
             }
+            let deferred = choice.selection.deferred.iter();
+            let deferred = Vec::from_iter(deferred.map(|position| choice.rows[*position].id));
             let payouts = choice.payouts()?;
             let costly = self.hold_costly(terms, &payouts, is_dry_run).await?;
             if costly.is_empty() {
+                if !is_dry_run {
+                    self.keep_due(&deferred).await?;
+                }
                 return Ok(payouts);
             }
             held.extend(costly);
         }
+    }
+
+    /// Has the payouts that a due batch leaves out because of their addresses paid by the next one, without waiting again. After
+    /// an early flush they wait as usual.
+    async fn keep_due(self, deferred: &[i64]) -> Result<(), HotError> {
+        if deferred.is_empty() {
+            return Ok(());
+        }
+        let due_at = self.queue().await?.due_at;
+        if due_at.is_some_and(|it| it <= self.hot.now().network) {
+            self.hot.store.defer_payouts(deferred).await?;
+        }
+        Ok(())
     }
 
     /// Speed: this reads only as much of the queue as can get into the batch.

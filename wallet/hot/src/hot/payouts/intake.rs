@@ -38,7 +38,13 @@ impl Payouts<'_> {
                 receiver.await
             }
         };
-        match admission.map_err(|_| PayoutError::Undecided)? {
+        self.admitted(admission.map_err(|_| PayoutError::Undecided)?)
+            .await
+    }
+
+    /// Describes a payout that was stored, or returns why it was not.
+    pub(super) async fn admitted(self, admission: Admission) -> Result<Payout, HotError> {
+        match admission {
             Admission::Stored(row) => self.describe(*row, None).await,
             Admission::Unreconciled(id) => {
                 let _batching = self.shared.batching.lock().await;

@@ -114,6 +114,8 @@ pub(super) struct Selection {
     pub(super) costly: Vec<usize>,
     /// Why each payout is left out; `None` for those in `batch`.
     pub(super) reasons: Vec<Option<Reason>>,
+    /// The payouts that could be paid, but cannot share `batch` with another one to their address.
+    pub(super) deferred: Vec<usize>,
     /// Whether no payout that arrives later could join the batch.
     is_full: bool,
 }
@@ -154,10 +156,13 @@ pub(super) fn select(
         false => Reason::Reference,
     };
     let reasons = payouts.iter().zip(&batch.is_chosen);
+    let reasons =
+        Vec::from_iter(reasons.map(|(payout, is_chosen)| (!is_chosen).then(|| reason(payout))));
+    let is_deferred =
+        |at: &usize| reasons[*at] == Some(Reason::Turn) && !batch.addresses.admit(&payouts[*at]);
     Selection {
-        reasons: reasons
-            .map(|(payout, is_chosen)| (!is_chosen).then(|| reason(payout)))
-            .collect(),
+        deferred: (0..payouts.len()).filter(is_deferred).collect(),
+        reasons,
         is_full: !batch.has_capacity() || !planner.has_room(batch.outputs),
         batch: batch.positions(),
         costly: costly.positions(),

@@ -219,6 +219,7 @@ pub fn render_batch(session: &Session, reviews: &[Review]) -> String {
             .clone()
             .filter(|it| it.code() == first.code())
             .count();
+        let first = crate::output::sentence_for(&std::io::stderr(), &first.to_string());
         lines.push(format!("WARNING      {first} ({count} of this kind)"));
     }
     lines.join("\n")

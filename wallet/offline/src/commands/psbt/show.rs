@@ -7,7 +7,7 @@ use std::{
 
 use synod_cli_output::{UNBROKEN_SPACE, wrap};
 use synod_wallet_core::{
-    amount::{SAT_PER_BTC, Ticker, format_btc, format_rate},
+    amount::{SAT_PER_BTC, Ticker, format_btc, format_rate, in_coins},
     psbt::{Finding, InputView, OutputView, Review, Role, Severity},
     text::grouped,
 };
@@ -29,6 +29,10 @@ pub fn render_prompt(session: &Session, review: &Review) -> String {
 
 /// A terminal gets wrapped lines and fuller words; scripts get one line for each item.
 fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
+    let sentence = |text: &str| match is_terminal {
+        true => in_coins(text),
+        false => text.to_owned(),
+    };
     let mut text = format!("transaction  {}\n", review.txid);
     // Writing into a string cannot fail.
     let _ = match &session.network {
@@ -61,12 +65,12 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
         let _ = writeln!(text, "locked       {}", format_btc(review.locked_sat));
     }
     let _ = writeln!(text, "returned     {}", format_btc(review.returned_sat));
-    let _ = writeln!(text, "fee          {}", fee_text(review));
+    let _ = writeln!(text, "fee          {}", sentence(&fee_text(review)));
     for lock in &review.locks {
         let _ = writeln!(text, "lock         {lock}");
     }
     for note in &review.notes {
-        let _ = writeln!(text, "note         {note}");
+        let _ = writeln!(text, "note         {}", sentence(note));
     }
     for finding in &review.findings {
         let kind = match finding.severity() {
@@ -77,7 +81,11 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
             Finding::SamePaymentSigned(_) if is_terminal => ", which pays twice",
             _ => "",
         };
-        let _ = writeln!(text, "{kind}      {finding}{effect}");
+        let _ = writeln!(
+            text,
+            "{kind}      {}{effect}",
+            sentence(&finding.to_string())
+        );
     }
     text.truncate(text.trim_end().len());
     if is_terminal {

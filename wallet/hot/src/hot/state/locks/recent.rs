@@ -64,6 +64,7 @@ impl RecentWallet {
         fn coins(self: &Self) -> Vec<CoinView>;
         fn outpoints(self: &Self) -> Vec<OutPoint>;
         fn find_coin(self: &Self, outpoint: OutPoint) -> Option<CoinView>;
+        fn reference(self: &Self, output: OutPoint) -> Option<synod_wallet_core::references::Reference>;
         fn has_coin(self: &Self, outpoint: OutPoint) -> bool;
         fn record_marker(self: &Self) -> Option<OutPoint>;
         fn has_changed_writers(self: &Self, store: &str, earlier: Option<OutPoint>) -> bool;

@@ -1,0 +1,62 @@
+//! Currency signs in payee files.
+
+use synod_wallet_core::amount::Ticker;
+
+use super::tests::parse;
+
+const ADDRESS: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
+
+/// Returns the first amount in hundredths of a coin.
+fn cents(ticker: &str, bytes: &[u8]) -> Option<u64> {
+    let payees = Ticker::with(ticker.parse().ok(), || parse(bytes)).ok()?;
+    Some(payees[0].amount?.to_sat() / 1_000_000)
+}
+
+#[test]
+fn a_sign_is_the_unit_only_under_its_ticker() {
+    for (ticker, text, expected) in [
+        ("EUR", "address;Amount (€)\n@;1250", 125_000),
+        ("EUR", "address;Amount (€)\n@;1.250,40 €", 125_040),
+        ("EUR", "address;amount\n@;1.250,40\u{a0}€", 125_040),
+        ("EUR", "@,\"€ 1,250.40\"", 125_040),
+        ("EUR", "@;1250;€", 125_000),
+        ("EUR", "address;VAT (€);Amount (€)\n@;19;119", 11_900),
+        ("USD", "address,Amount ($)\n@,1250.40", 125_040),
+        ("USD", "@,\"$1,250.40\"", 125_040),
+        ("GBP", "@,£9.50", 950),
+        ("JPY", "@,\"¥1,250\"", 125_000),
+        ("CNY", "@,￥1250", 125_000),
+    ] {
+        let file = text.replace('@', ADDRESS);
+        assert_eq!(cents(ticker, file.as_bytes()), Some(expected), "{text}");
+        for other in ["GOLD", "", if ticker == "EUR" { "USD" } else { "EUR" }] {
+            assert_eq!(cents(other, file.as_bytes()), None, "{other}: {text}");
+        }
+    }
+    let windows_1252 = [ADDRESS.as_bytes(), b";1.250,40 \x80"].concat();
+    assert_eq!(cents("EUR", &windows_1252), Some(125_040));
+}
+
+#[test]
+fn a_sign_makes_no_doubtful_amount_payable() {
+    for (ticker, text) in [
+        ("EUR", "@,1.250 €"),
+        ("EUR", "@,\"1,250 €\""),
+        ("EUR", "@,-5 €"),
+        ("EUR", "address,amount_sat\n@,5000 €"),
+        ("EUR", "address,amount,label\n@,1.250,40 €"),
+        ("EUR", "address,amount,Amount (€)\n@,5000,12"),
+        ("USD", "address,amount,label\n@,$1,250.40"),
+        ("USD", "@,$1.250"),
+        ("USD", "@,CA$12"),
+    ] {
+        let file = text.replace('@', ADDRESS);
+        assert_eq!(cents(ticker, file.as_bytes()), None, "{text}");
+    }
+}
+
+#[test]
+fn a_column_with_a_sign_stays_ignored_beside_one_with_a_unit() {
+    let file = format!("address,amount_eur,Value (€)\n{ADDRESS},12.50,14.20");
+    assert_eq!(cents("EUR", file.as_bytes()), Some(1250));
+}
