@@ -44,6 +44,9 @@ pub(crate) struct Export {
     /// Start at the 10,000-block partition that contains this height.
     #[arg(long, value_name = "HEIGHT", default_value_t = 0)]
     from: u32,
+    /// Add the column `reference` to the outputs; use it for all partitions of a directory or for none.
+    #[arg(long)]
+    references: bool,
 }
 
 impl Export {
@@ -88,7 +91,7 @@ impl Export {
         Tables::remove_above(&self.out, tip.height)?;
         for first in (first..=tip.height).step_by(PARTITION as usize) {
             let last = tip.height.min(first + PARTITION - 1);
-            write_partition(&mut snapshot, &self.out, (first, last)).await?;
+            write_partition(&mut snapshot, &self.out, (first, last), self.references).await?;
             outln!("blocks {first} to {last}");
         }
         drop(snapshot);
@@ -116,8 +119,9 @@ async fn write_partition(
     snapshot: &mut Snapshot,
     out: &Path,
     (first, last): (u32, u32),
+    with_references: bool,
 ) -> anyhow::Result<()> {
-    let mut tables = Tables::create(out, first)?;
+    let mut tables = Tables::create(out, first, with_references)?;
     for from in (first..=last).step_by(STRIDE as usize) {
         let heights: Vec<u32> = (from..=last.min(from + STRIDE - 1)).collect();
         for record in snapshot.reader.blocks_at(&heights).await? {

@@ -44,6 +44,7 @@ mod proposers;
 mod qr;
 mod receipt;
 mod records;
+mod references;
 mod relatives;
 mod reorg_payments;
 mod reorgs;

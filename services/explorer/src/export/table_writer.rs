@@ -121,7 +121,7 @@ impl TableWriter {
         })
     }
 
-    /// Adds a row, with a value for each column.
+    /// Adds a row, with a value for each column. Further values are ignored.
     pub(super) fn row<const N: usize>(&mut self, cells: [Cell; N]) -> anyhow::Result<()> {
         for ((_, values), cell) in self.columns.iter_mut().zip(cells) {
             match cell {

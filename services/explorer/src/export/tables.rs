@@ -62,13 +62,15 @@ const INPUTS: [Column; 7] = [
     ("value_sat", Kind::Number),
     ("address", Kind::Text),
 ];
-const OUTPUTS: [Column; 6] = [
+/// The last column is written only on request.
+const OUTPUTS: [Column; 7] = [
     ("height", Kind::Number),
     ("txid", Kind::Text),
     ("output", Kind::Number),
     ("value_sat", Kind::Number),
     ("type", Kind::Text),
     ("address", Kind::Text),
+    ("reference", Kind::Text),
 ];
 const RECORDS: [Column; 9] = [
     ("height", Kind::Number),
@@ -92,14 +94,17 @@ pub(super) struct Tables {
 }
 
 impl Tables {
-    pub(super) fn create(out: &Path, first: u32) -> anyhow::Result<Self> {
+    pub(super) fn create(out: &Path, first: u32, with_references: bool) -> anyhow::Result<Self> {
         let writer = |name: &str, columns| TableWriter::create(&out.join(name), first, columns);
         let [blocks, transactions, inputs, outputs, records] = FOLDERS;
         Ok(Self {
             blocks: writer(blocks, &BLOCKS)?,
             transactions: writer(transactions, &TRANSACTIONS)?,
             inputs: writer(inputs, &INPUTS)?,
-            outputs: writer(outputs, &OUTPUTS)?,
+            outputs: writer(
+                outputs,
+                &OUTPUTS[..OUTPUTS.len() - usize::from(!with_references)],
+            )?,
             records: writer(records, &RECORDS)?,
         })
     }
@@ -182,6 +187,11 @@ impl Tables {
                 address(prevout.as_ref()).into(),
             ])?;
         }
+        let scripts = transaction
+            .outputs()
+            .iter()
+            .map(|it| it.script_pubkey.as_bytes());
+        let references = synod_references::read(scripts);
         for (index, output) in transaction.outputs().iter().enumerate() {
             let script = output.script_pubkey.as_bytes();
             self.outputs.row([
@@ -191,6 +201,11 @@ impl Tables {
                 output.value.sat().into(),
                 esplora_type(script).to_owned().into(),
                 address(Some(output)).into(),
+                references
+                    .get(&index)
+                    .map(ToString::to_string)
+                    .unwrap_or_default()
+                    .into(),
             ])?;
         }
         Ok(())

@@ -7,10 +7,12 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::TxNumber;
 use synod_explorer_index::text;
 use synod_primitives::OutPoint;
+use synod_references::spreadsheet::Marking;
 
 use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::filter::{Dates, ScriptId};
 use super::page::Visit;
+use super::references::{ReferenceQuery, cell, columns, of_outputs};
 use super::table::{BATCH, Columns, coins, last_of_full, optional, plain, stream};
 use crate::http::state::Explorer;
 
@@ -23,11 +25,31 @@ const HISTORY: Columns<'_, StatementEntry> = &[
     ("balance_btc", &|row| coins(row.balance_sat)),
 ];
 
-const UNSPENT: Columns<'_, (OutPoint, i64, Option<u32>)> = &[
-    ("txid", &|(outpoint, ..)| plain(outpoint.txid)),
-    ("output", &|(outpoint, ..)| plain(outpoint.vout)),
-    ("value_btc", &|(_, sat, _)| coins(*sat)),
-    ("height", &|(.., height)| optional(*height)),
+struct Coin {
+    outpoint: OutPoint,
+    value_sat: i64,
+    /// Its transaction; `None` in the mempool.
+    number: Option<TxNumber>,
+    reference: Option<String>,
+}
+
+impl Coin {
+    fn new(outpoint: OutPoint, value_sat: i64, number: Option<TxNumber>) -> Self {
+        Self {
+            outpoint,
+            value_sat,
+            number,
+            reference: None,
+        }
+    }
+}
+
+const UNSPENT: Columns<'_, Coin> = &[
+    ("txid", &|row| plain(row.outpoint.txid)),
+    ("output", &|row| plain(row.outpoint.vout)),
+    ("value_btc", &|row| coins(row.value_sat)),
+    ("height", &|row| optional(row.number.map(TxNumber::height))),
+    ("reference", &|row| optional(row.reference.as_ref())),
 ];
 
 /// `GET /address/{address}/{list}.csv`, and the same for a script's hash.
@@ -36,11 +58,12 @@ pub(crate) async fn table(
     visit: Visit,
     Path((name, list)): Path<(String, String)>,
     PageQuery(dates): PageQuery<Dates>,
+    PageQuery(query): PageQuery<ReferenceQuery>,
 ) -> Response {
     let t = visit.language.texts();
     let outcome = match (ScriptId::try_from(name), &*list) {
         (Ok(script), "history.csv") => history(&explorer, script.key, &dates).await,
-        (Ok(script), "unspent.csv") => unspent(&explorer, script.key).await,
+        (Ok(script), "unspent.csv") => unspent(&explorer, script.key, query.marking()).await,
         _ => Ok(not_found_page(
             &explorer,
             &visit,
@@ -73,31 +96,38 @@ async fn history(explorer: &Explorer, key: [u8; 32], dates: &Dates) -> PageResul
 }
 
 /// Unspent outputs, the oldest first; unconfirmed ones have no height.
-async fn unspent(explorer: &Explorer, key: [u8; 32]) -> PageResult {
+async fn unspent(explorer: &Explorer, key: [u8; 32], marking: Option<Marking>) -> PageResult {
     let read = move |mut snapshot: Snapshot, from| async move {
         let confirmed = snapshot.reader.unspent_from(&key, from, BATCH).await?;
         let next = last_of_full(&confirmed).map(|row| (row.number, row.vout + 1));
         let mut rows: Vec<_> = confirmed
             .iter()
             .map(|row| {
-                (
+                Coin::new(
                     OutPoint::new(row.txid, row.vout),
                     row.value_sat,
-                    Some(row.number.height()),
+                    Some(row.number),
                 )
             })
-            .filter(|(outpoint, ..)| snapshot.pool.spender(outpoint).is_none())
+            .filter(|row| snapshot.pool.spender(&row.outpoint).is_none())
             .collect();
         if next.is_none() {
             rows.extend(
                 snapshot
                     .pool_unspent(&key)
                     .iter()
-                    .map(|coin| (coin.outpoint, coin.value_sat, None)),
+                    .map(|coin| Coin::new(coin.outpoint, coin.value_sat, None)),
             );
+        }
+        if marking.is_some() {
+            let outputs = Vec::from_iter(rows.iter().map(|row| (row.outpoint, row.number)));
+            let references = of_outputs(&mut snapshot, &outputs).await?;
+            for row in &mut rows {
+                row.reference = cell(references.get(&row.outpoint).map(String::as_str), marking);
+            }
         }
         Ok((rows, next))
     };
     let start = (explorer.snapshot().await?, (TxNumber::new(0, 0), 0));
-    stream(explorer, "unspent", UNSPENT, start, read).await
+    stream(explorer, "unspent", columns(UNSPENT, marking), start, read).await
 }

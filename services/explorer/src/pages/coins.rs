@@ -8,6 +8,7 @@ use super::address::{cursor_of, parse_cursor};
 use super::html::{self, Html};
 use super::inputs_outputs::output_link;
 use super::parts::{ROWS, height_with_finality};
+use super::references::of_outputs;
 use super::texts::Texts;
 use crate::http::state::Explorer;
 
@@ -16,6 +17,7 @@ pub(crate) struct CoinRow {
     pub(crate) link: Html,
     pub(crate) value: Html,
     pub(crate) state: Html,
+    pub(crate) reference: Option<String>,
 }
 
 /// A page of them.
@@ -48,6 +50,10 @@ pub(crate) fn write_place(place: CoinCursor) -> String {
 }
 
 impl Coins {
+    pub(crate) fn has_reference(&self) -> bool {
+        self.rows.iter().any(|row| row.reference.is_some())
+    }
+
     pub(crate) async fn of(
         explorer: &Explorer,
         snapshot: &mut Snapshot,
@@ -70,10 +76,24 @@ impl Coins {
         });
         let confirmed = u64::try_from(sums.chain.funded_count - sums.chain.spent_count);
         let unconfirmed = snapshot.pool_unspent(script).len() as u64;
+        let outputs = coins.iter().map(|coin| match coin.status {
+            TxStatus::Confirmed { number, .. } => (coin.outpoint, Some(number)),
+            _ => (coin.outpoint, None),
+        });
+        let outputs = Vec::from_iter(outputs);
+        let mut references = of_outputs(snapshot, &outputs).await?;
         Ok(Self {
             rows: coins
                 .iter()
-                .map(|coin| row(explorer, snapshot, coin, t))
+                .map(|coin| {
+                    row(
+                        explorer,
+                        snapshot,
+                        coin,
+                        references.remove(&coin.outpoint),
+                        t,
+                    )
+                })
                 .collect(),
             count: text::grouped(confirmed.unwrap_or(0) + unconfirmed),
             is_first: from == CoinCursor::Unconfirmed(0),
@@ -82,7 +102,13 @@ impl Coins {
     }
 }
 
-fn row(explorer: &Explorer, snapshot: &Snapshot, coin: &Unspent, t: &Texts) -> CoinRow {
+fn row(
+    explorer: &Explorer,
+    snapshot: &Snapshot,
+    coin: &Unspent,
+    reference: Option<String>,
+    t: &Texts,
+) -> CoinRow {
     let state = match coin.status {
         _ if snapshot.pool.spender(&coin.outpoint).is_some() => {
             html::badge("pending", t.being_spent)
@@ -94,6 +120,7 @@ fn row(explorer: &Explorer, snapshot: &Snapshot, coin: &Unspent, t: &Texts) -> C
         link: output_link(coin.outpoint),
         value: html::amount(coin.value_sat),
         state,
+        reference,
     }
 }
 

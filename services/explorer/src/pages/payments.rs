@@ -24,8 +24,10 @@ use super::counterparties::{Party, change_and_paid, senders};
 use super::failure::{PageQuery, PageResult, page_or_error};
 use super::filter::{Dates, Renamed};
 use super::html::{self, Html};
+use super::inputs_outputs::references;
 use super::page::{Page, Visit, respond};
 use super::parts::ROWS;
+use super::references::{ReferenceQuery, cell, columns};
 use super::table::{BATCH, Columns, optional, plain, stream, untrusted};
 use super::transactions::Filters;
 use super::v1::read_error;
@@ -58,6 +60,10 @@ pub(crate) struct OutputPayment {
     is_change: bool,
     /// The address that contributes most to the inputs; null for a coinbase.
     largest_sender: Option<String>,
+    /// The payer's reference, which is untrusted text; absent if there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    reference: Option<String>,
 }
 
 const COLUMNS: Columns<'_, OutputPayment> = &[
@@ -73,6 +79,7 @@ const COLUMNS: Columns<'_, OutputPayment> = &[
         optional(row.largest_sender.as_ref())
     }),
     ("script", &|row| plain(&row.script)),
+    ("reference", &|row| optional(row.reference.as_ref())),
 ];
 
 /// The first output of a page: the cursor of its transaction, and its index.
@@ -111,6 +118,7 @@ fn payments_of(
         .into_iter()
         .map(|output| output.script_pubkey.as_bytes())
         .collect();
+    let references = references(&view.transaction);
     (0..)
         .zip(view.transaction.outputs())
         .skip(first as usize)
@@ -135,6 +143,7 @@ fn payments_of(
                 amount_sat: output.value.sat(),
                 is_change: change.contains(script),
                 largest_sender: sender.clone(),
+                reference: references.get(&(vout as usize)).map(plain),
             })
         })
 }
@@ -207,17 +216,25 @@ pub(crate) async fn table(
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
     PageQuery(dates): PageQuery<Dates>,
+    PageQuery(query): PageQuery<ReferenceQuery>,
 ) -> Response {
+    let marking = query.marking();
     let (filter, names) = (filters.resolve(&dates, &explorer), explorer.names.clone());
     let batch = move |snapshot, start| {
         let (filter, names) = (filter.clone(), names.clone());
-        async move { read(snapshot, &filter, &names, start, BATCH as usize).await }
+        async move {
+            let (mut rows, next) = read(snapshot, &filter, &names, start, BATCH as usize).await?;
+            for row in &mut rows {
+                row.reference = cell(row.reference.as_deref(), marking);
+            }
+            Ok((rows, next))
+        }
     };
     let outcome = async {
         stream(
             &explorer,
             "payments",
-            COLUMNS,
+            columns(COLUMNS, marking),
             (explorer.snapshot().await?, Position::NEWEST),
             batch,
         )
@@ -241,6 +258,15 @@ struct PaymentsPage {
     csv: String,
     newest: Option<String>,
     older: Option<String>,
+}
+
+impl PaymentsPage {
+    /// Returns the link to the file with references, if the page shows any.
+    fn csv_with_references(&self) -> Option<String> {
+        let separator = if self.csv.contains('?') { '&' } else { '?' };
+        let has_reference = self.rows.iter().any(|row| row.reference.is_some());
+        has_reference.then(|| format!("{}{separator}references_as_text=true", self.csv))
+    }
 }
 
 /// `GET /payments`.

@@ -7,9 +7,11 @@ use axum::response::Response;
 use synod_service::report_ignored;
 
 use super::period::Span;
+use super::references;
 use super::statement::StatementQuery;
 
 const PERIOD: &[&str] = &["since", "until", "from", "to"];
+const FILTERS: &[&str] = &["kind", "state", "status", "address"];
 
 /// Middleware for the routes of CSV files.
 pub(super) async fn check(request: Request, next: Next) -> Response {
@@ -23,7 +25,11 @@ pub(super) async fn check(request: Request, next: Next) -> Response {
 fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
     let path = Vec::from_iter(uri.path().strip_suffix(".csv")?.split('/').skip(1));
     Some(match path[..] {
-        ["transactions" | "payments"] => [PERIOD, &["kind", "state", "status", "address"]].concat(),
+        ["transactions"] => [PERIOD, FILTERS].concat(),
+        ["payments"] => [PERIOD, FILTERS, references::PARAMETERS].concat(),
+        ["tx", _, "outputs"] | ["address" | "scripthash", _, "unspent"] => {
+            references::PARAMETERS.to_vec()
+        }
         ["statement"] => [
             PERIOD,
             &["address", "wallet", "owner", "validator"],

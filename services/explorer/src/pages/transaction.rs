@@ -74,6 +74,12 @@ struct Ends {
     outputs_part: Part,
 }
 
+impl Ends {
+    fn has_reference(&self) -> bool {
+        self.outputs.iter().any(|it| it.reference.is_some())
+    }
+}
+
 /// A transaction.
 #[derive(Template)]
 #[template(path = "transaction.html")]

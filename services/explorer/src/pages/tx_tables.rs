@@ -5,11 +5,13 @@ use axum::response::Response;
 use synod_explorer_index::explore::{Outspend, TxView};
 use synod_explorer_index::text;
 use synod_primitives::{TxOut, hex};
+use synod_references::{Reference, spreadsheet::Marking};
 
-use super::failure::{PageResult, not_found_page, page_or_error};
-use super::inputs_outputs::op_return_data;
+use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::inputs_outputs::{op_return_data, references};
 use super::page::Visit;
-use super::table::{coins, download, name_of, optional, plain, untrusted};
+use super::references::{ReferenceQuery, cell, columns};
+use super::table::{Columns, coins, download, name_of, optional, plain, untrusted};
 use super::transaction::find;
 use crate::http::esplora::body::address_of;
 use crate::http::state::Explorer;
@@ -19,12 +21,19 @@ pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     Path((txid, list)): Path<(String, String)>,
+    PageQuery(query): PageQuery<ReferenceQuery>,
 ) -> Response {
-    let outcome = render(&explorer, &visit, &txid, &list).await;
+    let outcome = render(&explorer, &visit, &txid, &list, query.marking()).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn render(explorer: &Explorer, visit: &Visit, txid: &str, list: &str) -> PageResult {
+async fn render(
+    explorer: &Explorer,
+    visit: &Visit,
+    txid: &str,
+    list: &str,
+    marking: Option<Marking>,
+) -> PageResult {
     let t = visit.language.texts();
     let missing = || not_found_page(explorer, visit, t.not_found, t.not_found_text);
     let Ok(txid) = txid.parse() else {
@@ -37,7 +46,12 @@ async fn render(explorer: &Explorer, visit: &Visit, txid: &str, list: &str) -> P
     };
     match list {
         "inputs.csv" => Ok(inputs(explorer, &view)),
-        "outputs.csv" => Ok(outputs(explorer, &view, &snapshot.outspends(&view).await?)),
+        "outputs.csv" => Ok(outputs(
+            explorer,
+            &view,
+            &snapshot.outspends(&view).await?,
+            marking,
+        )),
         _ => Ok(missing()),
     }
 }
@@ -67,31 +81,37 @@ fn inputs(explorer: &Explorer, view: &TxView) -> Response {
     )
 }
 
-fn outputs(explorer: &Explorer, view: &TxView, spends: &[Option<Outspend>]) -> Response {
+fn outputs(
+    explorer: &Explorer,
+    view: &TxView,
+    spends: &[Option<Outspend>],
+    marking: Option<Marking>,
+) -> Response {
     let outputs = view.transaction.outputs();
     let script = |vout: usize| outputs[vout].script_pubkey.as_bytes();
     let rows: Vec<usize> = (0..outputs.len()).collect();
-    download(
-        "outputs",
-        &rows,
-        &[
-            ("output", &|&vout| plain(vout)),
-            ("address", &|&vout| address(outputs.get(vout))),
-            ("name", &|&vout| {
-                name_of(explorer, address(outputs.get(vout)))
-            }),
-            ("value_btc", &|&vout| coins(outputs[vout].value.sat())),
-            ("script", &|&vout| hex::encode(script(vout))),
-            ("text", &|&vout| {
-                let data = op_return_data(script(vout)).unwrap_or_default();
-                untrusted(text::readable(&data).unwrap_or_default())
-            }),
-            ("spent_by", &|&vout| {
-                optional(spends[vout].map(|spend| spend.txid))
-            }),
-            ("spent_input", &|&vout| {
-                optional(spends[vout].map(|spend| spend.vin))
-            }),
-        ],
-    )
+    let references = references(&view.transaction);
+    let all: Columns<'_, usize> = &[
+        ("output", &|&vout| plain(vout)),
+        ("address", &|&vout| address(outputs.get(vout))),
+        ("name", &|&vout| {
+            name_of(explorer, address(outputs.get(vout)))
+        }),
+        ("value_btc", &|&vout| coins(outputs[vout].value.sat())),
+        ("script", &|&vout| hex::encode(script(vout))),
+        ("text", &|&vout| {
+            let data = op_return_data(script(vout)).unwrap_or_default();
+            untrusted(text::readable(&data).unwrap_or_default())
+        }),
+        ("spent_by", &|&vout| {
+            optional(spends[vout].map(|spend| spend.txid))
+        }),
+        ("spent_input", &|&vout| {
+            optional(spends[vout].map(|spend| spend.vin))
+        }),
+        ("reference", &|vout| {
+            optional(cell(references.get(vout).map(Reference::as_str), marking))
+        }),
+    ];
+    download("outputs", &rows, columns(all, marking))
 }

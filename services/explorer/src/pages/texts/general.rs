@@ -113,6 +113,7 @@ catalogue! {
     new_coins: "Coinbase", "Coinbase（新发行的币）";
     unspendable: "Unspendable", "不可花费";
     op_return: "Data (OP_RETURN)", "数据 (OP_RETURN)";
+    table_with_references: "With references (CSV)", "含附言 (CSV)";
     payer_reference: "Payer's reference", "付款方附言";
     unspent: "Unspent", "未花费";
     spent: "Spent", "已花费";
