@@ -17,7 +17,7 @@ ROOT = CLIENTS.parent
 
 # The schemas that the clients' methods take or return. Those that they refer to are included.
 SCHEMAS = {
-    "wallet": """CoinBody CompileContract ContractFileBody FullBalance FullWalletEvent FullWalletPayment PaymentBody Payout PayoutBatch
+    "wallet": """FullCoinBody CompileContract ContractFileBody FullBalance FullWalletEvent FullWalletPayment PaymentBody Payout PayoutBatch
         PayoutQueue RecordWrite SpentContract WalletPayment WalletStakeReport WalletWebhook AccountEvent Deposit Withdrawal SpendPreview""",
     "explorer": "Block Delivery FinalityStatus LiveEvent Mempool RecordChanges RecordStore ScriptStats Tx Utxo Webhook",
     "node": "Event",

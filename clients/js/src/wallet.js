@@ -86,7 +86,7 @@ class Wallet extends WebhookService {
 
   /**
    * Its unspent outputs.
-   * @returns {Promise<schemas.CoinBody[]>}
+   * @returns {Promise<schemas.FullCoinBody[]>}
    */
   coins() {
     return this.items('/coins');

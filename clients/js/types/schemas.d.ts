@@ -504,6 +504,11 @@ export interface components {
             /** @description Bonded and unbonding stake that it owns; not part of `total_sat`. */
             stake_sat?: components["schemas"]["AmountSat"];
         };
+        /** @description An unspent output of a wallet, with its reference. */
+        FullCoinBody: components["schemas"]["CoinBody"] & {
+            /** @description The payer's text; absent if there is none. */
+            reference?: string | null;
+        };
         /** @description A payment that was made, with its stable id. */
         FullPaymentBody: components["schemas"]["PaymentBody"] & {
             /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
@@ -827,6 +832,8 @@ export interface components {
             /** @description The ids of its payouts; empty if there was nothing to pay. */
             payouts: number[];
             preview?: components["schemas"]["SpendPreview"] | null;
+            /** @description Notes on `draft`, such as references that hardware signers refuse; absent if there are none, and in a repeated request. */
+            warnings?: string[];
         };
         /** @description The approval or rejection of a payout. */
         PayoutDecision: {
@@ -883,6 +890,8 @@ export interface components {
             settings: components["schemas"]["PayoutSettings"];
             shortfall_sat?: components["schemas"]["AmountSat"] | null;
             sweep?: components["schemas"]["SurplusSweep"] | null;
+            /** @description The name of the network's coin; absent if it has none. */
+            ticker?: string | null;
             /** @description The first 1,000 outputs of those spends that no repeated request has claimed; absent if there are none. */
             unclaimed_outputs?: components["schemas"]["UnclaimedOutput"][];
             /**
@@ -1597,6 +1606,7 @@ export type Event = components['schemas']['Event'];
 export type FinalityProof = components['schemas']['FinalityProof'];
 export type FinalityStatus = components['schemas']['FinalityStatus'];
 export type FullBalance = components['schemas']['FullBalance'];
+export type FullCoinBody = components['schemas']['FullCoinBody'];
 export type FullPaymentBody = components['schemas']['FullPaymentBody'];
 export type FullWalletEvent = components['schemas']['FullWalletEvent'];
 export type FullWalletPayment = components['schemas']['FullWalletPayment'];

@@ -47,9 +47,9 @@ export class Wallet extends WebhookService {
     balance(): Promise<schemas.FullBalance>;
     /**
      * Its unspent outputs.
-     * @returns {Promise<schemas.CoinBody[]>}
+     * @returns {Promise<schemas.FullCoinBody[]>}
      */
-    coins(): Promise<schemas.CoinBody[]>;
+    coins(): Promise<schemas.FullCoinBody[]>;
     /**
      * Pays an address. `restored` repeats a request that a restored wallet may have paid.
      * `reference` is a public text that the payee sees.

@@ -84,6 +84,12 @@ class FullBalance(BalanceBody):
     stake_sat: NotRequired[int]
 
 
+class FullCoinBody(CoinBody):
+    """An unspent output of a wallet, with its reference."""
+
+    reference: NotRequired[str | None]
+
+
 class LiveEventTip(TypedDict):
     """The index has a new tip."""
 
@@ -574,6 +580,7 @@ class PayoutQueue(TypedDict):
     settings: PayoutSettings
     shortfall_sat: NotRequired[int | None]
     sweep: NotRequired[SurplusSweep | None]
+    ticker: NotRequired[str | None]
     unclaimed_outputs: NotRequired[list[UnclaimedOutput]]
     unexplained_spends: NotRequired[list[str]]
 
@@ -770,6 +777,7 @@ class PayoutBatch(TypedDict):
     payment: NotRequired[FullPaymentBody | None]
     payouts: list[int]
     preview: NotRequired[SpendPreview | None]
+    warnings: NotRequired[list[str]]
 
 
 class RecordChanges(TypedDict):

@@ -14,10 +14,10 @@ from .webhooks import WebhookService
 
 if TYPE_CHECKING:
     from .types import (
-        CoinBody,
         ContractFileBody,
         Deposit,
         FullBalance,
+        FullCoinBody,
         FullWalletEvent,
         FullWalletPayment,
         PaymentBody,
@@ -71,7 +71,7 @@ class Wallet(WebhookService):
         """Its balance."""
         return cast("FullBalance", self.call("GET", "/balance"))
 
-    def coins(self) -> list[CoinBody]:
+    def coins(self) -> list[FullCoinBody]:
         """Its unspent outputs."""
         return list(self.items("/coins"))
 
