@@ -25,6 +25,7 @@ ARGUMENTS = {
     "synod wait": "--synced",
     "synod-wallet send": f"{SOMEBODY} 5000sat",
     "synod-wallet psbt create": f"{SOMEBODY} 5000sat",
+    "synod-wallet payout add": f"--to {SOMEBODY}:5000sat",
     "synod-wallet tx wait": f"{TXID} --timeout 1s",
     "synod-wallet treasury sweep": "--off",
     "synod-wallet contract compile": "--template vault",
