@@ -363,7 +363,11 @@ fn check(
 /// Returns whether a network was created without some of these terms.
 fn lacks_terms(spec: &ChainSpec, terms: &[String]) -> Result<bool> {
     // `recommended` has gained these since 0.6.0, and the same command must still start a network of an earlier release.
-    let later = [Term::JailOutliersOnly, Term::OrderlyTurnover];
+    let later = [
+        Term::JailOutliersOnly,
+        Term::OrderlyTurnover,
+        Term::HandoverNeedsVotes,
+    ];
     let is_named = |term| terms.iter().any(|it| it.parse().ok() == Some(term));
     let wanted = spec.clone().amended(Height(1), terms)?.amendments;
     Ok(wanted.iter().any(|it| {

@@ -56,6 +56,14 @@ def test_the_terms_that_0_7_0_recommended_still_count_as_recommended(tmp_path, e
         Network(tmp_path, *options, "recommended,orderly_turnover").stop()
 
 
+def test_the_terms_that_0_8_0_recommended_still_count_as_recommended(tmp_path):
+    options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1", "--slot-time", "2s", "--terms"]
+    for terms in "reward_interval_blocks=43200,jail_outliers_only,orderly_turnover", "recommended":
+        assert Network(tmp_path, *options, terms).stop() == 0
+    with pytest.raises(AssertionError, match="--terms is fixed"):
+        Network(tmp_path, *options, "recommended,handover_needs_votes").stop()
+
+
 def test_the_terms_that_0_6_0_recommended_still_count_as_recommended(tmp_path):
     options = ["--mine", "manual", "--engine", "dpos", "--nodes", "1", "--validators", "1", "--slot-time", "2s", "--terms"]
     for terms in "reward_interval_blocks=43200", "recommended":

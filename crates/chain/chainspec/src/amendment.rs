@@ -34,6 +34,8 @@ pub enum Term {
     JailOutliersOnly,
     /// The rules of ADR 39 for validators that join, fail or unbond.
     OrderlyTurnover,
+    /// The rules of ADR 44, by which the voters of `dpos` change only to a set that can vote.
+    HandoverNeedsVotes,
 }
 
 impl fmt::Display for Term {
@@ -47,6 +49,7 @@ impl fmt::Display for Term {
             Self::MaxGap(seconds) => write!(f, "max_gap_s={seconds}"),
             Self::JailOutliersOnly => write!(f, "jail_outliers_only=true"),
             Self::OrderlyTurnover => write!(f, "orderly_turnover=true"),
+            Self::HandoverNeedsVotes => write!(f, "handover_needs_votes=true"),
         }
     }
 }
@@ -81,9 +84,10 @@ impl FromStr for Term {
             "max_gap_s" => number().map(Self::MaxGap),
             "jail_outliers_only" => switch(Self::JailOutliersOnly),
             "orderly_turnover" => switch(Self::OrderlyTurnover),
+            "handover_needs_votes" => switch(Self::HandoverNeedsVotes),
             _ => Err(refusal(
                 "this term cannot be amended; those that can are seats, reward_interval_blocks, misses_use_age, \
-                 jail_outliers_only, orderly_turnover, stake_history, half_life_s and max_gap_s",
+                 jail_outliers_only, orderly_turnover, handover_needs_votes, stake_history, half_life_s and max_gap_s",
             )),
         }
     }
@@ -205,7 +209,7 @@ impl ChainSpec {
             Term::MissesUseAge => {
                 refuse(!engine.kind().has_checkpoint_votes, "this term is for pos")
             }
-            Term::JailOutliersOnly => refuse(
+            Term::JailOutliersOnly | Term::HandoverNeedsVotes => refuse(
                 !engine.kind().has_elections || !founding.has_handover,
                 "this term is for dpos with rules version 2 or later",
             ),
@@ -257,6 +261,9 @@ pub(crate) struct AmendmentFile {
     /// Under `pos` and `dpos` with rules version 2 or later: a key that has unbonded keeps its share of rewards until it is
     /// released. Under `dpos` a candidate also votes only once it seals, and a delegate that does not seal is always jailed.
     orderly_turnover: Option<bool>,
+    /// Under `dpos` with rules version 2 or later: the voters change only while a quorum votes, and only to a set that needs
+    /// no restored key. It includes `orderly_turnover`.
+    handover_needs_votes: Option<bool>,
     /// Under `pow`: the new half-life, at least 60, and 10 to 1,000 times `pow.spacing_s`.
     half_life_s: Option<u32>,
     /// Under `pow`: the most seconds between two blocks that lower the difficulty; at least 60, and 6 times `pow.spacing_s`.
@@ -273,9 +280,10 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
                 file.misses_use_age,
                 file.jail_outliers_only,
                 file.orderly_turnover,
+                file.handover_needs_votes,
             ]
             .contains(&Some(false)),
-            "orderly_turnover, jail_outliers_only, stake_history and misses_use_age can only be set to true",
+            "handover_needs_votes, orderly_turnover, jail_outliers_only, stake_history and misses_use_age can only be set to true",
         )?;
         let terms = [
             file.stake_history.and(Some(Term::StakeHistory)),
@@ -286,6 +294,8 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
             file.max_gap_s.map(Term::MaxGap),
             file.jail_outliers_only.and(Some(Term::JailOutliersOnly)),
             file.orderly_turnover.and(Some(Term::OrderlyTurnover)),
+            file.handover_needs_votes
+                .and(Some(Term::HandoverNeedsVotes)),
         ];
         refuse(
             terms.iter().all(Option::is_none),
@@ -318,6 +328,7 @@ pub(crate) fn files(amendments: &[Amendment]) -> Vec<AmendmentFile> {
                 Term::MaxGap(seconds) => file.max_gap_s = Some(seconds),
                 Term::JailOutliersOnly => file.jail_outliers_only = Some(true),
                 Term::OrderlyTurnover => file.orderly_turnover = Some(true),
+                Term::HandoverNeedsVotes => file.handover_needs_votes = Some(true),
             }
         }
         file

@@ -33,6 +33,8 @@ pub struct Terms {
     pub jail_outliers_only: bool,
     /// The rules of ADR 39 for validators that join, fail or unbond.
     pub orderly_turnover: bool,
+    /// The rules of ADR 44, by which the voters of `dpos` change only to a set that can vote. They build on `orderly_turnover`.
+    pub handover_needs_votes: bool,
     /// The half-life of ASERT in seconds.
     pub half_life_s: Option<u32>,
     /// The most seconds between two blocks that count toward the difficulty.
@@ -61,6 +63,10 @@ impl Terms {
             Term::MaxGap(seconds) => self.max_gap_s = Some(seconds),
             Term::JailOutliersOnly => self.jail_outliers_only = true,
             Term::OrderlyTurnover => self.orderly_turnover = true,
+            Term::HandoverNeedsVotes => {
+                self.orderly_turnover = true;
+                self.handover_needs_votes = true;
+            }
         }
         if has_elections {
             self.cycle_slots = self.cycle_slots.max(self.seats);

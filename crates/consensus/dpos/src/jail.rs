@@ -24,6 +24,7 @@ use std::sync::Arc;
 use synod_primitives::{Height, Reader};
 use synod_seal::{DelegateHash, Epoch};
 
+pub(crate) use self::laps::LapRule;
 use self::laps::{Laps, Pace};
 use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate, read_height};
@@ -158,19 +159,20 @@ impl Jail {
     /// Under `orderly_turnover`, adds a round's sealed and missed slots to the current lap (see
     /// [`laps`]). If that completes the lap, jails the delegates that have missed too many laps in
     /// a row. If a quorum missed no slot in the lap, its slots are also queued, to count toward
-    /// each delegate's miss rate once they are final.
+    /// each delegate's miss rate once they are final. Returns whether the lap has ended.
     pub(crate) fn add_to_lap(
         &mut self,
         rule: &JailRule,
         voters: &Electorate,
         ended: &EndedRound,
+        lap_rule: LapRule<'_>,
         registered: impl Fn(&DelegateHash) -> Option<Height>,
-    ) {
-        let lap = self.laps.add(&ended.turns, voters);
+    ) -> bool {
+        let lap = self.laps.add(&ended.turns, voters, lap_rule);
         self.laps
             .retain(|key| voters.contains(key) || registered(key).is_some());
         let Some(lap) = lap else {
-            return;
+            return false;
         };
         let is_jailed = |jail: &Self, key: &DelegateHash| {
             jail.is_jailed(key, ended.round, registered(key).unwrap_or_default())
@@ -202,6 +204,7 @@ impl Jail {
                 self.records.values_mut().for_each(|it| it.window.clear());
             }
         }
+        true
     }
 
     /// Returns how many laps a delegate has missed since its last block, outside the jail.

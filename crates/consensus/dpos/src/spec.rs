@@ -199,6 +199,7 @@ impl EngineSettings for Dpos {
         self.stake
             .recommended_terms(self.slot_s)
             .chain(terms.has_handover.then_some(Term::JailOutliersOnly))
+            .chain(terms.has_handover.then_some(Term::HandoverNeedsVotes))
             .collect()
     }
 

@@ -21,7 +21,8 @@ pub struct NewAmendment {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     height: u32,
     /// The terms, separated by commas: seats=N, reward_interval_blocks=N, misses_use_age, stake_history, half_life_s=N,
-    /// max_gap_s=N, jail_outliers_only, orderly_turnover, or "recommended" for those that the network lacks.
+    /// max_gap_s=N, jail_outliers_only, orderly_turnover, handover_needs_votes, or "recommended" for those that the network
+    /// lacks.
     #[arg(long, value_delimiter = ',', required = true)]
     #[expect(clippy::doc_markdown, reason = "the comment is the help text")]
     terms: Vec<String>,

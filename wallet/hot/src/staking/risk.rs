@@ -197,7 +197,7 @@ fn finality_risk(leaving: &Validator, validators: &[Validator]) -> Option<String
     let heights = Vec::from_iter(others.clone().filter_map(|it| it.votes_above_height));
     let height = heights.iter().max()?;
     (3 * heights.len() >= others.count()).then(|| {
-        format!("finality can stop until height {height}, because the remaining voters need a key that does not vote yet; let a new key join first")
+        format!("finality can stop until height {height}, because the remaining voters need a key that does not vote yet; let a new key join first, unless the network has the term handover_needs_votes")
     })
 }
 

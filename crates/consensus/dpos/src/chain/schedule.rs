@@ -9,7 +9,7 @@ use synod_seal::{DelegateHash, Epoch};
 use super::turnover::Election;
 use super::{ActiveChain, MAX_KNOWN_ROUNDS, RoundSchedule};
 use crate::electorate::Electorate;
-use crate::jail::{EndedRound, Jail};
+use crate::jail::{EndedRound, Jail, LapRule};
 use crate::round::{ElectedDelegate, Round, quorum, seed};
 
 /// The maximum number of caretakers: former delegates that keep producing blocks while no elected
@@ -64,7 +64,7 @@ impl ActiveChain {
     /// round and any empty rounds in between.
     pub(super) fn advance_to(&self, next: Epoch) -> Option<(Arc<RoundSchedule>, Arc<Jail>)> {
         let schedule = self.schedule.as_ref()?;
-        let jail = self.count_turns(schedule, next);
+        let (jail, has_lap_ended) = self.count_turns(schedule, next);
         let mut electorate = schedule.electorate.as_deref().cloned();
         if let Some(electorate) = &mut electorate {
             electorate.end_round(self.votes.last_final(), |key| self.is_expelled(key));
@@ -75,7 +75,14 @@ impl ActiveChain {
                 let before = rounds.last_key_value().map(|(_, round)| round.seats());
                 let seats = match (&mut electorate, before) {
                     (Some(electorate), Some(before)) => {
-                        let elected = self.propose_voters(electorate, number, &jail, before);
+                        let election = Election {
+                            chain: self,
+                            round: number,
+                            jail: &jail,
+                            before,
+                            has_lap_ended,
+                        };
+                        let elected = self.propose_voters(electorate, &election);
                         self.seat_voters(electorate, elected, before)
                     }
                     _ => self.elect(number, &jail, before),
@@ -105,8 +112,8 @@ impl ActiveChain {
     /// Returns the jail updated with the sealed and missed slots of the tip's round. If the
     /// following round has no block, its slots count as missed too: always under
     /// `orderly_turnover`, and otherwise only if seats rotate and it is the only empty round before
-    /// `next`.
-    fn count_turns(&self, schedule: &RoundSchedule, next: Epoch) -> Jail {
+    /// `next`. Also returns whether these slots have ended a lap.
+    fn count_turns(&self, schedule: &RoundSchedule, next: Epoch) -> (Jail, bool) {
         let ended = schedule.current;
         let terms = self.terms();
         let rule = &self.settings.jail;
@@ -114,13 +121,14 @@ impl ActiveChain {
         let registered = |key: &DelegateHash| self.tally.registration(key).map(|it| it.height);
         let rounds = schedule.rounds.range(ended..next.max(ended));
         let mut jail = Jail::clone(&self.jail);
+        let mut has_lap_ended = false;
         if let Some(voters) = voters.filter(|_| terms.orderly_turnover) {
             let turns = EndedRound {
                 round: ended,
                 last: self.tip.height,
                 turns: rounds.flat_map(|(_, round)| self.turns(round)).collect(),
             };
-            jail.add_to_lap(rule, voters, &turns, registered);
+            has_lap_ended = jail.add_to_lap(rule, voters, &turns, self.lap_rule(), registered);
         } else {
             for (number, round) in rounds {
                 // When seats rotate, one absent delegate can leave a short round empty, so a single
@@ -140,30 +148,32 @@ impl ActiveChain {
             (ended, self.tip.height),
             registered,
         );
-        jail
+        (jail, has_lap_ended)
+    }
+
+    pub(super) fn lap_rule(&self) -> LapRule<'_> {
+        if self.terms().handover_needs_votes {
+            LapRule::Votes(&self.votes)
+        } else {
+            LapRule::Blocks
+        }
     }
 
     /// Elects the delegates of a round, proposes the next electorate, and returns the elected ones.
     fn propose_voters(
         &self,
         electorate: &mut Electorate,
-        round: Epoch,
-        jail: &Jail,
-        before: &Arc<[ElectedDelegate]>,
+        election: &Election<'_>,
     ) -> Vec<ElectedDelegate> {
         // Security: an empty electorate is replaced without a vote, so its successors are chosen by
         // stake alone. If the choice depended on who produces blocks, each side of a partition
         // would choose its own.
         if self.terms().orderly_turnover && !electorate.is_empty() {
-            let election = Election {
-                chain: self,
-                round,
-                jail,
-                before,
-            };
             return election.hold(electorate);
         }
-        let mut seats = self.elect(round, jail, Some(before)).to_vec();
+        let mut seats = self
+            .elect(election.round, election.jail, Some(election.before))
+            .to_vec();
         // Without any candidate, the election returns the previous seats, which hold two sets
         // during a handover.
         seats.truncate(self.terms().seats as usize);

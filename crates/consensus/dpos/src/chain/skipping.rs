@@ -4,7 +4,7 @@
 //! The jail counts blocks, but finality counts votes. Take the delegates A, B, C and a restored K.
 //! While C is down nothing becomes final, but A, B and K are a quorum for the jail. If they jail C,
 //! the handover to the three of them needs K's votes, so C's return no longer helps. K therefore
-//! stops sealing when C is halfway to the jail.
+//! stops sealing when C is halfway to the jail. With the term `handover_needs_votes` it need not.
 
 use synod_seal::{DelegateHash, Slot};
 
@@ -37,7 +37,8 @@ impl ActiveChain {
         // Where misses count without a quorum, an empty slot protects no voter.
         let needs_quorum = terms.orderly_turnover || self.settings.jail.needs_quorum;
         let idle_slots = slot.0.saturating_sub(self.slot.0);
-        if !needs_quorum || idle_slots > MAX_IDLE_CYCLES * u64::from(terms.cycle_slots) {
+        let is_idle = idle_slots > MAX_IDLE_CYCLES * u64::from(terms.cycle_slots);
+        if terms.handover_needs_votes || !needs_quorum || is_idle {
             return Some(false);
         }
         let (schedule, jail) = self.state_at(slot)?;

@@ -1,12 +1,15 @@
 //! Elections under the term `orderly_turnover` (ADR 39). An elected candidate gets slots at once,
-//! but joins the electorate only after it has sealed a block.
+//! but joins the electorate only after it has sealed a block. Under `handover_needs_votes`, it must
+//! also be able to vote (ADR 44).
+
+use std::sync::Arc;
 
 use synod_seal::{DelegateHash, Epoch};
 
 use super::ActiveChain;
 use crate::electorate::Electorate;
 use crate::jail::Jail;
-use crate::round::ElectedDelegate;
+use crate::round::{ElectedDelegate, quorum};
 
 /// Consensus: a delegate is *absent* once it has missed all its slots in this many laps in a row. A
 /// lap is a period, normally one round, in which a quorum produced blocks (`jail::laps`).
@@ -26,20 +29,31 @@ pub(super) struct Election<'a> {
     pub(super) round: Epoch,
     pub(super) jail: &'a Jail,
     /// The seats of the round before.
-    pub(super) before: &'a [ElectedDelegate],
+    pub(super) before: &'a Arc<[ElectedDelegate]>,
+    /// Whether the tip's round has ended a lap, which shows that a quorum of the electorate runs.
+    pub(super) has_lap_ended: bool,
 }
 
 impl Election<'_> {
     /// Proposes the next electorate, and returns the candidates that get slots.
     pub(super) fn hold(&self, electorate: &mut Electorate) -> Vec<ElectedDelegate> {
         let seats = self.seats(electorate);
+        let needs_votes = self.chain.terms().handover_needs_votes;
+        // Correctness: a handover that starts during a stall cannot end before the stall does, and
+        // finality would then also wait for a quorum of a set that has never voted.
+        if needs_votes && !self.has_lap_ended {
+            return seats;
+        }
         let are_all_tried = seats.iter().all(|seat| {
             let key = &seat.delegate;
             electorate.contains(key) || self.is_present(key) || self.is_absent(key)
         });
-        let voters = self.voters(electorate, are_all_tried);
+        let mut voters = self.voters(electorate, are_all_tried);
+        self.omit_keys_without_votes(&mut voters);
         let from = self.chain.tip.height.next();
-        electorate.propose(&voters, from, |key| self.is_present(key));
+        // After an outage, a key that has not returned is present for two more laps.
+        let has_returned = |key: &DelegateHash| !needs_votes || self.jail.missed_laps(key) == 0;
+        electorate.propose(&voters, from, |key| self.is_ready(key) && has_returned(key));
         seats
     }
 
@@ -74,7 +88,7 @@ impl Election<'_> {
         let may_vote = |seat: &ElectedDelegate| {
             let key = &seat.delegate;
             electorate.contains(key)
-                || (self.is_present(key) && (are_all_tried || self.has_waited(key)))
+                || (self.is_ready(key) && (are_all_tried || self.has_waited(key)))
         };
         let mut voters = Vec::from_iter(self.candidates().filter(may_vote).take(self.limit()));
         let vacancies = self.limit() - voters.len();
@@ -85,6 +99,21 @@ impl Election<'_> {
             voters.extend(leaving.take(vacancies));
         }
         voters
+    }
+
+    /// Takes the keys that cannot vote out of a set whose quorum would need one of them. They keep
+    /// their slots, and join again once they vote. In any other set they stay, because their votes
+    /// can later replace those of a voter that is lost.
+    fn omit_keys_without_votes(&self, voters: &mut Vec<ElectedDelegate>) {
+        let ready = voters.iter().filter(|it| self.is_ready(&it.delegate));
+        if ready.count() < quorum(u32::try_from(voters.len()).unwrap_or(u32::MAX)) as usize {
+            voters.retain(|it| self.chain.lap_rule().counts(&it.delegate));
+        }
+    }
+
+    /// Returns whether a delegate is present, and its blocks count toward a quorum.
+    fn is_ready(&self, delegate: &DelegateHash) -> bool {
+        self.is_present(delegate) && self.chain.lap_rule().counts(delegate)
     }
 
     /// Returns whether a voter that has unbonded may stay in the electorate until it has a

@@ -15,6 +15,7 @@ use synod_seal::DelegateHash;
 
 use crate::electorate::Electorate;
 use crate::fields::{put_count, read_delegate};
+use crate::votes::Votes;
 
 /// A delegate's sealed and missed slots in the open lap, and its run of missed laps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -25,6 +26,34 @@ struct Attendance {
     missed: u32,
     /// The number of laps that the delegate has missed since its last block.
     missed_laps: u32,
+}
+
+/// What ends a lap, and who has missed it.
+#[derive(Clone, Copy)]
+pub(crate) enum LapRule<'a> {
+    /// Every block counts.
+    Blocks,
+    /// Under `handover_needs_votes` (ADR 44), a key that cannot vote is part of no quorum, so a
+    /// stall beside it lies within one lap. A delegate also misses a lap if it has left most of
+    /// its slots empty, since its blocks may be older than an outage.
+    Votes(&'a Votes),
+}
+
+impl LapRule<'_> {
+    /// Returns whether a delegate's blocks count toward a quorum.
+    pub(crate) fn counts(self, delegate: &DelegateHash) -> bool {
+        match self {
+            Self::Blocks => true,
+            Self::Votes(votes) => votes.votes_above(delegate).is_none(),
+        }
+    }
+
+    fn is_missed(self, attendance: Attendance) -> bool {
+        match self {
+            Self::Blocks => attendance.sealed == 0 && attendance.missed > 0,
+            Self::Votes(_) => attendance.missed > attendance.sealed,
+        }
+    }
 }
 
 /// A lap that has ended.
@@ -66,6 +95,7 @@ impl Laps {
         &mut self,
         turns: &[(DelegateHash, bool)],
         voters: &Electorate,
+        rule: LapRule<'_>,
     ) -> Option<Lap> {
         for (delegate, has_block) in turns {
             let attendance = self.delegates.entry(*delegate).or_default();
@@ -76,13 +106,14 @@ impl Laps {
                 attendance.missed = attendance.missed.saturating_add(1);
             }
         }
-        self.is_disturbed |= !voters.has_quorum(|key| self.attendance(key).missed == 0);
+        self.is_disturbed |=
+            !voters.has_quorum(|key| rule.counts(key) && self.attendance(key).missed == 0);
         voters
-            .has_quorum(|key| self.attendance(key).sealed > 0)
-            .then(|| self.end(voters))
+            .has_quorum(|key| rule.counts(key) && self.attendance(key).sealed > 0)
+            .then(|| self.end(voters, rule))
     }
 
-    fn end(&mut self, voters: &Electorate) -> Lap {
+    fn end(&mut self, voters: &Electorate, rule: LapRule<'_>) -> Lap {
         let is_steady = !std::mem::take(&mut self.is_disturbed)
             && voters.has_quorum(|key| {
                 let attendance = self.attendance(key);
@@ -98,7 +129,8 @@ impl Laps {
         for (delegate, attendance) in &mut self.delegates {
             if attendance.sealed > 0 {
                 sealers.push(*delegate);
-            } else if attendance.missed > 0 {
+            }
+            if rule.is_missed(*attendance) {
                 attendance.missed_laps = attendance.missed_laps.saturating_add(1);
             }
             attendance.sealed = 0;

@@ -31,11 +31,11 @@ fn recommended_terms_are_saved_and_keep_the_chain_id() {
         (staked("pos", 1), "stake_history=true misses_use_age=true"),
         (
             staked("dpos", 2),
-            "stake_history=true reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true",
+            "stake_history=true reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true",
         ),
         (
             staked("dpos", 2) + "amendment_height = 300",
-            "reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true",
+            "reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true",
         ),
         (staked("dpos", 1), "stake_history=true"),
     ] {
@@ -114,6 +114,12 @@ fn terms_that_do_not_fit_are_refused_by_name() {
         (POW, "jail_outliers_only", "is for dpos"),
         (POW, "orderly_turnover", "for pos and dpos"),
         (&staked("pos", 1), "orderly_turnover", "version 2 or later"),
+        (&staked("pos", 3), "handover_needs_votes", "is for dpos"),
+        (
+            &staked("dpos", 1),
+            "handover_needs_votes",
+            "version 2 or later",
+        ),
         (POW, "max_gap_s=359", "6 times"),
         ("base = 'devnet'", "max_gap_s=600", "with a half_life_s"),
         ("base = 'regtest'", "half_life_s=6000", "Bitcoin's rules"),

@@ -17,6 +17,11 @@ impl Rules {
     pub(crate) fn has_jail(&self) -> bool {
         self.engine == "dpos"
     }
+
+    /// Returns whether a change of the voters may come to need a key that does not vote (ADR 43).
+    pub(crate) fn hands_over_blindly(&self) -> bool {
+        self.has_jail() && !self.terms.contains(&"handover_needs_votes")
+    }
 }
 
 /// The initial configuration of a network. The founders have equal bonds.

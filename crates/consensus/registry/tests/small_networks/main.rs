@@ -18,13 +18,17 @@ use crate::cases::{Event, Founding, Rules};
 use crate::network::Network;
 use crate::run::{End, Property, Run};
 use crate::search::{Findings, search};
-use crate::withheld::{Silent, SilentFindings, pause_beside};
+use crate::withheld::{Fault, Silent, SilentFindings, play};
 
 const DPOS: Rules = Rules {
     engine: "dpos",
     version: 3,
     terms: &["orderly_turnover"],
     terms_height: Height(1),
+};
+const VOTING_DPOS: Rules = Rules {
+    terms: &["handover_needs_votes"],
+    ..DPOS
 };
 const POS: Rules = Rules {
     engine: "pos",
@@ -67,6 +71,11 @@ fn small_dpos_networks_have_all_properties() {
 }
 
 #[test]
+fn small_dpos_networks_whose_handovers_need_votes_have_all_properties() {
+    assert!(enumerate(VOTING_DPOS, 5).broken.is_empty());
+}
+
+#[test]
 fn small_pos_networks_have_all_properties() {
     assert!(enumerate(POS, 10).broken.is_empty());
 }
@@ -94,7 +103,15 @@ fn enumerate_silent_keys(rules: Rules) -> SilentFindings {
 
 #[test]
 fn small_dpos_networks_with_restored_keys_have_all_properties() {
-    let findings = enumerate_silent_keys(DPOS);
+    assert_only_withholding_stalls(&enumerate_silent_keys(DPOS));
+}
+
+#[test]
+fn small_dpos_networks_with_restored_keys_and_handovers_that_need_votes_have_all_properties() {
+    assert_only_withholding_stalls(&enumerate_silent_keys(VOTING_DPOS));
+}
+
+fn assert_only_withholding_stalls(findings: &SilentFindings) {
     assert!(findings.restored.broken.is_empty());
     let mut by_purpose = findings.withholding.broken.keys();
     assert!(by_purpose.all(|it| *it == Property::Resumption));
@@ -110,7 +127,8 @@ fn small_pos_networks_with_keys_that_do_not_vote_have_all_properties() {
 fn finality_resumes_beside_a_restored_key_but_not_beside_one_that_withholds_on_purpose() {
     let without_terms = Rules { terms: &[], ..DPOS };
     for rules in [DPOS, FORMER_DPOS, without_terms] {
-        let (broken, empty_slots) = pause_beside(founded(rules, 4, 4), Silent::Restored(1));
+        let (broken, empty_slots) =
+            play(founded(rules, 4, 4), Silent::Restored(1), Fault::Pause(14));
         assert_eq!(broken, [], "{rules:?}");
         // It seals for the first 6 of the 14 rounds. In the round of the return, its slot may come first.
         assert!(
@@ -118,8 +136,53 @@ fn finality_resumes_beside_a_restored_key_but_not_beside_one_that_withholds_on_p
             "{empty_slots} under {rules:?}"
         );
     }
-    let (broken, _) = pause_beside(founded(DPOS, 4, 4), Silent::Withholds);
-    assert_eq!(broken, [Property::Resumption]);
+    let with_term = play(
+        founded(VOTING_DPOS, 4, 4),
+        Silent::Restored(1),
+        Fault::Pause(14),
+    );
+    assert_eq!(with_term, (vec![], 0));
+    for rules in [DPOS, VOTING_DPOS] {
+        let (broken, _) = play(founded(rules, 4, 4), Silent::Withholds, Fault::Pause(14));
+        assert_eq!(broken, [Property::Resumption]);
+    }
+}
+
+#[test]
+fn only_handovers_that_need_votes_keep_a_change_of_the_voters_from_stopping_finality() {
+    for (founders, seats, silent, fault) in [
+        (4, 4, Silent::Restored(1), Fault::Unbond),
+        (4, 4, Silent::RestoredInTurn(2), Fault::Unbond),
+        (2, 3, Silent::Restored(0), Fault::RestoredJoins),
+        (4, 4, Silent::Restored(0), Fault::UnbondInOutage(2)),
+    ] {
+        let broken = |rules| play(founded(rules, founders, seats), silent, fault).0;
+        assert!(
+            broken(DPOS).contains(&Property::Resumption),
+            "{silent:?}, {fault:?}"
+        );
+        assert_eq!(broken(VOTING_DPOS), [], "{silent:?}, {fault:?}");
+    }
+}
+
+#[test]
+fn only_handovers_that_need_votes_protect_a_voter_that_is_almost_jailed_when_finality_stops() {
+    let is_broken = |rules| {
+        let founding = Founding {
+            rules,
+            founders: 5,
+            founded_seats: 5,
+            seats: 9,
+            seed: 1,
+        };
+        let mut run = Run::new(Network::new(founding, DelegatedStake::of_spec));
+        run.settle();
+        run.apply(join(2, true, false));
+        run.settle();
+        let broken = |it| play(run.clone(), Silent::Restored(1), Fault::PauseBesideStop(it)).0;
+        (7..=12).any(|rounds| !broken(rounds).is_empty())
+    };
+    assert_eq!([DPOS, VOTING_DPOS].map(is_broken), [true, false]);
 }
 
 /// Starts a `dpos` network.

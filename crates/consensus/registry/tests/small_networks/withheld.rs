@@ -30,7 +30,7 @@ pub(crate) enum Silent {
 
 /// What then happens to the last of the other voters.
 #[derive(Clone, Copy, Debug)]
-enum Fault {
+pub(crate) enum Fault {
     None,
     /// It is down for this many rounds.
     Pause(usize),
@@ -38,17 +38,20 @@ enum Fault {
     Pauses(usize),
     /// It is down for 30 rounds, in which a second voter misses every third slot.
     PauseBesideFlaky,
-    /// It is down for 20 rounds. A second voter stops for good after 6, when the first is at least halfway to the jail,
-    /// but not yet one miss from it (ADR 43).
-    PauseBesideStop,
+    /// It is down for this many rounds, and for 14 more after a second voter has stopped for good.
+    PauseBesideStop(usize),
     /// All the other voters are down for 20 rounds.
     Outage,
     /// It is cut off for 20 rounds.
     Partition,
     /// Half of all slots are lost for 40 rounds.
     Slow,
-    /// It unbonds, and keeps running. The handover can need a key that does not vote (ADR 43), so the sets after it count.
+    /// It unbonds, and keeps running.
     Unbond,
+    /// It unbonds while the next two voters are down. Only the first of them returns, this many rounds later.
+    UnbondInOutage(usize),
+    /// A candidate that outranks it bonds, with a restored key.
+    RestoredJoins,
 }
 
 const FAULTS: [Fault; 12] = [
@@ -59,11 +62,21 @@ const FAULTS: [Fault; 12] = [
     Fault::Pauses(1),
     Fault::Pauses(5),
     Fault::PauseBesideFlaky,
-    Fault::PauseBesideStop,
+    Fault::PauseBesideStop(6),
     Fault::Outage,
     Fault::Partition,
     Fault::Slow,
     Fault::Unbond,
+];
+/// The faults that a `dpos` chain survives only with `handover_needs_votes`.
+const HANDOVER_FAULTS: [Fault; 7] = [
+    Fault::PauseBesideStop(8),
+    Fault::PauseBesideStop(11),
+    Fault::PauseBesideStop(12),
+    Fault::UnbondInOutage(0),
+    Fault::UnbondInOutage(2),
+    Fault::UnbondInOutage(8),
+    Fault::RestoredJoins,
 ];
 
 /// What the cases with restored keys, and those with a key that withholds, have found.
@@ -121,17 +134,22 @@ fn try_network<E: Engine + Clone>(
     findings: &mut SilentFindings,
 ) {
     let voters = run.voters(Conduct::Reliable);
-    let restored = (1..=voters.len()).map(Silent::Restored);
+    let rules = run.network.founding.rules;
+    let needs_votes = rules.has_jail() && !rules.hands_over_blindly();
+    let restored = (usize::from(!needs_votes)..=voters.len()).map(Silent::Restored);
     let in_turn = (2..=voters.len())
         .map(Silent::RestoredInTurn)
-        .filter(|_| run.network.founding.rules.has_jail());
+        .filter(|_| rules.has_jail());
+    let further = HANDOVER_FAULTS.into_iter().filter(|_| needs_votes);
     for silent in restored.chain(in_turn).chain([Silent::Withholds]) {
-        for fault in FAULTS {
+        for fault in FAULTS.into_iter().chain(further.clone()) {
             let case = format!("{name}; {silent:?}; {fault:?}");
             if !is_sampled(run.network.founding.seed, &case, percent) {
                 continue;
             }
-            let Some((run, end)) = Case::play(run.clone(), &voters, silent, fault) else {
+            let is_lenient = rules.hands_over_blindly();
+            let Some((run, end)) = Case::play(run.clone(), &voters, silent, fault, is_lenient)
+            else {
                 continue;
             };
             let findings = match silent {
@@ -143,11 +161,14 @@ fn try_network<E: Engine + Clone>(
     }
 }
 
-/// Plays the case of the manual: one of the voters does not vote, and another is down for 14 rounds. Returns the
-/// properties that it breaks, and the slots that the first has left empty.
-pub(crate) fn pause_beside<E: Engine + Clone>(run: Run<E>, silent: Silent) -> (Vec<Property>, u64) {
+/// Plays one case. Returns the properties that it breaks, and the slots that the first voter has left empty.
+pub(crate) fn play<E: Engine + Clone>(
+    run: Run<E>,
+    silent: Silent,
+    fault: Fault,
+) -> (Vec<Property>, u64) {
     let voters = run.voters(Conduct::Reliable);
-    let (run, _) = Case::play(run, &voters, silent, Fault::Pause(14)).expect("two voters");
+    let (run, _) = Case::play(run, &voters, silent, fault, false).expect("enough voters");
     let listed = run.network.overview().validators;
     let first = listed.iter().find(|it| index_of(it.delegate) == voters[0]);
     (
@@ -158,13 +179,20 @@ pub(crate) fn pause_beside<E: Engine + Clone>(run: Run<E>, silent: Silent) -> (V
 
 struct Case<E> {
     run: Run<E>,
-    /// The sets at the time when they first lacked a quorum.
+    /// The sets at the time when they first lacked a quorum, or before a fault changed the candidates.
     stopped_sets: Option<Vec<VoterSet>>,
 }
 
 impl<E: Engine + Clone> Case<E> {
-    /// Returns `None` if the network has too few other voters for the fault.
-    fn play(run: Run<E>, voters: &[usize], silent: Silent, fault: Fault) -> Option<(Run<E>, End)> {
+    /// Returns `None` if the network has too few other voters for the fault. If `is_lenient`, the sets that follow an
+    /// unbonding count, instead of those before it.
+    fn play(
+        run: Run<E>,
+        voters: &[usize],
+        silent: Silent,
+        fault: Fault,
+        is_lenient: bool,
+    ) -> Option<(Run<E>, End)> {
         let mut case = Self {
             run,
             stopped_sets: None,
@@ -172,6 +200,9 @@ impl<E: Engine + Clone> Case<E> {
         let others = case.silence(voters, silent);
         case.rounds(2);
         case.suffer(fault, &others)?;
+        if is_lenient && matches!(fault, Fault::Unbond) {
+            case.stopped_sets = None;
+        }
         let end = case.finish();
         Some((case.run, end))
     }
@@ -190,10 +221,10 @@ impl<E: Engine + Clone> Case<E> {
             Silent::RestoredInTurn(count) => (count, restored(near)),
             Silent::Withholds => (1, Voting::Never),
         };
-        voters[1..count]
-            .iter()
-            .for_each(|it| network.keys[*it].voting = restored(100_000));
-        network.keys[voters[0]].voting = first;
+        let votings = std::iter::once(first).chain(std::iter::repeat(restored(100_000)));
+        for (index, voting) in voters[..count].iter().zip(votings) {
+            network.keys[*index].voting = voting;
+        }
         voters[count..].iter().rev().copied().collect()
     }
 
@@ -213,11 +244,15 @@ impl<E: Engine + Clone> Case<E> {
                 self.pause(first?, 30);
                 self.set(second?, Conduct::Reliable);
             }
-            Fault::PauseBesideStop => {
+            Fault::PauseBesideStop(rounds) => {
                 self.set(first?, Conduct::Down);
-                self.rounds(6);
+                self.rounds(rounds);
                 self.set(second?, Conduct::Down);
-                self.pause(first?, 14);
+                // Its first miss looks like a flaky voter's, so a handover that starts then precedes the stall.
+                let earlier = self.stopped_sets.clone();
+                self.rounds(1);
+                self.stopped_sets = earlier;
+                self.pause(first?, 13);
             }
             Fault::Outage => self.pause(second.and(Some(others))?, 20),
             Fault::Partition => {
@@ -232,13 +267,37 @@ impl<E: Engine + Clone> Case<E> {
                 self.run.network.is_slow = false;
             }
             Fault::Unbond => {
-                self.run.network.keys[first?[0]].is_bonded = false;
-                self.run.network.update();
+                let index = first?[0];
+                self.change(|network| network.keys[index].is_bonded = false);
                 self.rounds(8);
-                self.stopped_sets = None;
+            }
+            Fault::UnbondInOutage(rounds) => {
+                let index = first?[0];
+                self.set(others.get(1..3)?, Conduct::Down);
+                self.rounds(2);
+                self.change(|network| network.keys[index].is_bonded = false);
+                self.rounds(rounds);
+                self.set(second?, Conduct::Reliable);
+            }
+            Fault::RestoredJoins => {
+                self.change(|network| {
+                    network.join(Conduct::Reliable, true);
+                    let height = Height(network.node().tip.height.0 + 100_000);
+                    let joined = network.keys.last_mut().expect("a key");
+                    joined.voting = Voting::Restored { height, epoch: 0 };
+                });
+                self.rounds(8);
             }
         }
         Some(())
+    }
+
+    /// Changes the candidates. No key fails, so finality may not come to need more than the sets of this moment.
+    fn change(&mut self, change: impl FnOnce(&mut Network<E>)) {
+        let voters = self.run.network.real_voters().voters;
+        self.stopped_sets.get_or_insert(voters);
+        change(&mut self.run.network);
+        self.run.network.update();
     }
 
     fn set(&mut self, keys: &[usize], conduct: Conduct) {

@@ -9,7 +9,7 @@ pub(super) fn warn(spec: &ChainSpec) {
     let mut omitted = recommended.map(|it| it.amendments).unwrap_or_default();
     omitted.retain(|it| !spec.amendments.contains(it));
     if spec.terms().latest().orderly_turnover {
-        omitted.retain(|it| it.term != Term::JailOutliersOnly);
+        omitted.retain(|it| !matches!(it.term, Term::JailOutliersOnly | Term::OrderlyTurnover));
     }
     let costs = Vec::from_iter(omitted.iter().filter_map(|it| cost(it.term)));
     if !costs.is_empty() {
@@ -32,6 +32,7 @@ fn cost(omitted: Term) -> Option<&'static str> {
         Term::OrderlyTurnover => {
             "a validator that unbonds loses its last rewards to its delegators, and under dpos candidates that never start can stop finality"
         }
+        Term::HandoverNeedsVotes => "an unbonding beside a restored key can stop finality",
         Term::StakeHistory | Term::Seats(_) | Term::HalfLife(_) => return None,
     })
 }

@@ -34,7 +34,7 @@ fn jailed_after(stretches: &[(&[&str], usize)]) -> Vec<u8> {
             turns: turns.map(|(index, it)| (key(index), it == 'x')).collect(),
         };
         let registered = |_: &DelegateHash| Some(Height(0));
-        jail.add_to_lap(&RULE, &voters, &ended, registered);
+        jail.add_to_lap(&RULE, &voters, &ended, LapRule::Blocks, registered);
         jail.count_final_rounds(
             &RULE,
             Some(&voters),
