@@ -206,17 +206,21 @@ impl DelegatedStake {
     }
 
     fn voter_set(&self, keys: &BTreeSet<DelegateHash>) -> VoterSet {
+        let votes = self.chain.votes();
+        // While finality keeps up, it waits for no key that has only missed some slots, such as
+        // one that has started late.
+        let is_lagging = votes.tip().0.saturating_sub(votes.last_final().0) > votes.reach();
         VoterSet::new(keys.iter().map(|key| {
             let missed = self.recent.missed_of_last(key, OFFLINE_TURNS);
-            let votes_above = self.chain.votes().votes_above(key);
+            let votes_above = votes.votes_above(key);
             // An unanswered request can explain one block without votes.
-            let is_withholding = missed == 0 && self.chain.votes().is_withholding(key);
+            let is_withholding = missed == 0 && votes.is_withholding(key);
             let is_online = missed < OFFLINE_TURNS && votes_above.is_none() && !is_withholding;
             Voter {
                 delegate: *key,
                 weight: 1,
                 is_online,
-                is_punctual: is_online && missed == 0,
+                is_punctual: is_online && (missed == 0 || !is_lagging),
                 votes_above,
             }
         }))

@@ -61,7 +61,8 @@ impl ProofOfStake {
         });
         VoterSet::new(counted.map(|(key, sat)| {
             let voted = self.recent.seen_key(key).and_then(|it| it.vote);
-            let is_online = self.tip_epoch().0 <= voted.map_or(0, |it| it.0) + OFFLINE_EPOCHS;
+            let is_online = self.tip_epoch().0 <= voted.map_or(0, |it| it.0) + OFFLINE_EPOCHS
+                || self.has_just_joined(key);
             Voter {
                 delegate: *key,
                 weight: u128::from(*sat),
@@ -70,6 +71,13 @@ impl ProofOfStake {
                 votes_above: None,
             }
         }))
+    }
+
+    /// Returns whether the tip's epoch is the first in which a key has to vote.
+    fn has_just_joined(&self, key: &DelegateHash) -> bool {
+        let before = Epoch(self.tip_epoch().0.saturating_sub(1));
+        let validators = self.snapshot(&self.active.state.tip.hash, before);
+        !self.is_in_electorate(key) && validators.is_some_and(|it| it.find(key).is_none())
     }
 
     fn tip_validators(&self) -> Option<Arc<Snapshot>> {

@@ -11,6 +11,8 @@ pub(crate) struct Rules {
     pub(crate) version: u32,
     pub(crate) terms: &'static [&'static str],
     pub(crate) terms_height: Height,
+    /// The height of a later amendment that adds `handover_needs_votes`.
+    pub(crate) votes_height: Option<Height>,
 }
 
 impl Rules {

@@ -2,6 +2,7 @@
 
 mod cases;
 mod display;
+mod handovers;
 mod keys;
 mod network;
 mod node;
@@ -25,6 +26,7 @@ const DPOS: Rules = Rules {
     version: 3,
     terms: &["orderly_turnover"],
     terms_height: Height(1),
+    votes_height: None,
 };
 const VOTING_DPOS: Rules = Rules {
     terms: &["handover_needs_votes"],

@@ -115,25 +115,27 @@ impl<E: Engine + Clone> Network<E> {
 
     /// Runs one round: an epoch, or as many slots as there are or were seats.
     pub(crate) fn run_round(&mut self) {
-        for _ in 0..self.founding.round_slots() {
-            self.slot += 1;
-            self.check_share();
-            let draw = sha256(
-                &[self.founding.seed, self.slot.into()]
-                    .map(u64::to_le_bytes)
-                    .concat(),
-            );
-            let is_lost = self.is_slow && draw[0].is_multiple_of(2);
-            for node in &mut self.nodes {
-                node.now = Millis::from_seconds((START + self.slot).into());
-            }
-            for at in 0..self.nodes.len() {
-                self.nodes[at].run(|index| {
-                    let key = &mut self.keys[index];
-                    (!is_lost && key.responds(index)).then_some(key.voting)
-                });
-                self.deliver(at);
-            }
+        (0..self.founding.round_slots()).for_each(|_| self.run_slot());
+    }
+
+    pub(crate) fn run_slot(&mut self) {
+        self.slot += 1;
+        self.check_share();
+        let draw = sha256(
+            &[self.founding.seed, self.slot.into()]
+                .map(u64::to_le_bytes)
+                .concat(),
+        );
+        let is_lost = self.is_slow && draw[0].is_multiple_of(2);
+        for node in &mut self.nodes {
+            node.now = Millis::from_seconds((START + self.slot).into());
+        }
+        for at in 0..self.nodes.len() {
+            self.nodes[at].run(|index| {
+                let key = &mut self.keys[index];
+                (!is_lost && key.responds(index)).then_some(key.voting)
+            });
+            self.deliver(at);
         }
     }
 
@@ -289,6 +291,11 @@ fn spec(founding: &Founding) -> ChainSpec {
     spec = spec
         .amended(rules.terms_height, &terms)
         .expect("valid terms");
+    if let Some(height) = rules.votes_height {
+        spec = spec
+            .amended(height, &["handover_needs_votes".to_owned()])
+            .expect("a valid term");
+    }
     if seats != founded_seats {
         spec = spec
             .amended(AMENDMENT_HEIGHT, &[format!("seats={seats}")])

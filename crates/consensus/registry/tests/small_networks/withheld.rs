@@ -16,6 +16,8 @@ use crate::search::{Findings, is_sampled};
 const RETURN_ROUNDS: usize = 150;
 /// The rounds at the end of a case in which finality must still run.
 const LAST_ROUNDS: usize = 8;
+/// A voter that has been down for fewer rounds than this is not about to be jailed in any of the networks.
+const ALMOST_JAILED_ROUNDS: usize = 7;
 
 /// Which voters do not vote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -248,10 +250,13 @@ impl<E: Engine + Clone> Case<E> {
                 self.set(first?, Conduct::Down);
                 self.rounds(rounds);
                 self.set(second?, Conduct::Down);
-                // Its first miss looks like a flaky voter's, so a handover that starts then precedes the stall.
                 let earlier = self.stopped_sets.clone();
                 self.rounds(1);
-                self.stopped_sets = earlier;
+                // Its first miss looks like a flaky voter's, so a handover that starts then precedes the stall. That
+                // happens only if the first voter is about to be jailed.
+                if rounds >= ALMOST_JAILED_ROUNDS {
+                    self.stopped_sets = earlier;
+                }
                 self.pause(first?, 13);
             }
             Fault::Outage => self.pause(second.and(Some(others))?, 20),
