@@ -12,6 +12,7 @@ pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError>
     let finality = node.finality_details().await?;
     let voters = finality.voter_sets.iter().flat_map(|set| &set.voters);
     let silent = Vec::from_iter(voters.filter(|it| !it.is_voting).map(|it| it.delegate));
+    let is_stalled = finality.spare_voters.is_none();
     let mut notes = Vec::new();
     let mut query = ValidatorsQuery {
         cursor: None,
@@ -19,7 +20,8 @@ pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError>
     };
     for _ in 0..MAX_PAGES {
         let page = node.validator_details(&query).await?;
-        notes.extend(page.validators.iter().filter_map(|it| note(it, &silent)));
+        let listed = page.validators.iter();
+        notes.extend(listed.filter_map(|it| note(it, &silent, is_stalled)));
         query.cursor = page.next_cursor;
         if query.cursor.is_none() {
             break;
@@ -35,7 +37,7 @@ pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError>
     Ok(notes)
 }
 
-fn note(details: &ValidatorDetails, silent: &[KeyHashHex]) -> Option<String> {
+fn note(details: &ValidatorDetails, silent: &[KeyHashHex], is_stalled: bool) -> Option<String> {
     let key = details.body.delegate;
     let check = "its operator can check it with `synod doctor --validator URL`";
     let has_seat = details.body.seat.is_some();
@@ -47,10 +49,16 @@ fn note(details: &ValidatorDetails, silent: &[KeyHashHex]) -> Option<String> {
                 state.name()
             )
         }
-        (Some(false), Some(height)) => format!(
-            "The key {key} has a seat, but does not seal. It votes only above height {height}, and until then \
-             leaves its slots empty while finality waits for another voter"
-        ),
+        (Some(false), Some(height)) => {
+            let cause = if is_stalled && silent.contains(&key) {
+                ". Without the term handover_needs_votes, it leaves its slots empty while finality waits for another voter"
+            } else {
+                ""
+            };
+            format!(
+                "The key {key} has a seat, but does not seal; {check}. It votes only above height {height}{cause}"
+            )
+        }
         (Some(false), None) if has_seat => {
             format!("The key {key} has a seat, but does not seal; {check}")
         }

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import shutil
 import time
 
 import pytest
@@ -10,7 +11,7 @@ from edited_spec import write_spec
 from network import SOMEBODY, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
 from test_replace_machine import run
 from test_restarts import doctor
-from test_stake_amendment import COIN
+from test_stake_amendment import COIN, Stakers
 from test_turnover import stakers_on, validators
 
 MARKS = ("state", "is_voter", "votes_above_height", "is_renewed", "jailed_until")
@@ -101,6 +102,27 @@ def test_a_key_that_unbonds_earns_and_is_needed_until_the_handover_ends(tmp_path
         stakers.mine(32)
         assert not handover() and "Handover under way" not in get(f"{shown.pages}/validators").text
         assert shown.told("faucet") == ""
+
+
+@pytest.mark.parametrize("engine", ["pos", "dpos"])
+def test_new_stake_is_told_from_which_block_it_earns(tmp_path, engine):
+    options = ["--engine", engine, "--nodes", "1", "--validators", "1", "--terms", "recommended" + ",seats=5" * (engine == "dpos")]
+    with stakers_on(tmp_path, *options, *["--epoch-slots", "4"] * (engine == "pos"), carol="21btc") as stakers:
+        shown = Displays(stakers, next(iter(validators(stakers))))
+        stakers.send("carol", "delegate", delegate=shown.key, amount_sat=20 * COIN)
+        first = int(re.search(r"new stake earns only from block (\d+) on", shown.told("carol"))[1])
+        stakers.mine(first - 2 - stakers.chain()["height"])
+        assert f"block {first}" in shown.told("carol") and stakers.status("carol")["notices"] == []
+        stakers.mine(1)
+        assert (shown.told("carol"), stakers.status("carol")["accrued_sat"]) == ("", 0)
+        stakers.mine(1)
+        assert stakers.status("carol")["accrued_sat"] > 0
+
+        # What stays after a partial unbonding is a new output. A delegation keeps its age, and a vote does not.
+        stakers.send("carol", "unbond", delegate=shown.key, amount_sat=5 * COIN)
+        earned_sat = stakers.status("carol")["accrued_sat"]
+        stakers.mine(1)
+        assert (shown.told("carol") == "") == (stakers.status("carol")["accrued_sat"] > earned_sat) == (engine == "pos")
 
 
 def test_the_page_says_that_a_validator_keeps_all_rewards(tmp_path):
@@ -243,3 +265,57 @@ def test_finality_resumes_when_a_delegate_returns_beside_a_restored_one(tmp_path
         for _ in range(4):
             finalizes()
         assert [it["state"] for it in get(f"{url}/v1/validators").json["validators"]] == ["active"] * 4
+
+
+@pytest.mark.skipif(not os.environ.get("SYNOD_RESTORED_DELEGATE"), reason="it takes minutes; run ./test.sh --sweep restored-delegate")
+def test_a_delegate_unbonds_beside_a_restored_one(tmp_path):
+    options = ["--engine", "dpos", "--nodes", "1", "--slot-time", "1s", "--terms", "recommended", "--seed", "restored"]
+    write_spec(tmp_path, {"time": int(time.time()) - 3600}, *options)
+    with contextlib.ExitStack() as stack:
+        network = Network(tmp_path, *options)
+        stack.callback(network.stop)
+        stakers, folder = Stakers(network), tmp_path / "data/validators/1"
+        key, *_, leaving = (get(f"{it['url']}/v1/status").json["keys"][0]["delegate"] for it in network.endpoints["validators"])
+
+        def stop(validator):
+            assert post(f"{validator['url']}/v1/stop", headers=bearer(validator["token"])).status == 200
+
+        def finalizes():
+            tip = stakers.chain()["height"]
+            wait_for("finality", lambda: stakers.chain()["finalized"]["height"] > tip)
+
+        finalizes()
+        stop(network.endpoints["validators"][0])
+        run("synod-validator", "key", "restore", "--data", tmp_path / "new", "--node", network.node(), *(folder / "keys").iterdir())
+        assert network.stop() == 0
+        shutil.rmtree(folder)
+        for suffix in "", ".high-water":
+            os.replace(tmp_path / f"new{suffix}", f"{folder}{suffix}")
+        network.start()
+        height = wait_for("its first block", lambda: validators(stakers)[key].get("votes_above_height"))
+
+        wallet = network.endpoints["wallet"]
+        sent = post(f"{wallet['url']}/v1/wallets/faucet/stake/unbond", {"delegate": leaving}, headers=bearer(wallet["token"]))
+        assert sent.status == 201, sent.text
+        wait_for("the release", lambda: leaving not in validators(stakers))
+        assert network.stop() == 0
+        network.start()
+        node, (restored, other, _, leaver) = network.node(), network.endpoints["validators"]
+        stop(leaver)
+        finalizes()
+
+        shown = Displays(stakers, key)
+        listed = validators(stakers)[key]
+        assert (listed["state"], listed["is_voter"], listed["is_online"]) == ("active", False, True)
+        assert "no vote on finality" in shown.page() and f"above height {height}" in shown.page() and "empty" not in shown.page()
+        assert "Not voting" in get(f"{network.pages}/validators").text
+        assert f"only above height {height}" in shown.told("faucet") and stakers.status("faucet")["notices"] == []
+        assert (probe(restored["url"]).status, probe(other["url"]).status) == (409, 200)
+        code, report = doctor("--node", node)
+        assert code == 0 and f"The key {key} seals, but votes only above height {height}" in report
+
+        stop(restored)
+        wait_for("its missed slots", lambda: validators(stakers)[key].get("is_online") is False)
+        report = doctor("--node", node)[1]
+        assert f"The key {key} has a seat, but does not seal; its operator can check it" in report and "empty" not in report
+        finalizes()

@@ -62,6 +62,9 @@ pub struct Validator {
     yield_percent: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     history: Option<ValidatorHistory>,
+    /// The age, in blocks, at which stake that is delegated to it begins to earn.
+    #[serde(skip)]
+    pub(crate) warmup_blocks: u32,
 }
 
 impl Validator {
@@ -89,7 +92,7 @@ impl Validator {
     pub fn finality_note(&self) -> Option<String> {
         let is_leaving = self.state() != KeyState::Active || !self.has_seat();
         match (self.is_voter?, self.votes_above_height) {
-            (true, Some(height)) => {
+            (is_voter, Some(height)) if is_voter || !is_leaving => {
                 Some(format!("it votes on finality only above height {height}"))
             }
             (true, None) if is_leaving => {
@@ -123,6 +126,20 @@ impl Validator {
 struct Page {
     validators: Vec<Validator>,
     next_cursor: Option<String>,
+    #[serde(default)]
+    engine: String,
+    #[serde(default)]
+    epoch_slots: u32,
+    #[serde(default)]
+    seats: u32,
+}
+
+impl Page {
+    /// Returns the age at which delegated stake begins to earn: two epochs, or under `dpos` two turns of each seat (ADR 5).
+    fn warmup_blocks(&self) -> u32 {
+        let seats = if self.engine == "dpos" { self.seats } else { 0 };
+        self.epoch_slots.max(seats).saturating_mul(2)
+    }
 }
 
 /// A validator's own share of its rewards that is not yet paid.
@@ -184,7 +201,11 @@ impl Explorer {
                 return Ok(all);
             }
             let page: Page = response.json()?;
-            all.extend(page.validators);
+            let warmup_blocks = page.warmup_blocks();
+            all.extend(page.validators.into_iter().map(|it| Validator {
+                warmup_blocks,
+                ..it
+            }));
             let Some(cursor) = page.next_cursor else {
                 return Ok(all);
             };

@@ -15,7 +15,8 @@ use crate::{
 };
 
 /// The codes that a report lists as `notes`. They are normal or pass by themselves, and scripts alert on any of its `notices`.
-pub(super) const NOTES: [&str; 4] = [
+pub(super) const NOTES: [&str; 5] = [
+    "stake-waiting",
     "validator-waiting",
     "validator-offline",
     "validator-keeps-rewards",
@@ -102,9 +103,13 @@ impl Staking<'_> {
         );
         let registration = registration(stake, validator.delegate.to_bytes());
         let is_own = registration.is_some();
-        found.extend(earnings(validator, registration));
+        let warmup = || self.warmup(stake, validator).filter(|_| !is_own);
+        found.extend(earnings(validator, registration).or_else(warmup));
         let duty = validator.finality_note().filter(|_| is_own);
-        found.extend(duty.map(|text| ("validator-needed", text)));
+        found.extend(duty.map(|text| match validator.is_voter {
+            Some(true) => ("validator-needed", text),
+            _ => ("validator-waiting", text),
+        }));
         let is_foreign = validator
             .owner
             .is_some_and(|owner| owner.to_bytes() != self.owner.hash());
@@ -117,6 +122,35 @@ impl Staking<'_> {
             found.push(("owner-unproven", text.to_owned()));
         }
         found
+    }
+
+    /// Says when the wallet's newest stake with a validator begins to earn, unless that is in the next block.
+    fn warmup(&self, stake: &Stake, validator: &Validator) -> Option<(&'static str, String)> {
+        let entries = stake.entries.iter().filter(|it| {
+            let program = it.coin.program;
+            program.kind == StakeKind::Bonded && program.delegate.0 == validator.delegate.to_bytes()
+        });
+        // Only locked stake has a history. A vote that is partly withdrawn starts anew.
+        let has_history = self.terms.is_amended && !self.terms.has_liquid_votes();
+        let heights = entries.map(|it| {
+            if has_history {
+                it.first_height
+            } else {
+                it.height
+            }
+        });
+        let blocks = Some(validator.warmup_blocks).filter(|it| *it > 0)?;
+        let start = match heights.max_by_key(|it| it.unwrap_or(u32::MAX))? {
+            None => format!("{blocks} blocks after its confirmation"),
+            Some(height) => {
+                let first = height.saturating_add(blocks);
+                (first - 1 > stake.height).then(|| format!("from block {first} on"))?
+            }
+        };
+        Some((
+            "stake-waiting",
+            format!("your new stake earns only {start}"),
+        ))
     }
 }
 

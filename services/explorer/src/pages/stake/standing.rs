@@ -24,7 +24,8 @@ pub(super) fn badge(details: &ValidatorDetails, is_online: Option<bool>, t: &Tex
         other => ("quiet", other.name()),
     };
     let is_offline = is_online == Some(false);
-    let is_withholding = details.is_voter == Some(true) && details.votes_above_height.is_some();
+    let is_withholding = details.votes_above_height.is_some()
+        && (details.is_voter == Some(true) || details.body.seat.is_some());
     let words = [
         (!is_offline || details.state() != KeyState::Active, state),
         (is_offline, t.staking.offline),
@@ -77,6 +78,9 @@ pub(super) fn explanation(
     all.extend(round.map(|it| words.renewed_text.replace("{round}", &it.to_string())));
     let height = details.votes_above_height.filter(|_| has_seat);
     all.extend(height.map(|it| words.withheld_text.replace("{height}", &it.to_string())));
+    if height.is_some() && is_offline && details.is_voter == Some(true) {
+        all.push(words.skipping_text.to_owned());
+    }
     all
 }
 

@@ -8,7 +8,8 @@ catalogue! {
     is_needed: "Needed for finality", "最终确定仍需要";
     not_voting: "Not voting", "未投票";
     needed_text: "Finality still counts on its votes, so its validator must keep running.", "最终确定仍依赖它的投票，因此其验证者必须继续运行。";
-    withheld_text: "Its blocks count toward finality only above height {height}. Until then it leaves its slots empty while finality waits for another voter.", "其区块在高度 {height} 之后才计入最终确定。在此之前，若最终确定在等待其他投票者，它会空出自己的时隙。";
+    withheld_text: "Its blocks count toward finality only above height {height}.", "其区块在高度 {height} 之后才计入最终确定。";
+    skipping_text: "On a network without the term handover_needs_votes, such a key leaves its slots empty while finality waits for another voter.", "在没有 handover_needs_votes 条款的网络上，若最终确定在等待其他投票者，这样的密钥会空出自己的时隙。";
     no_vote_text: "It has a seat, but no vote on finality.", "它有席位，但没有最终确定的投票权。";
     keeps_rewards_text: "Its commission is 100 %, so its delegators earn nothing.", "其佣金为 100%，因此委托人没有收益。";
     no_seat_text: "It has no seat, so its stake earns nothing.", "它没有席位，因此其质押没有收益。";

@@ -39,6 +39,8 @@ pub struct StakeEntry {
     pub height: Option<u32>,
     /// What its transaction registers, for a registration.
     pub registration: Option<Registration>,
+    /// Like `height`, but for what stays after a partial unbonding, that of the original output.
+    pub first_height: Option<u32>,
 }
 
 /// A stake output that was slashed.
@@ -253,6 +255,7 @@ fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
             }
             let registration = coin.registration();
             entries.push(StakeEntry {
+                first_height: first_height(found, transaction, *height, &coin.program),
                 coin,
                 height: *height,
                 registration,
@@ -261,6 +264,24 @@ fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
     }
     entries.sort_by_key(|it| (it.height.unwrap_or(u32::MAX), it.coin.outpoint()));
     entries
+}
+
+/// Follows a transaction's output back through the inputs with the same program.
+fn first_height<'a>(
+    found: &'a Found,
+    mut transaction: &'a Transaction,
+    mut height: Option<u32>,
+    program: &StakeProgram,
+) -> Option<u32> {
+    let source = |input: &TxIn| {
+        let OutPoint { txid, vout } = input.previous_output;
+        let (parent, height) = found.get(&txid)?;
+        (StakeCoin::of(parent, vout)?.program == *program).then_some((parent, *height))
+    };
+    while let Some(parent) = transaction.input.iter().find_map(source) {
+        (transaction, height) = parent;
+    }
+    height
 }
 
 fn slashed(found: &Found, owner: &StakeOwner) -> Vec<SlashedStake> {
