@@ -16,8 +16,8 @@ use crate::search::{Findings, is_sampled};
 const RETURN_ROUNDS: usize = 150;
 /// The rounds at the end of a case in which finality must still run.
 const LAST_ROUNDS: usize = 8;
-/// A voter that has been down for fewer rounds than this is not about to be jailed in any of the networks.
-const ALMOST_JAILED_ROUNDS: usize = 7;
+/// The missed rounds after which the jail takes a silent voter.
+const ALMOST_JAILED_ROUNDS: usize = 12;
 
 /// Which voters do not vote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
