@@ -1129,7 +1129,7 @@ export interface components {
         StakeNotice: {
             /**
              * @description `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`.
-             *     Among the `notes`: `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
+             *     Among the `notes`: `stake-waiting`, `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
              */
             code: string;
             /** @description The hash of the sealing key that it concerns. */

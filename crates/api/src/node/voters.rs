@@ -53,7 +53,7 @@ pub struct Voter {
     pub delegate: KeyHashHex,
     /// Its stake in satoshis under `pos`, and 1 under `dpos`.
     pub weight: u64,
-    /// Whether it has voted recently. A key can seal blocks without voting.
+    /// Whether it has voted recently, or has not had to yet. A key can seal blocks without voting.
     pub is_voting: bool,
 }
 

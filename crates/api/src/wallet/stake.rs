@@ -42,7 +42,7 @@ pub struct WalletStakeReport {
 #[non_exhaustive]
 pub struct StakeNotice {
     /// `commission-increase`, `validator-inactive`, `validator-unchecked`, `owner-unproven`, `owner-displaced` or `still-slashable`.
-    /// Among the `notes`: `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
+    /// Among the `notes`: `stake-waiting`, `validator-waiting`, `validator-offline`, `validator-keeps-rewards` or `validator-needed`.
     pub code: String,
     /// The hash of the sealing key that it concerns.
     pub delegate: String,

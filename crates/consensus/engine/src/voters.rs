@@ -24,9 +24,10 @@ pub struct Voter {
     /// The key's stake in satoshis under `pos`, and 1 under `dpos`.
     pub weight: u128,
     /// Whether the key has voted recently: in one of the last epochs under `pos`, or by a block in
-    /// one of its last three slots under `dpos`.
+    /// one of its last three slots under `dpos`. A key that has just joined counts as online.
     pub is_online: bool,
-    /// Whether the key is online, and under `dpos` has missed none of its last three slots.
+    /// Whether the key is online, and under `dpos` has missed none of its last three slots while
+    /// finality lags.
     pub is_punctual: bool,
     /// The height above which its blocks count as votes again, if that is above the tip.
     pub votes_above: Option<Height>,
