@@ -6,6 +6,7 @@ use synod_service::{ApiError, Check, Shutdown};
 use synod_wallet_core::wallet::WalletError;
 use synod_wallet_hot::{
     explorer::{Explorer, ExplorerError},
+    hot::HotError,
     store::Work,
 };
 
@@ -125,10 +126,13 @@ async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) 
                 .err(),
         );
     }
-    if errors
-        .iter()
-        .any(|it| it.problem().code == WalletError::CannotConnect.code())
-    {
+    let has = |code| errors.iter().any(|it| it.problem().code == code);
+    if has(HotError::ExplorerBehind(0).code()) {
+        check.fail(
+            "a wallet, which the log names, waits until the explorer has a final block; only if the network was restored or \
+             recovered without that block, POST /v1/wallets/{name}/rescan",
+        );
+    } else if has(WalletError::CannotConnect.code()) {
         check.fail(
             "the explorer lacks blocks of a wallet, which the log names; if the network was restored or recovered, \
              POST /v1/wallets/{name}/rescan",

@@ -1,8 +1,12 @@
 """The three steps of docs/wallet-restore.md, on a model of a replicated volume. test_exchange_features.py takes them at random."""
 
-import pytest
-from synod_client import Network, Wallet
+import contextlib
 
+import pytest
+from synod_client import ControlError, Network, Wallet
+
+from exchange.deployment import Service as Program
+from network import get, wait_for
 from replicated_volume import ReplicatedVolume
 from test_requests import Shop, refusal
 
@@ -66,3 +70,47 @@ def test_a_failover_keeps_what_the_service_has_acknowledged(shop):
     fail_over(shop)
     assert refusal(shop.service.call, "POST", "/v1/psbts/finalize", body | {"broadcast": True}, "key") == "request-id-taken"
     assert not wallet.payout_queue().get("unexplained_spends")
+
+
+@pytest.mark.parametrize("has_keystore", [True, False], ids=["keystore", "test-wallet"])
+def test_a_final_deposit_stays_while_the_node_of_the_standby_lags_and_goes_with_a_revert(tmp_path, has_keystore):
+    def tip(url):
+        return get(f"{url}/blocks/tip/hash").text
+
+    def restart(explorer):
+        shop.program.kill()
+        shop.program.environment["SYNOD_EXPLORER"] = explorer
+        shop.program.launch()
+        wait_for("the service", lambda: get(f"{shop.program.url}/health/live").status == 200)
+
+    (tmp_path / "net").mkdir()
+    with contextlib.ExitStack() as cleanup:
+        network = cleanup.enter_context(Network.up(tmp_path / "net", "--engine", "raft", "--nodes", "3", "--mine", "manual"))
+        shop, api = Shop(network, tmp_path), network.endpoints["explorer"]["api"]
+        standby = Program(tmp_path, {}, "synod-explorer", "--node", network.endpoints["nodes"][2]["url"], "--esplora-listen", "127.0.0.1:0")
+        for program in shop.program, standby:
+            cleanup.callback(program.kill)
+        standby.start()
+        shop.create(has_keystore)
+        network.save_snapshot("funded")
+        wait_for("the standby's explorer", lambda: tip(f"{standby.url}/api") == tip(api))
+        network.part(["node-1", "node-2"], ["node-3"])
+        network.faucet(shop.wallet.new_address(), 700_000)
+        network.mine()
+        last = shop.wallet.account_events()[-1]
+        assert (last["type"], last["deposit"]["amount_sat"], last["deposit"]["final"]) == ("deposit.settled", 700_000, True)
+
+        restart(f"{standby.url}/api")
+        with pytest.raises(ControlError) as refused:
+            shop.wallet.account_events(last["id"])
+        assert (refused.value.status, refused.value.code) == (503, "explorer-behind") and "/rescan" in refused.value.hint
+        wait_for("the check", lambda: "has a final block" in get(f"{shop.program.url}/health/ready").json["checks"].get("sync", ""))
+        assert "which the wallet knows to be final" in shop.program.log.read_text()
+
+        network.heal()
+        wait_for("the wallet", lambda: tip(f"{standby.url}/api") == tip(api) and shop.program.is_ready())
+        assert shop.wallet.account_events(last["id"]) == []
+
+        restart(api)
+        network.revert("funded")
+        assert [it["type"] for it in shop.wallet.account_events(last["id"])] == ["deposit.dropped"]

@@ -36,6 +36,9 @@ impl IntoFailure for HotError {
             Self::Psbt(e) => e.into(),
             Self::Wallet(e) => e.into(),
             Self::Explorer(e) => explorer_failure(&e),
+            Self::ExplorerBehind(_) => plain.hint(
+                "try again when the explorer has caught up; only if the network was restored or recovered without that block, run `synod-wallet sync --full`",
+            ),
             Self::Payout(PayoutError::NotRestored) => plain
                 .hint("on the command line, that is `synod-wallet payout queue --restored`; a new request needs no --restored"),
             Self::MaybeStored(txid, _) => plain

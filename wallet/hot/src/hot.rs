@@ -109,6 +109,11 @@ pub enum HotError {
     /// A request to the explorer failed.
     #[error(transparent)]
     Explorer(#[from] ExplorerError),
+    /// The explorer lacks the final block at this height, which has a transaction of the wallet.
+    #[error(
+        "the explorer lacks block {0}, which the wallet knows to be final; the wallet waits until the explorer has it"
+    )]
+    ExplorerBehind(u32),
     /// The wallet's state is broken.
     #[error(transparent)]
     Wallet(#[from] synod_wallet_core::wallet::WalletError),
@@ -134,6 +139,9 @@ pub enum HotError {
         "transaction {0} may have paid this request: it spends the wallet's coins, and the wallet has no record of it, as after a restore"
     )]
     MaybePaid(Txid),
+    /// A request cannot claim the transaction that its caller has named, for this reason.
+    #[error("transaction {0} cannot be the payment of this request: {1}")]
+    NotPayer(Txid, String),
     /// The payment of this request failed before.
     #[error("the payment of this request did not succeed: {0}")]
     RequestFailed(String),
@@ -162,6 +170,7 @@ impl HotError {
             Self::RetryUnsafe(_) => "payment-undecided",
             Self::Psbt(e) => e.code(),
             Self::Explorer(e) => e.code(),
+            Self::ExplorerBehind(_) => "explorer-behind",
             Self::Wallet(e) => e.code(),
             Self::Keystore(e) => e.code(),
             Self::Payout(e) => e.code(),
@@ -171,7 +180,7 @@ impl HotError {
             Self::MaybePaid(_) => "payment-restored",
             Self::RequestFailed(_) => "payment-failed",
             Self::MaybeStored(..) => "payment-uncertain",
-            Self::NotFound(_) => "not-found",
+            Self::NotFound(_) | Self::NotPayer(..) => "not-found",
             Self::AlreadySent(_) => "payment-sent",
         }
     }
@@ -183,6 +192,7 @@ impl HotError {
             Self::Build(e) | Self::Held(e, _) => e.kind(),
             Self::Psbt(e) => e.kind(),
             Self::Explorer(e) => e.kind(),
+            Self::ExplorerBehind(_) => ErrorKind::ExplorerUnreachable,
             Self::Wallet(e) => e.kind(),
             Self::Keystore(e) => e.kind(),
             Self::Payout(e) => e.kind(),
@@ -195,7 +205,7 @@ impl HotError {
             }
             Self::MaybePaid(_) => ErrorKind::MaybePaid,
             Self::MaybeStored(..) => ErrorKind::Unsent,
-            Self::NotFound(_) => ErrorKind::NotFound,
+            Self::NotFound(_) | Self::NotPayer(..) => ErrorKind::NotFound,
             Self::AlreadySent(_) => ErrorKind::Refused,
         }
     }
@@ -387,6 +397,17 @@ impl HotWallet {
             .await?;
         locked.committed(Some(revision));
         Ok(())
+    }
+
+    /// As [`Self::release`], for the draft with this txid.
+    ///
+    /// # Errors
+    /// [`HotError::NotFound`] when there is no such draft.
+    pub async fn release_txid(&self, txid: Txid) -> Result<(), HotError> {
+        let rows = self.store.payments_of(txid).await?;
+        let draft = rows.iter().find(|row| row.state == PaymentState::Draft);
+        let draft = draft.ok_or_else(|| HotError::NotFound(format!("draft {txid}")))?;
+        self.release(draft.id).await
     }
 
     /// Returns the storage of responses and PSBTs that can be fetched again.

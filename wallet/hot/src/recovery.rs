@@ -112,7 +112,11 @@ pub async fn scan_restored(explorer: Option<&Explorer>, wallet: &HotWallet) -> O
             wallet.refresh(explorer).await?;
             scan(explorer, wallet).await
         };
-        cause = format!(" ({})", scanned.await.err()?);
+        cause = match scanned.await.err()? {
+            // The advised scan would give up the block.
+            error @ HotError::ExplorerBehind(_) => format!(" ({error}, and you must wait too)"),
+            error => format!(" ({error})"),
+        };
     }
     Some(format!(
         "addresses given out after the backup were not scanned{cause}; coins may be missing until you run `synod-wallet sync --full --gap-limit {} -w {}`",

@@ -38,6 +38,14 @@ pub fn of_hot(error: HotError) -> ApiError {
                 .with("txid", txid.to_string())
                 .with_hint("Do not pay again unless it is missing from GET /v1/wallets/{name}/payments after a restart; retrying with the same `Idempotency-Key` is always safe.");
         }
+        HotError::ExplorerBehind(_) => {
+            return ApiError::new(StatusCode::SERVICE_UNAVAILABLE, code, text)
+                .with_retry_after(Duration::from_secs(1))
+                .with_hint("Retry when the explorer has caught up. Only if the network was restored or recovered without that block, POST /v1/wallets/{name}/rescan.");
+        }
+        HotError::NotPayer(..) => {
+            "Nothing was sent. GET /v1/wallets/{name}/payout-queue lists the transactions that no request has claimed, in `unclaimed_outputs`."
+        }
         HotError::Payout(PayoutError::Foreign(_)) => return ScopeProblem::Insufficient.error(text),
         HotError::Payout(PayoutError::AddressesRestored) => {
             return AddressProblem::Restored.error(text);

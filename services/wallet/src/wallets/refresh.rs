@@ -204,14 +204,20 @@ impl OpenWallet {
                 return Ok(false);
             };
             self.feed.set_position(self.hot.name(), &last.state).await;
-            self.reporter
-                .lock()
-                .await
-                .set_final_height(last.final_height);
+            self.set_final_height(last.final_height).await?;
             self.announce_changes(Some(explorer)).await;
             changes = &changes[count..];
         }
         Ok(true)
+    }
+
+    /// Stores a final height before an event can report it, so that no later sync takes that event back.
+    async fn set_final_height(&self, height: Option<u32>) -> Result<(), HotError> {
+        if height.is_some() {
+            self.hot.accept_final_height(height).await?;
+        }
+        self.reporter.lock().await.set_final_height(height);
+        Ok(())
     }
 
     /// Compares the wallet with the explorer's state, and continues the feed from there.
@@ -236,7 +242,7 @@ impl OpenWallet {
             }
             result => result?,
         };
-        self.reporter.lock().await.set_final_height(final_height);
+        self.set_final_height(final_height).await?;
         let Some(reached) = reached else {
             return Ok(());
         };

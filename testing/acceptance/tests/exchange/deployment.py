@@ -38,8 +38,11 @@ class Service:
         self.environment = environment
         self.process = None
 
-    def start(self, *arguments):
+    def launch(self, *arguments):
         self.process = Process([*self.arguments, *arguments], self.log, self.environment)
+
+    def start(self, *arguments):
+        self.launch(*arguments)
         wait_for(f"{self.arguments[0]} to be ready", self.is_ready)
 
     def is_ready(self):

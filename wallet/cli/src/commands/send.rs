@@ -240,8 +240,8 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         let txid = prefix.in_wallet(&wallet).await?;
         let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid);
         Box::pin(assigned).await.map_err(|error| match error {
-            HotError::NotFound(_) => failure(error).hint(
-                "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; nothing was sent. If this copy never had the request and the transaction lacks none of its references, use --restored, which pays if no spend matches",
+            HotError::NotPayer(..) => failure(error).hint(
+                "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; nothing was sent",
             ),
             other => failure(other),
         })?;

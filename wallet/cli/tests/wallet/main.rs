@@ -12,6 +12,7 @@ mod consolidation;
 mod error_codes;
 mod explorer_client;
 mod fee_rates;
+mod final_blocks;
 mod gap_limits;
 mod guarantees;
 mod hints;

@@ -206,8 +206,15 @@ impl Explorer {
         height: u32,
         hash: BlockHash,
     ) -> Result<bool, ExplorerError> {
+        Ok(self.block_hash(height).await? == Some(hash))
+    }
+
+    /// Returns the hash of the active chain's block at a height, if the chain is that long.
+    pub(crate) async fn block_hash(&self, height: u32) -> Result<Option<BlockHash>, ExplorerError> {
         let response = self.http.get(&format!("/block-height/{height}")).await?;
-        Ok(response.status != 404 && response.parse::<BlockHash>()? == hash)
+        (response.status != 404)
+            .then(|| response.parse())
+            .transpose()
     }
 
     /// Returns a hash of the first URL, which is not stored because it may hold a password.

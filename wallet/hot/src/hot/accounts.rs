@@ -41,9 +41,7 @@ impl<'a> Accounts<'a> {
         explorer: &'a Explorer,
         final_height: Option<u32>,
     ) -> Result<Self, HotError> {
-        // An explorer that has just started may report less than before.
-        let stored = hot.final_height(None).await?;
-        let final_height = hot.accept_final_height(final_height.max(stored)).await?;
+        let final_height = hot.accept_final_height(final_height).await?;
         Ok(Self {
             hot,
             explorer,
@@ -92,12 +90,25 @@ impl<'a> Accounts<'a> {
     }
 
     /// Returns the events after a sequence number, each with its own sequence number.
+    ///
+    /// A deposit that was stored without a label gets the present one of its address, as when labels are imported after a
+    /// restore. A label causes no event of its own, because an application could credit that deposit again.
     pub async fn events(
         self,
         after: i64,
         limit: usize,
     ) -> Result<Vec<(i64, AccountEvent)>, HotError> {
-        Ok(self.store().events(after, count(limit)).await?)
+        let mut events = self.store().events(after, count(limit)).await?;
+        let deposits = events.iter_mut().filter_map(|(_, it)| it.deposit.as_mut());
+        let unlabelled = Vec::from_iter(deposits.filter(|it| it.label.is_none()));
+        if !unlabelled.is_empty() {
+            let addresses = Vec::from_iter(unlabelled.iter().map(|it| it.address.clone()));
+            let labels = self.hot.store.find_labels(&addresses).await?;
+            for deposit in unlabelled {
+                deposit.label = labels.get(&deposit.address).cloned();
+            }
+        }
+        Ok(events)
     }
 
     async fn prefetch(self, entries: &[Entry]) -> Result<(), HotError> {

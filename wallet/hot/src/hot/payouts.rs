@@ -109,8 +109,8 @@ pub enum PayoutError {
     Foreign(i64),
     /// The wallet was restored from a backup, and its queue is not reconciled yet.
     #[error(
-        "the wallet was restored from a backup, and lacks later payouts and cancellations; repeat those requests, then run \
-         `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
+        "the wallet was restored from a backup, and lacks later payouts and cancellations; repeat the payouts that you have \
+         not cancelled, then the cancellations, and then run `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
     )]
     Restored,
     /// A payment was repeated with `restored=true`, although the wallet is not being reconciled.

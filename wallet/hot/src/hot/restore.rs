@@ -8,6 +8,7 @@
 
 pub(super) mod claims;
 pub(super) mod matching;
+mod named;
 pub(super) mod payouts;
 pub(super) mod rules;
 pub(super) mod standby;

@@ -5,6 +5,7 @@
 
 mod arrivals;
 mod feed;
+mod finality;
 mod revert;
 
 use futures_util::future::BoxFuture;
@@ -83,7 +84,8 @@ impl<'w> Syncer<'w> {
     /// As [`HotWallet::sync`] without [`Self::finish`]. Returns the state after which the change feed continues.
     ///
     /// # Errors
-    /// When a request to the explorer fails, or it serves another network than the one that the wallet was opened on.
+    /// When a request to the explorer fails, it lacks a final block, or it serves another network than the one that the wallet
+    /// was opened on.
     pub fn sync_scripts(
         self,
         explorer: &'w Explorer,
@@ -91,7 +93,12 @@ impl<'w> Syncer<'w> {
     ) -> BoxFuture<'w, Result<Option<String>, HotError>> {
         Box::pin(async move {
             self.follow_revert(explorer).await?;
-            let shown = self.query_scripts(explorer, scope).await?;
+            let shown = match self.query_scripts(explorer, scope).await {
+                Err(HotError::ExplorerBehind(_)) if self.find_revert(explorer).await?.is_some() => {
+                    None
+                }
+                shown => shown?,
+            };
             // Correctness: a query that waits while the network restarts gets its response from the reverted chain.
             self.follow_revert(explorer).await?;
             self.inherit_records(explorer).await?;
@@ -122,7 +129,7 @@ impl<'w> Syncer<'w> {
                 SyncScope::Incremental => Extent::Recent,
                 _ => Extent::Complete,
             };
-            let mut shown = None;
+            let (mut shown, mut final_block) = (None, self.hot.store.final_block().await?);
             loop {
                 let query = self
                     .hot
@@ -130,17 +137,19 @@ impl<'w> Syncer<'w> {
                     .await?
                     .in_memory()
                     .next_query(&mut run);
-                let Some(query) = query else { break };
+                let Some(mut query) = query else { break };
+                if let Some(block) = final_block {
+                    finality::name_block(&mut query, block);
+                }
                 let Some((news, state)) = explorer.script_update(&query).await? else {
-                    let is_scan = scope != SyncScope::Incremental
-                        || self.hot.store.synced_at().await?.is_none();
-                    let mut is_done = self.sync_by_address(explorer, gap, is_scan).await?;
-                    while !is_done {
-                        let gap = gap.max(LOOKAHEAD);
-                        is_done = self.sync_by_address(explorer, gap, true).await?;
-                    }
+                    self.sync_plain(explorer, scope, gap).await?;
                     break;
                 };
+                if let Some(block) =
+                    final_block.take_if(|it| finality::lacks_block(&query, &news, *it))
+                {
+                    self.give_up_final_block(explorer, scope, block).await?;
+                }
                 if run.is_at_first_scripts() {
                     shown = Some(state);
                 }
@@ -197,7 +206,26 @@ impl<'w> Syncer<'w> {
         })
     }
 
-    /// Syncs with an explorer that has only the Esplora API, address by address. Returns `false` if a scan must follow.
+    /// Syncs with an explorer that has only the Esplora API.
+    async fn sync_plain(
+        self,
+        explorer: &Explorer,
+        scope: SyncScope,
+        gap: u32,
+    ) -> Result<(), HotError> {
+        self.check_final_block(explorer, scope).await?;
+        let is_scan =
+            scope != SyncScope::Incremental || self.hot.store.synced_at().await?.is_none();
+        let mut is_done = self.sync_by_address(explorer, gap, is_scan).await?;
+        while !is_done {
+            is_done = self
+                .sync_by_address(explorer, gap.max(LOOKAHEAD), true)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Syncs address by address. Returns `false` if a scan must follow.
     async fn sync_by_address(
         self,
         explorer: &Explorer,

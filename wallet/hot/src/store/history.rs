@@ -1,7 +1,10 @@
 //! Fees and finality as the explorer reported them.
 
-use sqlx::{Connection, Row};
-use synod_wallet_core::bitcoin::{Txid, hashes::Hash};
+use sqlx::Connection;
+use synod_wallet_core::{
+    bdk_wallet::chain::BlockId,
+    bitcoin::{Txid, hashes::Hash},
+};
 
 use super::{
     Store, StoreError,
@@ -40,15 +43,27 @@ impl Store {
         Ok(transaction.commit().await?)
     }
 
-    /// Returns the height and the id of the newest transaction that was seen in a final block.
-    pub(crate) async fn last_final(&self) -> Result<Option<(u32, Txid)>, StoreError> {
-        let row = sqlx::query("SELECT txid, height FROM last_final");
-        let Some(row) = row.fetch_optional(&mut *self.connection().await?).await? else {
-            return Ok(None);
-        };
-        let height = unsigned("last_final", "height", row.try_get("height")?)?;
-        let txid = hash("last_final", "txid", row.try_get("txid")?)?;
-        Ok(Some((height, txid)))
+    /// Returns the block of the newest transaction that was seen in a final block, while that is confirmed at the same height.
+    pub(crate) async fn final_block(&self) -> Result<Option<BlockId>, StoreError> {
+        let query = "SELECT height, hash FROM last_final CROSS JOIN blocks USING (height) \
+             WHERE EXISTS (SELECT 1 FROM anchors WHERE txid = last_final.txid AND block_hash = hash)";
+        let row = sqlx::query_as(query)
+            .fetch_optional(&mut *self.connection().await?)
+            .await?;
+        row.map(block_id).transpose()
+    }
+
+    /// Returns the highest known block at or below a height.
+    pub(crate) async fn block_up_to(&self, height: u32) -> Result<Option<BlockId>, StoreError> {
+        let query =
+            "SELECT height, hash FROM blocks WHERE height <= ? ORDER BY height DESC LIMIT 1";
+        let query = sqlx::query_as(query).bind(height);
+        let row = query.fetch_optional(&mut *self.connection().await?).await?;
+        row.map(block_id).transpose()
+    }
+
+    pub(crate) async fn forget_last_final(&self) -> Result<(), StoreError> {
+        self.execute("DELETE FROM last_final").await
     }
 
     pub(crate) async fn set_last_final(&self, height: u32, txid: Txid) -> Result<(), StoreError> {
@@ -59,4 +74,9 @@ impl Store {
             .await?;
         Ok(())
     }
+}
+
+fn block_id((height, bytes): (u32, Vec<u8>)) -> Result<BlockId, StoreError> {
+    let hash = hash("blocks", "hash", &bytes)?;
+    Ok(BlockId { height, hash })
 }

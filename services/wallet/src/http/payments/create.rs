@@ -47,11 +47,25 @@ const MAX_METADATA_BYTES: usize = 4096;
 pub(crate) struct PaymentQuery {
     /// Repeats a request that a restored wallet may have lost. If a spend after the backup has exactly these recipients and no
     /// request, that is the payment. Needs an `Idempotency-Key`, and a restored backup or an unexplained spend (else `not-restored`).
-    /// `false` pays despite such a spend.
+    /// `false` pays despite such a spend. `true` cannot be combined with `dry_run`.
     restored: Option<bool>,
     /// Declares that another copy of the wallet has paid this blocked or ended request with this transaction. Nothing new is paid:
     /// the response is that transaction, or 404 if it has other recipients or references, or belongs to another request.
+    /// It cannot be combined with `dry_run`.
     paid_by: Option<HashHex>,
+}
+
+impl PaymentQuery {
+    /// Refuses the options that claim a spend. A dry run claims nothing, so it would show a payment that would not be made.
+    fn check_dry_run(&self) -> Result<(), ApiError> {
+        if self.restored != Some(true) && self.paid_by.is_none() {
+            return Ok(());
+        }
+        let detail = "`dry_run` cannot be combined with `restored=true` or `paid_by`, because a dry run is matched to no earlier transaction.";
+        Err(ApiError::bad_request(detail).with_hint(
+            "GET /v1/wallets/{name}/payout-queue lists the transactions that a request can claim, in `unclaimed_outputs`.",
+        ))
+    }
 }
 
 /// Send a payment
@@ -98,7 +112,9 @@ pub(crate) async fn create(
     let key = idempotency_key(&headers)?.filter(|_| !is_dry_run);
     let mut payment = parse_payment(&body, key, &caller)?;
     wallet.configure_funding(&mut payment.funding);
-    if !is_dry_run {
+    if is_dry_run {
+        query.check_dry_run()?;
+    } else {
         Box::pin(claim_lost_spend(&wallet, explorer, &payment, &query)).await?;
     }
     let spend = Spend::new(&state, &wallet, payment.request.clone())

@@ -159,20 +159,18 @@ impl HotWallet {
         self.accept_final_height(reported).await
     }
 
-    /// Stores the final height that the explorer has reported; without one, returns the stored one.
-    pub(in crate::hot) async fn accept_final_height(
+    /// Stores the final height that the explorer has reported, so that syncs keep the transactions up to it. Returns the stored
+    /// height if that is higher, because an explorer that has just started may report less than before.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn accept_final_height(
         &self,
         reported: Option<u32>,
     ) -> Result<Option<u32>, HotError> {
-        let stored = self.store.last_final().await?;
-        let Some(final_height) = reported else {
-            let Some((height, txid)) = stored else {
-                return Ok(None);
-            };
-            let entry = self.find_history_entries(&[txid]).await?.remove(&txid);
-            return Ok(entry
-                .and_then(|it| it.height)
-                .filter(|current| *current == height));
+        let stored = self.store.final_block().await?.map(|it| it.height);
+        let Some(final_height) = reported.filter(|_| reported > stored) else {
+            return Ok(stored);
         };
         let (mut newest, checkpoint) = self
             .read_recent(|wallet| {
@@ -185,7 +183,7 @@ impl HotWallet {
         if checkpoint.is_some() && newest.map(|(height, _)| height) <= checkpoint {
             newest = Summaries(&self.store).last_confirmed(final_height).await?;
         }
-        if let Some((height, txid)) = newest.filter(|_| newest != stored) {
+        if let Some((height, txid)) = newest.filter(|(height, _)| Some(*height) > stored) {
             self.store.set_last_final(height, txid).await?;
         }
         Ok(reported)

@@ -131,13 +131,21 @@ impl HotWallet {
         Box::pin(self.recover_signed(request, fee_from_amount, Some(txid))).await?;
         Box::pin(self.recover_without_references(request, fee_from_amount, txid)).await?;
         let locked = self.lock().await?;
-        match self.find_earlier(locked.wallet(), request).await {
-            Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => Ok(()),
-            Ok(_) | Err(HotError::RequestFailed(_)) => Err(HotError::NotFound(format!(
-                "unclaimed transaction {txid} for a blocked or ended payment with this key"
-            ))),
-            Err(error) => Err(error),
-        }
+        let outcome = self.find_earlier(locked.wallet(), request).await;
+        drop(locked);
+        let reason = match outcome {
+            Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => return Ok(()),
+            Ok(RequestOutcome::Paid(paid)) => {
+                format!("the request already has the transaction {}", paid.txid)
+            }
+            Ok(RequestOutcome::Unpaid(_)) | Err(HotError::RequestFailed(_)) => {
+                Box::pin(self.explain_unclaimed(request, fee_from_amount, txid))
+                    .await?
+                    .to_owned()
+            }
+            Err(error) => return Err(error),
+        };
+        Err(HotError::NotPayer(txid, reason))
     }
 
     /// Assigns a request that this copy lacks to a named spend that has its recipients and no references.

@@ -130,11 +130,13 @@ fn refusal<'a>(request: &Request, attempts: &'a [Attempt]) -> Option<&'a str> {
         Some(error.unwrap_or("it was cancelled, or other payments spent its coins"))
     } else if request.is_single {
         Some(
-            "it was rejected or abandoned, and allows no retry; once its withdrawal is cancelled, pay with a new request id",
+            "it was rejected or abandoned, and allows no retry; once its withdrawal is cancelled, pay with a new request id, \
+             and never repeat this one, not even after a restore",
         )
     } else {
         (request.instruction == Instruction::Cancel)
-            .then_some("its withdrawal was reported as cancelled; unless that was refunded, pay with a new request id")
+            .then_some("its withdrawal was reported as cancelled; unless that was refunded, pay with a new request id, \
+             and never repeat this one, not even after a restore")
     }
 }
 

@@ -64,6 +64,7 @@ impl<'w> Syncer<'w> {
                 .added
                 .iter()
                 .any(|it| is_abandoned(locked.wallet(), it.0))
+                || self.drops_final_block(change).await?
             {
                 break;
             }

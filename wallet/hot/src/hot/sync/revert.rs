@@ -46,7 +46,10 @@ impl Syncer<'_> {
     }
 
     /// Returns the network with its new number of reverts, if that has changed.
-    async fn find_revert(self, explorer: &Explorer) -> Result<Option<NetworkRow>, HotError> {
+    pub(super) async fn find_revert(
+        self,
+        explorer: &Explorer,
+    ) -> Result<Option<NetworkRow>, HotError> {
         let Some(mut network) = self.hot.store.network().await? else {
             return Ok(None);
         };
