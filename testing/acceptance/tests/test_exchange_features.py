@@ -12,16 +12,20 @@ import itertools
 import json
 import os
 import random
+import re
 import shutil
 import time
 
 import pytest
-from exchange import scenario
+from exchange import hints, scenario
 from exchange.plan import ALWAYS, EXTRAS, FAILOVER, FEATURES, LOOP, OMITTED_ROUTES, RECOVERIES, ROUTES, Plan
 from network import ROOT
+from test_hints import messages
 
-# Sweeps with failed batches, restores with limits, a standby whose old host returns, failovers, and a network without fees.
-RUNS = os.environ.get("SYNOD_FEATURE_RUNS", "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover raft:385:15:no-fees").split()
+# Sweeps with failed batches, restores with limits, a standby whose old host returns, failovers, a network without fees,
+# and a restore after orders were paid with new keys.
+DEFAULT_RUNS = "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover raft:385:15:no-fees pow:48209:4:hints"
+RUNS = os.environ.get("SYNOD_FEATURE_RUNS", DEFAULT_RUNS).split()
 MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
 STEPS = 80
 ENGINES = ("pow", "pos", "raft")
@@ -35,6 +39,15 @@ def test_each_route_that_can_move_money_is_an_action_or_has_a_reason():
     routes = [f"{method.upper()} {path.replace('/v1/wallets/{name}', '~')}" for path in paths for method in paths[path] if method != "get"]
     assert sorted(itertools.chain(*ROUTES.values(), *OMITTED_ROUTES.values())) == sorted(routes)
     assert ROUTES.keys() <= ACTIONS
+
+
+def test_all_advice_to_make_a_new_request_is_followed():
+    texts = [text.replace('\\"', '"') for path, text in messages() if path.startswith(("wallet/hot/", "services/wallet/"))]
+    phrases = hints.REFUSALS | hints.ACTIONS
+    assert [phrase for phrase in phrases if not any(phrase in text for text in texts)] == []
+    advice = [text for text in texts if re.search(r"([Uu]se|with) a new (request id|key)|( and|,) queue ", text)]
+    assert advice and [text for text in advice if not any(phrase in text for phrase in phrases)] == []
+    assert all(hasattr(hints.Hints, it) for it in phrases.values()) and set(hints.ACTIONS.values()) <= ACTIONS
 
 
 @pytest.mark.parametrize("run", RUNS)

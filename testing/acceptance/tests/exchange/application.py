@@ -51,7 +51,7 @@ class Application(Client):
 
     def is_known(self, spend):
         """Returns whether the wallet must know the key, despite the restores."""
-        return not spend.is_restored or spend.kind in MATCHED and spend.cancellation != ACCEPTED
+        return not spend.is_restored or spend.kind in MATCHED and spend.cancellation != ACCEPTED and not spend.is_superseded
 
     def retry(self, spend):
         """Retries once and leaves the rest to `resume`, since an outage lasts until the action has returned."""
@@ -257,8 +257,9 @@ class Application(Client):
         return self.move_stake("redelegate", delegate=self.pick(self.deployment.read_node("validators")["validators"])["delegate"])
 
     def owed(self, *kinds):
-        """Returns the requests that it has neither refunded nor given up, oldest first."""
-        return [it for it in self.spends(*kinds) if (it.outcome == ACCEPTED or is_open(it)) and it.cancellation != ACCEPTED]
+        """Returns the requests that it has not refunded, given up or replaced, oldest first."""
+        live = [it for it in self.spends(*kinds) if it.cancellation != ACCEPTED and not it.is_superseded]
+        return [it for it in live if it.outcome == ACCEPTED or is_open(it)]
 
     def repeat_payments(self):
         """Returns the requests that the wallet cannot decide yet."""

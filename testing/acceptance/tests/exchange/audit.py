@@ -14,10 +14,25 @@ class Audit(Checker):
         self.withdrawals = {it.get("request_id"): it for it in self.deployment.items("hot", "withdrawals")}
 
     def check(self):
+        self.inherit_exceptions()
         own = self.check_keys, self.check_limits, self.check_no_fees, self.check_statement, self.check_recovery, self.check_vault
         for check in super().check, *own:
             with self.journal.checking(check.__name__):
                 check()
+
+    def inherit_exceptions(self):
+        """If detection cannot see that a request has ended, it can be paid besides the one that replaces it."""
+        spends = {it.key: it for it in self.journal.spends}
+        for spend in (it for it in self.journal.spends if it.replaces):
+            spend.is_unprotected |= spends[spend.replaces].is_unprotected
+
+    def has_equal_successor(self, spend):
+        """Their outputs are the same, so the checks of the successor cover both."""
+        return any(it.replaces == spend.key and it.amount_sat == spend.amount_sat for it in self.journal.spends)
+
+    def check_payment_id(self, spend):
+        if not spend.replaces and not spend.is_superseded:
+            super().check_payment_id(spend)
 
     def attempts(self, spend):
         """A redelegation can have the same output as a delegation, but it spends stake."""
@@ -36,7 +51,7 @@ class Audit(Checker):
         """Sweeps and automatic fee bumps cause conflicts too, so an unpaid request is compared with what the wallet reports."""
         if spend.wallet != "hot":
             return super().check_spend(spend)
-        if spend.is_unprotected or not self.application.is_known(spend):
+        if spend.is_unprotected or spend.is_superseded or not self.application.is_known(spend):
             return
         payments, state = self.payments(spend), self.withdrawals.get(spend.key, {}).get("state")
         if spend.outcome == REFUSED and payments and not state:
@@ -45,6 +60,8 @@ class Audit(Checker):
             self.journal.violation("wrong-withdrawal", f"{spend} is {state}, and paid in {payments}")
 
     def check_payout(self, spend):
+        if self.has_equal_successor(spend):
+            return
         # The quiet phase has reported a payout that is stuck.
         if spend.is_unprotected or self.payouts.get(spend.key, {}).get("state") in ("queued", "failed") and not self.payments(spend):
             return

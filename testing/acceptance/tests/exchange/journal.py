@@ -21,6 +21,7 @@ class Response:
     payout: int | None = None
     payment_id: str | None = None
     hold: str | None = None
+    hint: str = ""
     at: float = dataclasses.field(default_factory=time.time)
 
 
@@ -51,6 +52,9 @@ class Spend:
     is_past: bool = False
     # Whether another program has paid its PSBT with a different transaction.
     is_replaced: bool = False
+    # Whether it has ended, and the application has paid its order with new keys; and the key that it replaces in that way.
+    is_superseded: bool = False
+    replaces: str | None = None
     # Whether a restore has come after it.
     is_restored: bool = False
     # Whether a reconciliation has ended after it.
@@ -124,7 +128,7 @@ class Journal:
 
     def summary(self):
         lines = []
-        for group in ("operations", "effects", "alerts", "outcomes", "messages", "faults", "faults not applied", "violations"):
+        for group in ("operations", "effects", "alerts", "hints", "outcomes", "messages", "faults", "faults not applied", "violations"):
             counts = self.kinds(group)
             lines.append(f"{counts.total()} {group}: " + ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items())))
         return "\n".join(line.removesuffix(": ") for line in lines)

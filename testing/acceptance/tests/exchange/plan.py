@@ -2,7 +2,7 @@
 
 import random
 
-# The actions of each feature with their weights. An action is a method of Application, Operator, Accountant or BusyFaults.
+# The actions of each feature with their weights. An action is a method of Application, Hints, Operator, Accountant or BusyFaults.
 ALWAYS = {"block": 4, "idle": 0.7, "deposit": 1, "repeat": 1, "withdraw_rest": 1, "queue_payout": 1}
 FEATURES = {
     "payments": {"withdraw_rest": 5, "withdraw_cli": 0.5, "burst": 1},
@@ -42,6 +42,7 @@ EXTRAS = {
     "returns": {"return_payment": 1},
     "lost-psbts": {"send_lost_psbt": 0.5},
     "small-coins": {},
+    "hints": {"follow_hints": 2, "outgrow_chain": 1, "reuse_key": 0.5, "split_payout": 1, "requeue_payout": 1, "cancel": 1},
 }
 # The machine is lost, and its volume keeps only what was synced. Every fourth seed has this instead of the features that
 # restore a copy, because a reconciliation would hide a loss.

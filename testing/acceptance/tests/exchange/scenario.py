@@ -17,6 +17,7 @@ from .audit import Audit
 from .books import Books
 from .deployment import Deployment, RequestFailed
 from .faults import NODES, Faults
+from .hints import Hints
 from .journal import ACCEPTED, Journal, Spend
 from .procedures import Operator
 
@@ -68,6 +69,7 @@ class Scenario:
         self.create_wallets()
         self.address = self.application.new_address()
         self.operator, self.accountant, self.faults = Operator(plan, self.application), Accountant(deployment, journal), BusyFaults(self)
+        self.hints = Hints(self.application)
         self.operator.set_up()
 
     def create_wallets(self):
@@ -89,7 +91,7 @@ class Scenario:
 
     def perform(self, action):
         self.journal.count("operations", action)
-        actor = next(it for it in (self.application, self.operator, self.accountant, self.faults) if hasattr(it, action))
+        actor = next(it for it in (self.application, self.hints, self.operator, self.accountant, self.faults) if hasattr(it, action))
         try:
             result = getattr(actor, action)()
         except (RequestFailed, ControlError) as error:

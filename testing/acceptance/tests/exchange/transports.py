@@ -41,7 +41,8 @@ def send_rest(deployment, spend, timeout_s):
         return Response(ACCEPTED, str(response.status), payout=body["id"], hold=(body.get("hold") or {}).get("reason"))
     if response.status < 300:
         return Response(ACCEPTED, str(response.status), txid_of(body), payment_id=body.get("payment_id"))
-    return Response(REFUSED if response.status < 500 else UNKNOWN, f"{response.status} {body['code']}", detail=body["detail"])
+    outcome = REFUSED if response.status < 500 else UNKNOWN
+    return Response(outcome, f"{response.status} {body['code']}", detail=body["detail"], hint=body.get("hint") or "")
 
 
 def send_rpc(deployment, spend, timeout_s):
