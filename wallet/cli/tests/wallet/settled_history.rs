@@ -317,6 +317,31 @@ async fn the_change_feed_reorganizes_below_the_checkpoint() {
 }
 
 #[tokio::test]
+async fn the_change_feed_does_not_disconnect_a_final_block() {
+    let test = TestWallet::new(&[900_000]).await;
+    test.mock.mine();
+    test.sync().await;
+    test.wallet.accept_final_height(Some(1)).await.unwrap();
+    for (fork_height, applied) in [(0, 0), (1, 1)] {
+        let change = ChainChange {
+            previous_tip: test.wallet.read_recent(RecentWallet::tip).await.unwrap(),
+            tip: BlockId {
+                height: 3,
+                ..BlockId::default()
+            },
+            fork_height: Some(fork_height),
+            ..ChainChange::default()
+        };
+        let (changes, syncer) = ([Arc::new(change)], test.wallet.syncer());
+        assert_eq!(
+            syncer.apply_changes(&changes, false).await.unwrap(),
+            applied
+        );
+        assert_eq!(test.wallet.balance().await.unwrap().confirmed_sat, 900_000);
+    }
+}
+
+#[tokio::test]
 async fn a_rescan_finds_coins_below_the_checkpoint() {
     let test = TestWallet::new(&[900_000]).await;
     test.mock.fund(&own(40), &[7000]);
