@@ -1,11 +1,12 @@
 """The cases of docs/wallet-restore.md that its example lacks."""
 
 import contextlib
+import re
 
 import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
-from network import SOMEBODY
+from network import SOMEBODY, get
 from test_requests import Shop, refusal, with_keystore
 
 
@@ -42,6 +43,21 @@ def test_a_key_that_was_replaced_is_left_out_as_its_error_says(shop):
         paid = shop.post("/payments", "order-again")["txid"]
     declare(shop.wallet)
     assert shop.post("/payments?restored=true", "order-again")["txid"] == paid
+    assert "unclaimed_outputs" not in shop.wallet.finish_reconciliation()
+    assert shop.paid() == [50_000]
+
+
+def test_a_replaced_key_shows_that_it_has_taken_the_transaction_of_the_new_one(shop):
+    shop.network.set_node("node-1", "stopped")
+    try:
+        unsent = shop.post("/payments", "order", fee_rate_sat_vb=0.01)["txid"]
+    finally:
+        shop.network.set_node("node-1", "running")
+    with shop.forgotten():
+        shop.wallet.call("DELETE", f"/payments/{unsent}")
+        paid = shop.post("/payments", "order-again")["txid"]
+    declare(shop.wallet)
+    assert [(it["state"], it["txid"]) for it in shop.wallet.withdrawals(request_id="order")] == [("confirmed", paid)]
     assert "unclaimed_outputs" not in shop.wallet.finish_reconciliation()
     assert shop.paid() == [50_000]
 
@@ -85,15 +101,36 @@ def test_an_event_without_a_label_shows_the_present_one_and_no_event_follows(sho
     assert events() == [(first, "bob"), (settled, "alice")]
 
 
-def test_a_dry_run_refuses_the_options_that_claim_a_spend(shop):
+def test_a_dry_run_shows_what_a_repeated_payment_would_get_and_claims_nothing(shop):
+    def preview(query, key, sat=50_000):
+        return shop.post(f"/payments?{query}", key, sat, dry_run=True)
+
+    def payers(found):
+        return re.findall("Nothing new would be paid: .* ([0-9a-f]{64})", " ".join(found["notes"]))
+
+    assert refusal(preview, "restored=true", "lost") == "not-restored"
+    known = shop.post("/payments", "known", 40_000)["txid"]
+    assert refusal(shop.post, "/payments", "ended", 60_000, fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    referenced = {"recipients": [{"address": shop.payee, "amount_sat": 80_000, "reference": "INV-1"}], "dry_run": True}
     with shop.forgotten():
-        paid = shop.post("/payments", "order")["txid"]
+        lost, named, bare = (shop.post("/payments", None, sat)["txid"] for sat in (50_000, 60_000, 80_000))
     declare(shop.wallet)
-    for query in "restored=true", f"paid_by={paid}", f"restored=false&paid_by={paid}":
-        refused = failure(shop.post, f"/payments?{query}", "order", dry_run=True)
-        assert (refused.status, "unclaimed_outputs" in refused.hint) == (400, True)
-    assert shop.post("/payments?restored=false", "new", dry_run=True)["fee_sat"]
-    assert shop.wallet.payout_queue()["unexplained_spends"] == [paid]
+
+    found, real = preview("restored=true", "lost"), get(f"{shop.network.endpoints['explorer']['api']}/tx/{lost}").json
+    assert (payers(found), found["fee_sat"], found["vsize"]) == ([lost], real["fee"], (real["weight"] + 3) // 4)
+    assert found["inputs"] == [f"{it['txid']}:{it['vout']}" for it in real["vin"]]
+    assert found["outputs"] == [{"address": it["scriptpubkey_address"], "amount_sat": it["value"]} for it in real["vout"]]
+    assert payers(preview("restored=true", "known", 40_000)) == [known]
+    assert payers(preview(f"paid_by={named}", "ended", 60_000)) == [named]
+    assert payers(shop.wallet.call("POST", f"/payments?paid_by={bare}", referenced, "referenced")) == [bare]
+    assert payers(preview("restored=true", "unpaid", 70_000)) == payers(preview("restored=false", "known")) == []
+    assert refusal(preview, "restored=true", "ended", 60_000) == "payment-failed"
+    assert refusal(preview, f"paid_by={lost}", "ended", 60_000) == "not-found"
+    assert refusal(shop.wallet.call, "POST", "/payments?restored=true", referenced, "referenced") == "payment-restored"
+
+    assert set(shop.wallet.payout_queue()["unexplained_spends"]) == {lost, named, bare}
+    assert shop.post("/payments?restored=true", "lost")["txid"] == lost
+    assert shop.paid() == [40_000, 50_000, 60_000, 80_000]
 
 
 def test_each_wrong_use_of_paid_by_has_its_own_reason(shop):
@@ -196,3 +233,4 @@ def test_the_coins_of_a_full_chain_are_moved_after_a_block(shop):
     assert "too-long-mempool-chain" in failure(move).message
     shop.network.mine()
     assert shop.wallet.balance()["trusted_pending_sat"] == 0 and move()
+    assert [it["label"] for it in shop.wallet.deposits(address=own)] == [None]

@@ -238,7 +238,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     let fee_from_amount = args.payment.funding.fee_from_amount;
     if let Some(prefix) = &args.paid_by {
         let txid = prefix.in_wallet(&wallet).await?;
-        let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid);
+        let assigned = wallet.assign_payment(&order.request, fee_from_amount, txid, args.dry_run);
         Box::pin(assigned).await.map_err(|error| match error {
             HotError::NotPayer(..) => failure(error).hint(
                 "the transaction must be unclaimed, have exactly these recipients and amounts, and have no other references; nothing was sent",
@@ -246,7 +246,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
             other => failure(other),
         })?;
     } else if args.restored {
-        let recovered = wallet.recover_payment(&order.request, fee_from_amount);
+        let recovered = wallet.recover_payment(&order.request, fee_from_amount, args.dry_run);
         Box::pin(recovered).await.map_err(failure)?;
     }
     let repeated = args.payment.repeated_file(&wallet, &order).await?;

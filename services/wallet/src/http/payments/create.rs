@@ -12,7 +12,7 @@ use synod_api::{
     HashHex,
     wallet::{self as wire, FullPaymentBody, MAX_RECIPIENTS, PaymentRequest},
 };
-use synod_service::{ApiError, Path, Query};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::{
     bitcoin::{Amount, Txid, hashes::Hash as _},
     psbt::Overrides,
@@ -47,25 +47,12 @@ const MAX_METADATA_BYTES: usize = 4096;
 pub(crate) struct PaymentQuery {
     /// Repeats a request that a restored wallet may have lost. If a spend after the backup has exactly these recipients and no
     /// request, that is the payment. Needs an `Idempotency-Key`, and a restored backup or an unexplained spend (else `not-restored`).
-    /// `false` pays despite such a spend. `true` cannot be combined with `dry_run`.
+    /// `false` pays despite such a spend. With `true`, a `dry_run` previews the matching transaction, if there is one, and claims nothing.
     restored: Option<bool>,
     /// Declares that another copy of the wallet has paid this blocked or ended request with this transaction. Nothing new is paid:
     /// the response is that transaction, or 404 if it has other recipients or references, or belongs to another request.
-    /// It cannot be combined with `dry_run`.
+    /// A `dry_run` previews that transaction, and claims nothing.
     paid_by: Option<HashHex>,
-}
-
-impl PaymentQuery {
-    /// Refuses the options that claim a spend. A dry run claims nothing, so it would show a payment that would not be made.
-    fn check_dry_run(&self) -> Result<(), ApiError> {
-        if self.restored != Some(true) && self.paid_by.is_none() {
-            return Ok(());
-        }
-        let detail = "`dry_run` cannot be combined with `restored=true` or `paid_by`, because a dry run is matched to no earlier transaction.";
-        Err(ApiError::bad_request(detail).with_hint(
-            "GET /v1/wallets/{name}/payout-queue lists the transactions that a request can claim, in `unclaimed_outputs`.",
-        ))
-    }
 }
 
 /// Send a payment
@@ -108,15 +95,15 @@ pub(crate) async fn create(
     let wait = BlockWait::of(&state, &headers);
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let explorer = &explorer.expecting_fee_rate(body.fee_rate_sat_vb.is_none());
-    // A dry run is compared with no earlier request.
-    let key = idempotency_key(&headers)?.filter(|_| !is_dry_run);
-    let mut payment = parse_payment(&body, key, &caller)?;
+    let mut payment = parse_payment(&body, idempotency_key(&headers)?, &caller)?;
     wallet.configure_funding(&mut payment.funding);
-    if is_dry_run {
-        query.check_dry_run()?;
-    } else {
-        Box::pin(claim_lost_spend(&wallet, explorer, &payment, &query)).await?;
+    let claim = claim_lost_spend(&wallet, explorer, &payment, &query, is_dry_run);
+    if let Some(txid) = Box::pin(claim).await?.filter(|_| is_dry_run) {
+        let preview = wallet.hot().preview_paid(txid).await;
+        return Ok(Json(preview.map_err(of_hot)?).into_response());
     }
+    // The preview of a new payment is compared with no earlier request.
+    payment.request.key.take_if(|_| is_dry_run);
     let spend = Spend::new(&state, &wallet, payment.request.clone())
         .with_explorer(explorer)
         .with_wait(wait);
@@ -181,19 +168,24 @@ fn recipient(recipient: &wire::Recipient, text: Option<&String>) -> Result<Recip
     })
 }
 
-/// Applies `?paid_by` and `?restored=true`: a spend that a restore has lost becomes the payment of the request.
+/// Applies `?paid_by` and `?restored=true`: a spend that a restore has lost becomes the payment of the request, except in a dry
+/// run. Returns the transaction that then pays the request.
 async fn claim_lost_spend(
     wallet: &OpenWallet,
     explorer: &Explorer,
     payment: &ParsedPayment,
     query: &PaymentQuery,
-) -> Result<(), ApiError> {
+    is_dry_run: bool,
+) -> Result<Option<Txid>, ApiError> {
     let (request, fee_from_amount) = (&payment.request, payment.funding.fee_from_amount);
     if let Some(txid) = query.paid_by {
         let txid = Txid::from_byte_array(txid.to_internal());
         wallet.refresh(explorer).await?;
-        let assigned = wallet.hot().assign_payment(request, fee_from_amount, txid);
+        let assigned = wallet
+            .hot()
+            .assign_payment(request, fee_from_amount, txid, is_dry_run);
         Box::pin(assigned).await.map_err(of_hot)?;
+        Ok(Some(txid))
     } else if query.restored == Some(true) {
         if request.key.is_none() {
             return Err(ApiError::bad_request(
@@ -201,10 +193,13 @@ async fn claim_lost_spend(
             ));
         }
         wallet.refresh(explorer).await?;
-        let recovered = wallet.hot().recover_payment(request, fee_from_amount);
-        Box::pin(recovered).await.map_err(of_hot)?;
+        let recovered = wallet
+            .hot()
+            .recover_payment(request, fee_from_amount, is_dry_run);
+        Box::pin(recovered).await.map_err(of_hot)
+    } else {
+        Ok(None)
     }
-    Ok(())
 }
 
 /// Makes the order of a synced wallet. The explorer supplies the ancestors of its coins, a missing fee rate and the limit on data.

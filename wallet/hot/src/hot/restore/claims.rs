@@ -41,16 +41,18 @@ struct Examined {
 /// # Errors
 /// When the database fails.
 impl HotWallet {
-    /// Assigns an unpaid request to the lost spend that has exactly its recipients, if there is one. The caller has synced the
-    /// wallet. Fails if nothing suggests a restore.
+    /// Assigns an unpaid request to the lost spend that has exactly its recipients, if there is one. Returns the transaction that
+    /// then pays the request. A dry run stores no claim. The caller has synced the wallet. Fails if nothing suggests a restore.
     pub async fn recover_payment(
         &self,
         request: &Request,
         fee_from_amount: bool,
-    ) -> Result<(), HotError> {
+        is_dry_run: bool,
+    ) -> Result<Option<Txid>, HotError> {
         let _turn = self.turn().await?;
-        if Box::pin(self.recover_signed(request, fee_from_amount, None)).await? {
-            return Ok(());
+        let signed = self.recover_signed(request, fee_from_amount, None, is_dry_run);
+        if let Some(txid) = Box::pin(signed).await? {
+            return Ok(Some(txid));
         }
         let (restore, wanted) = (
             self.store.restore().await?,
@@ -71,14 +73,15 @@ impl HotWallet {
             // claim. It is claimed even if it is not an unexplained spend, as is normal in a watch-only wallet.
             RequestOutcome::Paid(paid) => {
                 let (wallet, payment_id) = (locked.wallet(), paid.payment_id);
-                if self.requested_row(wallet, payment_id).await?.is_some() {
-                    return Ok(());
+                if is_dry_run || self.requested_row(wallet, payment_id).await?.is_some() {
+                    return Ok(Some(paid.txid));
                 }
                 let spend = LostSpend {
                     payment_id,
                     ..describe(wallet, paid.txid, paid.transaction.clone())
                 };
-                return self.claim_spend(&mut locked, request, &spend, true).await;
+                self.claim_spend(&mut locked, request, &spend, true).await?;
+                return Ok(Some(paid.txid));
             }
         };
         let claimable = spends.iter().filter(|it| it.has_references_of(request));
@@ -86,18 +89,20 @@ impl HotWallet {
         if let Some(spend) =
             match_payment(&claimable, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         {
-            return self
-                .claim_spend(&mut locked, request, spend, !earlier.is_empty())
-                .await;
+            if !is_dry_run {
+                self.claim_spend(&mut locked, request, spend, !earlier.is_empty())
+                    .await?;
+            }
+            return Ok(Some(spend.txid));
         }
         drop(locked);
-        if restore.is_declared {
+        if restore.is_declared && !is_dry_run {
             spends.retain(|it| suspect(from_ref(it), &wanted, fee_from_amount).is_some());
             self.keep_blocking(&spends).await?;
         }
         match payer {
             Some(txid) => Err(HotError::MaybePaid(txid)),
-            None if restore.is_declared || restore.is_suspected => Ok(()),
+            None if restore.is_declared || restore.is_suspected => Ok(None),
             None => Err(PayoutError::NotRestored.into()),
         }
     }
@@ -119,79 +124,20 @@ impl HotWallet {
         Ok(self.store.mark_blocking(&txids).await?)
     }
 
-    /// Assigns a payment that is blocked or has ended to the lost spend that the caller names. The caller has synced the wallet.
-    /// Fails unless that spend then pays the request.
-    pub async fn assign_payment(
-        &self,
-        request: &Request,
-        fee_from_amount: bool,
-        txid: Txid,
-    ) -> Result<(), HotError> {
-        let _turn = self.turn().await?;
-        Box::pin(self.recover_signed(request, fee_from_amount, Some(txid))).await?;
-        Box::pin(self.recover_without_references(request, fee_from_amount, txid)).await?;
-        let locked = self.lock().await?;
-        let outcome = self.find_earlier(locked.wallet(), request).await;
-        drop(locked);
-        let reason = match outcome {
-            Ok(RequestOutcome::Paid(paid)) if paid.txid == txid => return Ok(()),
-            Ok(RequestOutcome::Paid(paid)) => {
-                format!("the request already has the transaction {}", paid.txid)
-            }
-            Ok(RequestOutcome::Unpaid(_)) | Err(HotError::RequestFailed(_)) => {
-                Box::pin(self.explain_unclaimed(request, fee_from_amount, txid))
-                    .await?
-                    .to_owned()
-            }
-            Err(error) => return Err(error),
-        };
-        Err(HotError::NotPayer(txid, reason))
-    }
-
-    /// Assigns a request that this copy lacks to a named spend that has its recipients and no references.
-    ///
-    /// Correctness: another program's fee bump can drop the references. The request then no longer matches the spend, and would
-    /// be paid again if the operator dismissed that spend.
-    async fn recover_without_references(
-        &self,
-        request: &Request,
-        fee_from_amount: bool,
-        named: Txid,
-    ) -> Result<(), HotError> {
-        if request.key.is_none()
-            || request.references.is_empty()
-            || self.find_request(request).await?.is_some()
-        {
-            return Ok(());
-        }
-        let wanted = wanted(request.purpose.payees());
-        let mut spends = self.lost_spends(common_script(&wanted, true), true).await?;
-        spends.retain(|it| it.txid == named && it.references.is_empty() && !it.is_displaced);
-        let Some(spend) = match_payment(&spends, &wanted, fee_from_amount) else {
-            return Ok(());
-        };
-        // The operator may give other options than the application did, so none are stored: any repetition matches.
-        let claiming = Request {
-            fingerprint: None,
-            ..request.clone()
-        };
-        let mut locked = self.lock().await?;
-        self.claim_spend(&mut locked, &claiming, spend, false).await
-    }
-
     /// Assigns a payment that is blocked or has failed to the spend with which a standby copy of the wallet has paid it; returns
-    /// whether there is such a spend.
-    async fn recover_signed(
+    /// that spend, if there is one.
+    pub(super) async fn recover_signed(
         &self,
         request: &Request,
         fee_from_amount: bool,
         named: Option<Txid>,
-    ) -> Result<bool, HotError> {
+        is_dry_run: bool,
+    ) -> Result<Option<Txid>, HotError> {
         let stored = self.find_request(request).await?;
         let Some(stored) = stored.filter(|it| {
             named.is_some() || (it.instruction == Instruction::Pay && it.has_options_of(request))
         }) else {
-            return Ok(false);
+            return Ok(None);
         };
         let wanted = wanted(request.purpose.payees());
         let lost = self
@@ -219,8 +165,11 @@ impl HotWallet {
         let Some(spend) =
             match_payment(&spends, &wanted, fee_from_amount).filter(|it| !it.is_displaced)
         else {
-            return Ok(false);
+            return Ok(None);
         };
+        if is_dry_run {
+            return Ok(Some(spend.txid));
+        }
         // Correctness: the claim unblocks the request, so its attempts are abandoned first. Otherwise they would be sent after a
         // crash.
         self.deliveries()
@@ -238,7 +187,7 @@ impl HotWallet {
             None => request,
         };
         self.claim_spend(&mut locked, claiming, spend, true).await?;
-        Ok(true)
+        Ok(Some(spend.txid))
     }
 
     /// Stores a lost spend as an attempt of a request, which `is_retry` if it has earlier ones. The caller has the turn.
@@ -461,7 +410,7 @@ fn is_bumped(wallet: &Wallet, transaction: &Transaction) -> bool {
 
 /// Returns a script that every matching spend must pay, to narrow the query. There is none if a spend that pays any one of
 /// several recipients matches, that is without `as_whole`.
-fn common_script(wanted: &[Wanted], as_whole: bool) -> Option<&Script> {
+pub(super) fn common_script(wanted: &[Wanted], as_whole: bool) -> Option<&Script> {
     let first = wanted.first().filter(|_| as_whole || wanted.len() == 1);
     first.map(|it| it.0.as_script())
 }
