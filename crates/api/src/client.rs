@@ -37,4 +37,4 @@ pub use node::NodeClient;
 pub use proxy::{InvalidProxy, http_builder_for};
 pub use reqwest::Method;
 pub use validator::ValidatorClient;
-pub use wallet::WalletClient;
+pub use wallet::{BackupDownload, WalletClient};

@@ -32,7 +32,8 @@ pub use self::accounts::{
     WithdrawalState,
 };
 pub use self::backups::{
-    BackupBody, CreateBackup, FullBalance, RestoreBackup, SweepBody, SweepKeys,
+    BACKUP_PASSPHRASE_HEADER, BACKUP_WARNING_HEADER, BackupBody, CreateBackup, FullBalance,
+    RestoreBackup, SweepBody, SweepKeys,
 };
 pub use self::codes::{
     CodeFormat, DrawPsbt, DrawnCode, DrawnPsbt, ImageFormat, ScanPsbt, ScannedPsbt,

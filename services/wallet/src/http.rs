@@ -153,11 +153,13 @@ pub(crate) fn transfers() -> OpenApiRouter<AppState> {
         .merge(restore.layer(body_limit(wallets::MAX_RESTORE_BODY_BYTES)))
 }
 
-/// The routes without a request timeout: event streams, and those that wait for a hardware signer.
+/// The routes without a request timeout: event streams, backup files of any size, and those that wait for a hardware signer.
 pub(crate) fn streams() -> OpenApiRouter<AppState> {
     let sign = OpenApiRouter::new().routes(routes!(signers::sign_psbt));
     OpenApiRouter::new()
         .routes(routes!(events::stream))
+        .routes(routes!(wallets::backup_file))
+        .routes(routes!(wallets::restore_file))
         .routes(routes!(signers::list))
         .routes(routes!(signers::accounts))
         .routes(routes!(signers::show_address))

@@ -82,11 +82,13 @@ class Api:
         operation = self.operations[name]
         stated = {it["name"]: it["example"] for it in operation.get("parameters", []) if "example" in it}
         values = stated | parameters
+        in_headers = [it["name"] for it in operation.get("parameters", []) if it.get("required") and it["in"] == "header"]
+        headers = self.headers | {it: values.pop(it) for it in in_headers}
         query = {key: json.dumps(it) if isinstance(it, bool) else it for key, it in values.items() if f"{{{key}}}" not in operation["path"]}
         url = f"{self.url}{operation['path'].format(**values)}?{urllib.parse.urlencode(query, doseq=True)}"
         sent = self.example(name) if body is None else body
         assert body or not isinstance(sent, dict) or "url" not in sent, f"{name} must not connect to the URL of its example"
-        response = request(operation["method"].upper(), url, sent, self.headers)
+        response = request(operation["method"].upper(), url, sent, headers)
         kind = response.headers.get("Content-Type", "").split(";")[0]
         value = response.json if kind.endswith("json") else response.body if kind == BYTES else response.text
         self.faults += [f"{self.name} {name} {response.status}: {it}" for it in self.check(operation, response.status, kind, value)]

@@ -191,6 +191,7 @@ class Scenario:
         wallet("verifyPrivateReserves", audit | {"proof": proof})
         wallet("getSignerKey")
         wallet("restoreWallet", wallet.example("restoreWallet") | {"backup": wallet("backUpWallet")["backup"]})
+        wallet("uploadWalletBackup", wallet("downloadWalletBackup"))
         wallet("revokeWalletToken", token_id=wallet("createWalletToken")["id"])
         for name in "contractStatus", "createTestWallet", "unloadTestWallet", "loadTestWallet", "configurePayouts":
             wallet(name)

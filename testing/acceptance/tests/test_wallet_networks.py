@@ -98,6 +98,16 @@ def test_networks_share_addresses_and_labels_but_not_payments(user):
     user.wallet("delete", "anna", "--yes")
     assert list(user.wallets.iterdir()) == [user.wallets / ".gitignore"]
     user.wallet("restore", "backup")
+    # A backup of version 1 leaves the further database inside the main one, from where the next backup must take it.
+    [further] = user.wallets.glob("anna.*.sqlite")
+    with contextlib.closing(sqlite3.connect(further)) as database:
+        database.execute("PRAGMA journal_mode = DELETE")
+    with contextlib.closing(sqlite3.connect(user.wallets / "anna.sqlite")) as database, database:
+        database.execute("INSERT INTO packed_databases (key, contents) VALUES (?, ?)", (further.suffixes[0][1:], further.read_bytes()))
+    further.unlink()
+    user.wallet("backup", "-o", "backup", "--force")
+    user.wallet("delete", "anna", "--yes")
+    user.wallet("restore", "backup")
     for project, amount in [("second", 20_000), ("first", 10_000)]:
         user.project = project
         assert user.txids("--offline") == histories[project]

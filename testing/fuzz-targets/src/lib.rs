@@ -8,6 +8,7 @@
 //! Depends on the crates that it tests; only the fuzzer may depend on it.
 
 mod agreement;
+mod backup;
 mod blocks;
 mod files;
 mod messages;
@@ -30,6 +31,7 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("address", text::address),
     ("address_book", peers::address_book),
+    ("backup", backup::check),
     ("block", blocks::block),
     ("block_file", files::block_file),
     ("chain_spec", text::chain_spec),

@@ -9,6 +9,7 @@ use std::{
 };
 
 use synod_wallet_offline::{
+    backup,
     exit::{Exit, Failure},
     io::restore_terminal,
     output::{self, Output},
@@ -51,6 +52,7 @@ async fn aborted() {
 /// Ends the process if an interrupted command stays blocked, as at a prompt or on standard input.
 async fn exit_if_blocked(mut interrupts: Signal, as_json: bool) {
     interrupts.recv().await;
+    backup::interrupt();
     tokio::time::sleep(GRACE).await;
     // Correctness: the lock is held until the exit, so no payment can begin meanwhile.
     let is_committed = is_committed();

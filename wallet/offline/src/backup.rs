@@ -1,190 +1,217 @@
-//! The backup file: all files of one wallet, encrypted together.
+//! The backup of a wallet: all its files as one stream, which `sealed` encrypts. `wallet/FORMATS.md` has the layout.
 //!
-//! The container is that of [`synod_keyfile`], with the magic bytes `SYNDBAK`. Its header is JSON with the key derivation
-//! and salt. Its secret is one line of JSON (the manifest), followed by the files that the manifest lists.
+//! The stream is one line of JSON (the manifest), followed by the files that the manifest lists.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+mod progress;
+mod sealed;
+
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{self, BufRead as _, BufReader, Cursor, ErrorKind, Read, Write},
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use serde::{Deserialize, Serialize};
-use synod_keyfile::{ContainerError, Format, KdfParams, random_bytes, read_private_file};
-use synod_wallet_core::keystore::KeystoreError;
-use zeroize::Zeroizing;
+use synod_keyfile::{CHUNK_BYTES, read_private_file};
 
+pub use self::{
+    progress::{Progress, interrupt},
+    sealed::{BackupFile, MAX_VERSION_1_BYTES, SealedBackup},
+};
 use crate::{
     exit::{Exit, Failure},
     home::{
-        CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, WATCH_ONLY_ENDING, WalletName,
+        CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, Scratch, WATCH_ONLY_ENDING,
+        WalletName, is_network_key,
     },
+    io::read_input,
 };
 
-/// The largest backup that is written or read, in bytes.
-pub const MAX_BACKUP_BYTES: usize = 1024 * 1024 * 1024;
-
-const FORMAT: Format = Format {
-    magic: b"SYNDBAK",
-    version: 1,
-    max_header_bytes: 1024,
-};
-/// The files of a backup. The one that makes a wallet visible in its directory is written last.
-const ENDINGS: [&str; 4] = [
-    DATABASE_ENDING,
-    CONTRACTS_ENDING,
-    WATCH_ONLY_ENDING,
-    KEYSTORE_ENDING,
-];
-
-#[derive(Serialize, Deserialize)]
-struct Header {
-    kdf: KdfParams,
-    salt: [u8; 16],
-}
+/// The files beside the databases. The one that makes a wallet visible in its directory is last.
+const SMALL_FILES: [&str; 3] = [CONTRACTS_ENDING, WATCH_ONLY_ENDING, KEYSTORE_ENDING];
+/// The most that is read of one of those, in bytes; far more than their own limits allow.
+const MAX_SMALL_FILE_BYTES: usize = 1024 * 1024 * 1024;
+/// The longest manifest, in bytes. It has room for the databases of 20,000 networks.
+const MAX_MANIFEST_BYTES: u64 = 1024 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Manifest {
     name: String,
     created_at: u64,
     /// The ending and the size in bytes of each file.
-    files: Vec<(String, usize)>,
+    files: Vec<(String, u64)>,
 }
 
-/// The contents of a backup.
+/// A backup without its encryption. Its files are read once, as they are needed.
 pub struct Backup {
     /// The wallet's name when the backup was made.
     pub name: WalletName,
     /// When it was made (Unix seconds).
     pub created_at: u64,
-    files: Vec<(&'static str, Vec<u8>)>,
+    files: Vec<(String, u64)>,
+    contents: Box<dyn Read + Send>,
 }
 
 impl Backup {
-    /// Collects a wallet's files; `database` is a consistent copy of its database, if it has one.
+    /// Collects a wallet's files; `databases` has consistent copies of its databases, if it has any.
     ///
     /// # Errors
-    /// When a file cannot be read.
+    /// When a file cannot be read, or the wallet no longer exists.
     pub fn collect(
         home: &Home,
         name: &WalletName,
-        database: Option<Vec<u8>>,
+        databases: Option<Scratch>,
     ) -> Result<Self, Failure> {
-        let mut files = Vec::from_iter(database.map(|bytes| (DATABASE_ENDING, bytes)));
-        for ending in ENDINGS.into_iter().filter(|it| *it != DATABASE_ENDING) {
+        let sizes = databases.as_ref().map(Scratch::sizes).transpose();
+        let mut files = sizes.map_err(|it| home.broken(&it))?.unwrap_or_default();
+        let mut small = Vec::new();
+        for ending in SMALL_FILES {
             let path = home.file(name, ending);
             if !path.exists() {
                 continue;
             }
             // A watch-only file has no secret, and may have been copied here with any permissions.
             let bytes = match ending {
-                WATCH_ONLY_ENDING => {
-                    crate::io::read_input(&path.to_string_lossy(), MAX_BACKUP_BYTES)?
-                }
-                _ => read_private_file(&path, MAX_BACKUP_BYTES as u64)?,
+                WATCH_ONLY_ENDING => read_input(&path.to_string_lossy(), MAX_SMALL_FILE_BYTES)?,
+                _ => read_private_file(&path, MAX_SMALL_FILE_BYTES as u64)?,
             };
-            files.push((ending, bytes));
+            files.push((ending.to_owned(), bytes.len() as u64));
+            small.extend(bytes);
         }
+        // Correctness: a backup of a wallet that was renamed or deleted meanwhile would lack its keys.
+        home.find(Some(name.as_str()))?;
+        check_files(&files)?;
+        let small = Cursor::new(small);
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         Ok(Self {
             name: name.clone(),
             created_at: now.map_or(0, |since| since.as_secs()),
             files,
+            contents: match databases {
+                Some(databases) => Box::new(databases.into_reader().chain(small)),
+                None => Box::new(small),
+            },
         })
     }
 
-    /// Encrypts the backup and returns the bytes of its file.
+    /// Reads the manifest of a decrypted backup.
     ///
     /// # Errors
-    /// When the password is empty, the backup is larger than [`MAX_BACKUP_BYTES`], or the system has no randomness.
-    pub fn encrypt(&self, password: &str) -> Result<Vec<u8>, Failure> {
-        let header = Header {
-            kdf: KdfParams::default(),
-            salt: random_bytes().map_err(KeystoreError::from)?,
-        };
-        let key = header.derive_key(password)?;
-        let sizes = self.files.iter();
-        let manifest = Manifest {
-            name: self.name.as_str().to_owned(),
-            created_at: self.created_at,
-            files: sizes
-                .map(|(it, bytes)| ((*it).to_owned(), bytes.len()))
-                .collect(),
-        };
-        let mut secret = Zeroizing::new(format!("{}\n", serde_json::json!(manifest)).into_bytes());
-        for (_, bytes) in &self.files {
-            secret.extend_from_slice(bytes);
-        }
-        let header = serde_json::json!(header).to_string();
-        let file = FORMAT.seal(FORMAT.version, header.as_bytes(), &secret, &key);
-        let file = file.map_err(KeystoreError::from)?;
-        if file.len() > MAX_BACKUP_BYTES {
-            let message = format!("the backup would be larger than {MAX_BACKUP_BYTES} bytes");
-            return Err(Failure::new(Exit::Refused, "file-too-large", message));
-        }
-        Ok(file)
-    }
-
-    /// Decrypts a backup file; the password is read only if the file is a backup.
-    ///
-    /// # Errors
-    /// When it is no backup or a newer one, the password is wrong, or the file was changed.
-    pub fn decrypt(
-        bytes: &[u8],
-        password: impl FnOnce() -> Result<Zeroizing<String>, Failure>,
-    ) -> Result<Self, Failure> {
-        let file = FORMAT.parse(bytes).map_err(|error| match error {
-            ContainerError::UnknownVersion(version) => {
-                let message = format!("unsupported backup version {version} (expected 1)");
-                Failure::new(Exit::InvalidData, "backup-version", message)
-                    .hint("restore it with a newer version of the wallet")
-            }
-            other => malformed(other),
-        })?;
-        let header: Header = serde_json::from_slice(file.header).map_err(malformed)?;
-        let secret = file.open(&header.derive_key(&password()?)?);
-        let secret = secret.ok_or(KeystoreError::BadPassword)?;
-        let mut parts = secret.splitn(2, |byte| *byte == b'\n');
-        let manifest = serde_json::from_slice::<Manifest>(parts.next().unwrap_or_default());
-        let manifest = manifest.map_err(malformed)?;
-        let (mut rest, mut files) = (parts.next().unwrap_or_default(), Vec::new());
-        for (ending, size) in &manifest.files {
-            // Security: a file's name is never taken from the backup.
-            let ending = ENDINGS.into_iter().find(|known| known == ending);
-            let found = ending.zip(rest.split_at_checked(*size));
-            let (ending, (bytes, after)) = found.ok_or_else(|| malformed("its list of files"))?;
-            files.push((ending, bytes.to_vec()));
-            rest = after;
-        }
+    /// When it is damaged, or lists other files than those of one wallet.
+    pub fn from_payload(payload: Box<dyn Read + Send>) -> Result<Self, Failure> {
+        let (mut contents, mut line) = (BufReader::new(payload), Vec::new());
+        let mut start = (&mut contents).take(MAX_MANIFEST_BYTES);
+        let read = start.read_until(b'\n', &mut line);
+        read.map_err(|error| unreadable(&error))?;
+        let manifest: Manifest = serde_json::from_slice(&line).map_err(malformed)?;
+        check_files(&manifest.files)?;
         Ok(Self {
             name: WalletName::parse(&manifest.name)?,
             created_at: manifest.created_at,
-            files,
+            files: manifest.files,
+            contents: Box::new(contents),
         })
     }
 
-    /// Writes the wallet into a directory under a name.
-    ///
-    /// # Errors
-    /// When the name is taken, or the system refuses; nothing is left behind then.
-    pub fn restore(&self, home: &Home, name: &WalletName) -> Result<(), Failure> {
-        home.free_name(name.as_str())?;
-        home.make()?;
-        home.insert(&home.hold(name)?, &self.files)
+    /// Returns the manifest and the files as one stream, and its length in bytes.
+    fn into_payload(self) -> (Box<dyn Read + Send>, u64) {
+        let contents_bytes = self.contents_bytes();
+        let manifest = Manifest {
+            name: self.name.as_str().to_owned(),
+            created_at: self.created_at,
+            files: self.files,
+        };
+        let mut line = serde_json::to_vec(&manifest).expect("texts and numbers are JSON");
+        line.push(b'\n');
+        let size = line.len() as u64 + contents_bytes;
+        (Box::new(Cursor::new(line).chain(self.contents)), size)
     }
 
-    /// Adds the wallet service's token file, which is then restored in one step with the others.
-    pub fn add_token_file(&mut self, bytes: Vec<u8>) {
-        self.files.push((crate::home::TOKENS_ENDING, bytes));
+    /// Writes the files beside the wallets of a directory, for [`Home::insert`].
+    ///
+    /// # Errors
+    /// When the backup is damaged, or the system refuses; nothing is left behind then.
+    pub fn unpack(self, home: &Home, progress: &mut Progress) -> Result<Scratch, Failure> {
+        home.make()?;
+        let broken = |error: io::Error| home.broken(&error);
+        let mut scratch = Scratch::create(home.dir()).map_err(broken)?;
+        progress.begin("decrypting", self.contents_bytes());
+        self.read_files(&mut |ending, contents| {
+            let mut file: File = scratch.add(ending).map_err(broken)?;
+            copy(contents, &mut file, progress, &broken)?;
+            file.sync_all().map_err(broken)
+        })?;
+        Ok(scratch)
+    }
+
+    /// Passes each file's ending and contents to `take`, which reads them to their end. They are valid only if this succeeds.
+    ///
+    /// # Errors
+    /// When the backup is damaged, or `take` fails.
+    pub fn read_files(mut self, take: &mut TakeFile<'_>) -> Result<(), Failure> {
+        for (ending, size) in &self.files {
+            let mut contents = (&mut self.contents).take(*size);
+            take(ending, &mut contents)?;
+            if contents.limit() > 0 {
+                return Err(malformed("it is shorter than its list of files"));
+            }
+        }
+        // Security: only the end of the stream proves that the last chunk is there.
+        match self.contents.read(&mut [0]) {
+            Ok(0) => Ok(()),
+            Ok(_) => Err(malformed("it is longer than its list of files")),
+            Err(error) => Err(unreadable(&error)),
+        }
+    }
+
+    fn contents_bytes(&self) -> u64 {
+        let sizes = self.files.iter().map(|(_, size)| *size);
+        sizes.fold(0, u64::saturating_add)
     }
 }
 
-impl Header {
-    fn derive_key(&self, password: &str) -> Result<synod_keyfile::EncryptionKey, KeystoreError> {
-        // As in the keystore, a password file's byte-order mark does not count.
-        let password = password.strip_prefix('\u{feff}').unwrap_or(password);
-        if password.is_empty() {
-            return Err(KeystoreError::EmptyPassword);
-        }
-        self.kdf.check()?;
-        Ok(self.kdf.derive(password, &self.salt)?)
+/// See [`Backup::read_files`].
+pub type TakeFile<'a> = dyn FnMut(&str, &mut dyn Read) -> Result<(), Failure> + 'a;
+
+/// Security: an ending becomes part of a path.
+fn check_files(files: &[(String, u64)]) -> Result<(), Failure> {
+    let endings = BTreeSet::from_iter(files.iter().map(|(ending, _)| ending.as_str()));
+    let is_known = |ending: &&str| match ending.strip_suffix(DATABASE_ENDING) {
+        Some(key) => key.is_empty() || key.strip_prefix('.').is_some_and(is_network_key),
+        None => SMALL_FILES.contains(ending),
+    };
+    let is_wallet = endings.contains(KEYSTORE_ENDING) || endings.contains(WATCH_ONLY_ENDING);
+    if is_wallet && endings.len() == files.len() && endings.iter().all(is_known) {
+        return Ok(());
     }
+    Err(malformed("its list of files"))
+}
+
+/// Copies a backup or a part of it. `unwritable` describes a failure to write.
+pub(crate) fn copy(
+    from: &mut dyn Read,
+    to: &mut dyn Write,
+    progress: &mut Progress,
+    unwritable: &dyn Fn(io::Error) -> Failure,
+) -> Result<(), Failure> {
+    let mut buffer = vec![0; CHUNK_BYTES];
+    loop {
+        let count = from.read(&mut buffer).map_err(|it| unreadable(&it))?;
+        if count == 0 {
+            return Ok(());
+        }
+        to.write_all(&buffer[..count]).map_err(unwritable)?;
+        progress.advance(count as u64)?;
+    }
+}
+
+fn unreadable(error: &io::Error) -> Failure {
+    if error.kind() == ErrorKind::InvalidData {
+        return malformed(error).hint("copy the file again, or restore another backup");
+    }
+    let message = format!("cannot read the backup: {error}");
+    Failure::new(Exit::Internal, "file-io", message)
 }
 
 fn malformed(reason: impl std::fmt::Display) -> Failure {

@@ -2,6 +2,7 @@
 
 mod contracts;
 mod rename;
+mod scratch;
 
 use std::{
     fs,
@@ -14,6 +15,7 @@ use synod_atomic_file::data_directory;
 pub use self::{
     contracts::MAX_CONTRACTS,
     rename::{HIDDEN_ENDINGS, WalletLock, in_use},
+    scratch::{SCRATCH_ENDING, Scratch},
 };
 use crate::exit::{Exit, Failure};
 

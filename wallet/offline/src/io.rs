@@ -170,7 +170,7 @@ pub fn confirm(question: &str) -> Result<(), Failure> {
     ))
 }
 
-fn input_failure(name: &str, error: &io::Error) -> Failure {
+pub(crate) fn input_failure(name: &str, error: &io::Error) -> Failure {
     match error.kind() {
         io::ErrorKind::NotFound => Failure::new(
             Exit::NotFound,

@@ -21,6 +21,7 @@ use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub use self::backups::BackupDownload;
 use super::http::{Http, constructors};
 use super::{ClientError, SLOW_TIMEOUT};
 use crate::HashHex;

@@ -6,6 +6,11 @@ use utoipa::ToSchema;
 use super::BalanceBody;
 use crate::{AmountSat, HashHex};
 
+/// The request header of `POST /v1/wallets/{name}/restore/file` with the percent-encoded passphrase.
+pub const BACKUP_PASSPHRASE_HEADER: &str = "backup-passphrase";
+/// The response header of `POST /v1/wallets/{name}/backup/file` with one warning.
+pub const BACKUP_WARNING_HEADER: &str = "backup-warning";
+
 /// A wallet's coins, stake and contracts: `GET /v1/wallets/{name}/balance`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FullBalance {

@@ -12,7 +12,7 @@
 //! | rest | XChaCha20-Poly1305 of the secret, with all bytes before the nonce as associated data |
 //!
 //! The encryption key is Argon2id of the passphrase ([`KdfParams`]). Each file is written with a fresh random nonce, so
-//! that one key may encrypt many versions of it.
+//! that one key may encrypt many versions of it. Data that does not fit into memory goes through a [`CipherStream`].
 //!
 //! May depend on: cryptography crates, `synod-atomic-file`. Must never know: what the secret is for.
 
@@ -20,6 +20,7 @@ mod container;
 mod kdf;
 mod passphrase;
 mod private_file;
+mod stream;
 
 pub use self::{
     container::{ContainerError, Format, NONCE_BYTES, SealedFile},
@@ -29,6 +30,7 @@ pub use self::{
         PrivateFileError, create_private_file, lock_private_file, read_private_file,
         replace_private_file,
     },
+    stream::{CHUNK_BYTES, CipherStream, TAG_BYTES},
 };
 
 /// The operating system gave no random bytes.

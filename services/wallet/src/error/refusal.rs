@@ -104,6 +104,9 @@ impl From<Refusal> for ApiError {
 fn remedy(code: &str) -> Option<&'static str> {
     Some(match code {
         "wallet-not-found" => LIST_WALLETS,
+        "bad-password" => {
+            "A wallet and its new backups take the wallet's passphrase, and a restore the one that the backup was made with. If it is lost, POST /v1/wallets with `seed_words` recovers the coins under a new name."
+        }
         "coin-unknown" => "GET /v1/wallets/{name}/coins lists the wallet's coins.",
         "coin-held" => {
             "A PSBT or an unsent payment, such as the previous record write, has reserved it; GET /v1/wallets/{name}/payments lists them. Retry once that is sent or abandoned."

@@ -9,10 +9,11 @@ mod rescan;
 mod restore;
 mod show;
 mod signer_key;
+mod transfer;
 mod unlock;
 
 use synod_wallet_core::definition::MAX_DEFINITION_BYTES;
-use synod_wallet_offline::backup::MAX_BACKUP_BYTES;
+use synod_wallet_offline::backup::MAX_VERSION_1_BYTES;
 
 pub(crate) use self::{
     backup::*, create::*, delete::*, list::*, rename::*, rescan::*, restore::*, show::*,
@@ -21,6 +22,6 @@ pub(crate) use self::{
 
 /// The longest body that makes a wallet, in bytes: JSON takes two for each quotation mark of a definition.
 pub(crate) const MAX_CREATE_BODY_BYTES: usize = 2 * MAX_DEFINITION_BYTES;
-/// The longest body that restores a wallet, in bytes. Base64 takes 4/3 of the largest backup, and some JSON encoders
+/// The longest JSON body that restores a wallet, in bytes. Base64 takes 4/3 of a backup of 1 GiB, and some JSON encoders
 /// escape its `/` and `+`.
-pub(crate) const MAX_RESTORE_BODY_BYTES: usize = MAX_BACKUP_BYTES / 2 * 3;
+pub(crate) const MAX_RESTORE_BODY_BYTES: usize = MAX_VERSION_1_BYTES / 2 * 3;

@@ -1,19 +1,23 @@
 //! Backing up and restoring the wallets of a service.
 
-use std::sync::Arc;
+use std::{
+    io::{Read, Write as _},
+    sync::Arc,
+};
 
+use synod_service::ApiError;
 use synod_wallet_hot::recovery::scan_restored;
 use synod_wallet_offline::{
-    backup::Backup,
+    backup::{Backup, BackupFile, Progress, SealedBackup},
     commands::{
-        backup::{Restored, left_out, restore_as},
+        backup::{age_note, left_out},
         read_public_wallet,
     },
-    home::WalletKind,
+    home::{TOKENS_ENDING, WalletKind},
 };
 use zeroize::Zeroizing;
 
-use super::{OpenWallet, Wallets, WalletsError, blocking, tokens::creation::Restoration};
+use super::{OpenWallet, Wallets, WalletsError, blocking};
 
 impl Wallets {
     /// Returns a wallet's encrypted backup, and warnings about what is not in it.
@@ -24,17 +28,18 @@ impl Wallets {
         &self,
         name: &str,
         passphrase: Zeroizing<String>,
-    ) -> Result<(Vec<u8>, Vec<String>), WalletsError> {
+    ) -> Result<(BackupFile, Vec<String>), WalletsError> {
         let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::Keys {
             self.open_keystore(name, passphrase.clone()).await?;
         }
-        let database = self.find(name).await?.hot().copy_database().await?;
+        let wallet = self.find(name).await?;
+        let databases = wallet.hot().copy_databases(&mut logged(name)).await?;
         let home = self.home.clone();
         // Each key derivation takes 64 MiB: one at a time.
         let _turn = self.attempts.lock().await;
         blocking(move || {
-            let file = Backup::collect(&home, &known, Some(database))?.encrypt(&passphrase)?;
+            let file = Backup::collect(&home, &known, Some(databases))?.encrypt(&passphrase)?;
             Ok((
                 file,
                 left_out(&home, &read_public_wallet(&home, known, wallet_kind)?),
@@ -43,52 +48,89 @@ impl Wallets {
         .await
     }
 
-    /// Restores a backup under a name; returns the wallet, locked, and warnings about its state.
+    /// Restores a backup under a name; returns the wallet, locked, and warnings about its state. `file` may block.
     ///
     /// # Errors
     /// When the name is bad or taken, the file is no backup, or the passphrase is wrong.
     pub(crate) async fn restore(
         &self,
         name: &str,
-        file: Vec<u8>,
+        file: Box<dyn Read + Send>,
         passphrase: Zeroizing<String>,
-        keyed: Option<&Restoration>,
-    ) -> Result<(Arc<OpenWallet>, Vec<String>), WalletsError> {
-        let (home, token_file) = (
-            self.home.clone(),
-            keyed.and_then(|it| it.token_file.clone()),
-        );
-        let (new, existing) = if keyed.is_some() && token_file.is_none() {
-            let (known, wallet_kind) = self.locate(name)?;
-            (known, Some(wallet_kind))
-        } else {
-            (self.free_name(name).await?, None)
+        idempotency_key: Option<&str>,
+    ) -> Result<(Arc<OpenWallet>, Vec<String>), ApiError> {
+        let sealed = blocking(move || Ok(SealedBackup::read(file)?)).await?;
+        let keyed = match idempotency_key {
+            Some(key) => Some(self.begin_restoration(name, sealed.head(), key).await?),
+            None => {
+                self.free_name(name).await?;
+                None
+            }
         };
+        let backup = self.open_backup(sealed, passphrase).await?;
+        let mut warnings = vec![age_note(backup.created_at)];
+        let token_file = keyed.as_ref().and_then(|it| it.token_file.clone());
+        let is_repeat = keyed.is_some() && token_file.is_none();
+        if is_repeat {
+            drop(backup);
+        } else {
+            self.insert_backup(name, backup, token_file).await?;
+        }
+        let wallet = self.find(name).await?;
+        warnings.extend(self.catch_up(&wallet).await?);
+        Ok((wallet, warnings))
+    }
+
+    async fn open_backup(
+        &self,
+        sealed: SealedBackup,
+        passphrase: Zeroizing<String>,
+    ) -> Result<Backup, WalletsError> {
         // The file specifies how much memory its key derivation takes, up to 1 GiB: one at a time.
         let turn = self.attempts.lock().await;
-        let restored = blocking(move || {
-            let mut backup = Backup::decrypt(&file, || Ok(passphrase))?;
-            if let Some(wallet_kind) = existing {
-                return Ok(Restored {
-                    public: read_public_wallet(&home, new, wallet_kind)?,
-                    created_at: backup.created_at,
-                });
-            }
-            if let Some(bytes) = token_file {
-                backup.add_token_file(bytes);
-            }
-            Ok(restore_as(&home, &backup, &new)?)
-        });
-        let mut warnings = vec![restored.await?.age_note()];
+        let (secret, sealed) = blocking(move || Ok((sealed.unlock(&passphrase)?, sealed))).await?;
+        // Unlocking other wallets must not wait for an upload.
         drop(turn);
-        let wallet = self.find(name).await?;
-        warnings.extend(wallet.hot().unsent().await?.iter().map(|txid| {
+        blocking(move || Ok(sealed.open(secret)?)).await
+    }
+
+    /// Writes the files of a backup, and in the same step the token file with the request's key.
+    async fn insert_backup(
+        &self,
+        name: &str,
+        backup: Backup,
+        token_file: Option<Vec<u8>>,
+    ) -> Result<(), WalletsError> {
+        let (home, mut progress) = (self.home.clone(), logged(name));
+        let files = blocking(move || {
+            let mut files = backup.unpack(&home, &mut progress)?;
+            if let Some(bytes) = token_file {
+                let file = files.add(TOKENS_ENDING);
+                let written = file.and_then(|mut it| it.write_all(&bytes).and(it.sync_all()));
+                written.map_err(|error| home.broken(&error))?;
+            }
+            Ok(files)
+        });
+        let files = files.await?;
+        // The name may have been taken during the upload.
+        let (home, name) = (self.home.clone(), self.free_name(name).await?);
+        blocking(move || Ok(home.insert(&name, files)?)).await
+    }
+
+    /// Scans for what happened after the backup, and returns warnings.
+    async fn catch_up(&self, wallet: &OpenWallet) -> Result<Vec<String>, WalletsError> {
+        let unsent = wallet.hot().unsent().await?;
+        let mut warnings = Vec::from_iter(unsent.iter().map(|txid| {
             format!("payment {txid} was not sent when the backup was made, and is sent now")
         }));
         wallet.hot().mark_used_elsewhere().await?;
-        let scanning = wallet.begin_scan().await;
+        let _scanning = wallet.begin_scan().await;
         warnings.extend(scan_restored(Some(self.explorer()), wallet.hot()).await);
-        drop(scanning);
-        Ok((wallet, warnings))
+        Ok(warnings)
     }
+}
+
+fn logged(name: &str) -> Progress {
+    let wallet = name.to_owned();
+    Progress::new(move |progress| tracing::info!(wallet, progress, "backup or restore"))
 }

@@ -1,8 +1,8 @@
 //! The names in the service's wallet directory.
 
 use synod_wallet_offline::home::{
-    CONTRACTS_ENDING, DATABASE_ENDING, HIDDEN_ENDINGS, KEYSTORE_ENDING, TOKENS_ENDING,
-    WATCH_ONLY_ENDING,
+    CONTRACTS_ENDING, DATABASE_ENDING, HIDDEN_ENDINGS, KEYSTORE_ENDING, SCRATCH_ENDING,
+    TOKENS_ENDING, WATCH_ONLY_ENDING,
 };
 
 use super::{journal, summaries, test_wallets};
@@ -17,8 +17,6 @@ const ENDINGS: [&str; 8] = [
     test_wallets::WALLET_ENDING,
     test_wallets::STARTUP_FILE,
 ];
-/// Ending of the hidden copy of a database, which exists while a backup is made.
-const COPY_ENDING: &str = ".copy";
 
 /// Returns whether a file in the wallet directory is the service's. Snapshots of `synod up` copy only these,
 /// and `synod down --delete` deletes only these.
@@ -27,5 +25,5 @@ pub fn is_wallet_file(name: &str) -> bool {
     let is_hidden = name.starts_with('.');
     has_ending(&ENDINGS)
         || (is_hidden
-            && (has_ending(&HIDDEN_ENDINGS) || has_ending(&[summaries::FILE, COPY_ENDING])))
+            && (has_ending(&HIDDEN_ENDINGS) || has_ending(&[summaries::FILE, SCRATCH_ENDING])))
 }

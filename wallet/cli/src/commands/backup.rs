@@ -2,7 +2,8 @@
 
 use synod_wallet_hot::recovery::scan_restored;
 use synod_wallet_offline::{
-    commands::backup::{self as offline, BackupArgs, RestoreArgs},
+    backup::Progress,
+    commands::backup::{self as offline, BackupArgs, PendingBackup, RestoreArgs},
     exit::Failure,
     output::Output,
 };
@@ -12,9 +13,10 @@ use super::{HotSession, failure};
 pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, Failure> {
     hot.session.check_not_seeded()?;
     // Opening the keystore may move its labels into the database, so the copy is made after that.
-    let password = offline::password(&hot.session)?;
-    let database = hot.wallet().await?.copy_database().await.map_err(failure)?;
-    offline::write(&hot.session, args, Some(database), &password)
+    let pending = PendingBackup::begin(&hot.session, args)?;
+    let (wallet, mut progress) = (hot.wallet().await?, Progress::on_stderr());
+    let databases = wallet.copy_databases(&mut progress).await;
+    pending.write(Some(databases.map_err(failure)?))
 }
 
 pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Output, Failure> {

@@ -70,9 +70,14 @@ fn a_wrong_password_a_changed_file_and_a_taken_name_restore_nothing() {
     assert_eq!(program.fails(&["restore", "good"], 5), "wallet-exists");
     let mut file = fs::read(program.path("good")).expect("a file");
     *file.last_mut().expect("not empty") ^= 1;
-    program.write("changed", file);
+    program.write("changed", &file);
+    // This byte is in the head, which the password opens.
+    let header_bytes = usize::from(file[8]);
+    file[12 + header_bytes] ^= 1;
+    program.write("changed-head", file);
     let restore = |file, exit| program.fails(&["restore", file, "--name", "copy"], exit);
-    assert_eq!(restore("changed", 4), "bad-password");
+    assert_eq!(restore("changed", 10), "backup-malformed");
+    assert_eq!(restore("changed-head", 4), "bad-password");
     assert_eq!(restore("wallets/shop.wallet", 10), "backup-malformed");
     program.write("password", "wrong");
     assert_eq!(restore("good", 4), "bad-password");
@@ -140,6 +145,15 @@ async fn the_service_and_the_command_line_restore_each_others_backups() {
         (restored.wallet.watch_only, restored.wallet.height),
         (false, Some(1))
     );
+
+    let download = client.download_backup("shop", &with("right")).await;
+    let (mut download, mut file) = (download.expect("a backup"), Vec::new());
+    while let Some(chunk) = download.chunk().await.expect("a chunk") {
+        file.extend(chunk);
+    }
+    assert_eq!(download.size_bytes, Some(file.len() as u64));
+    let restored = client.upload_backup("three", file, "right").await;
+    assert_eq!(restored.expect("restored").wallet.height, Some(1));
     service.stop();
 }
 

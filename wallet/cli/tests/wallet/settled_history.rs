@@ -74,7 +74,9 @@ pub(crate) async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
 /// Opens a backup of a wallet in which no checkpoint can exist.
 async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
     let path = Store::path(directory, "shop");
-    std::fs::write(&path, wallet.copy_database().await.expect("a copy")).expect("a copy");
+    let mut progress = synod_wallet_offline::backup::Progress::on_stderr();
+    let copies = wallet.copy_databases(&mut progress).await.expect("a copy");
+    std::fs::copy(copies.path(".sqlite"), &path).expect("a copy");
     let mut database = SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path))
         .await
         .expect("connected");

@@ -303,6 +303,14 @@ fn a_backup_restores_keys_labels_and_the_next_address() {
 }
 
 #[test]
+fn a_backup_of_version_2_is_restored() {
+    let program = ColdProgram::new();
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/backup-v2.bin");
+    assert_eq!(program.ok(&["restore", file])["name"], "vault");
+    assert_eq!(program.ok(&["seed"])["seed_words"], ABOUT);
+}
+
+#[test]
 fn a_backup_of_version_1_is_restored() {
     let program = ColdProgram::new();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/backup-v1.bin");

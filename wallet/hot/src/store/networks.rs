@@ -122,14 +122,16 @@ impl Store {
         Ok(store)
     }
 
-    async fn open_unlinked(
+    /// Opens a further network's database by itself. The caller holds the wallet's lock.
+    pub(crate) async fn open_unlinked(
         &self,
         main: &Path,
         key: &str,
         descriptors: &Descriptors,
     ) -> Result<Self, StoreError> {
         let path = network_path(main, key);
-        let mut connection = self.connection().await?;
+        let mut connection = self.main().connection().await?;
+        // A backup of version 1 has these databases inside the main one.
         let packed = sqlx::query_scalar("SELECT contents FROM packed_databases WHERE key = ?");
         let packed: Option<Vec<u8>> = packed.bind(key).fetch_optional(&mut *connection).await?;
         if let Some(bytes) = packed {
@@ -139,31 +141,6 @@ impl Store {
         }
         drop(connection);
         Self::open(&path, descriptors, 0, self.clock.clone()).await
-    }
-
-    /// As [`Self::copy`] for the main database at `path`, with those of the other networks packed into it.
-    pub(crate) async fn copy_networks(
-        &self,
-        path: &Path,
-        temporary: &Path,
-        descriptors: &Descriptors,
-    ) -> Result<Vec<u8>, StoreError> {
-        let mut others = Vec::new();
-        for NetworkRow { key, .. } in self.networks().await? {
-            if !key.is_empty() {
-                let store = self.main().open_unlinked(path, &key, descriptors).await?;
-                let copied = store.copy(temporary).await;
-                store.close().await;
-                others.push((key, copied?));
-            }
-        }
-        let main = self.main().copy(temporary).await?;
-        if others.is_empty() {
-            return Ok(main);
-        }
-        let packed = pack(temporary, &main, others).await;
-        let removed = std::fs::remove_file(temporary).map_err(sqlx::Error::Io);
-        Ok(packed.and_then(|bytes| removed.map(|()| bytes))?)
     }
 
     pub(super) fn main(&self) -> &Self {
@@ -343,25 +320,6 @@ fn network_path(main: &Path, key: &str) -> PathBuf {
 
 async fn connect(path: &Path) -> Result<SqliteConnection, sqlx::Error> {
     SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await
-}
-
-async fn pack(
-    path: &Path,
-    main: &[u8],
-    others: Vec<(String, Vec<u8>)>,
-) -> Result<Vec<u8>, sqlx::Error> {
-    atomic_file::replace(path, main, Mode::Private)?;
-    let mut connection = connect(path).await?;
-    for (key, contents) in others {
-        let insert = sqlx::query("INSERT INTO packed_databases (key, contents) VALUES (?, ?)");
-        insert
-            .bind(key)
-            .bind(contents)
-            .execute(&mut connection)
-            .await?;
-    }
-    connection.close().await?;
-    Ok(std::fs::read(path)?)
 }
 
 async fn load(connection: &mut SqliteConnection) -> Result<Vec<NetworkRow>, StoreError> {

@@ -386,8 +386,8 @@ pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
 /// Stops the queue in a copy of the database, which will not learn which payouts the original pays. If the wallet keeps
 /// customers' accounts, the copy also issues no addresses.
 pub(super) async fn mark_backup(path: &Path) -> Result<(), sqlx::Error> {
-    let mut connection =
-        SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await?;
+    let options = SqliteConnectOptions::new().pragma("synchronous", "OFF");
+    let mut connection = SqliteConnection::connect_with(&options.filename(path)).await?;
     let update = "UPDATE restore SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
          is_backup = 1, is_reconciling = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
          FROM payout_queue WHERE NOT is_reconciling; \

@@ -2,29 +2,33 @@
 
 use std::{path::Path, time::Duration};
 
-use sqlx::{Connection, Row, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::{
+    Connection, Row, SqliteConnection,
+    sqlite::{SqliteConnectOptions, SqliteSynchronous},
+};
 
-use super::{Store, StoreError, make_private, result_code};
+use super::{BUSY_TIMEOUT, Store, StoreError, result_code};
 
 const SQLITE_BUSY: u32 = 5;
 
 impl Store {
-    /// Returns a snapshot of the database as the bytes of one file, which is written at `temporary` and removed again.
+    /// Copies the last commit of the open database at `source` into the empty file `target`, for a backup.
     ///
-    /// # Errors
-    /// When SQLite or the disk fails.
-    pub async fn copy(&self, temporary: &Path) -> Result<Vec<u8>, StoreError> {
-        // A crash may have left one behind; if it cannot be removed, SQLite refuses to write into it.
-        let _ = std::fs::remove_file(temporary);
-        make_private(temporary)?;
-        let vacuum = sqlx::query("VACUUM INTO ?").bind(temporary.to_string_lossy().into_owned());
-        let copied = async {
-            vacuum.execute(&mut *self.connection().await?).await?;
-            super::restore::mark_backup(temporary).await
-        };
-        let bytes = copied.await.and_then(|()| Ok(std::fs::read(temporary)?));
-        std::fs::remove_file(temporary).map_err(sqlx::Error::Io)?;
-        Ok(bytes?)
+    /// Correctness: it reads on a connection of its own, which in WAL mode blocks no writer.
+    pub(crate) async fn copy(source: &Path, target: &Path) -> Result<(), StoreError> {
+        let options = SqliteConnectOptions::new().filename(source);
+        // The copy inherits this setting. It is temporary, and syncing it would delay the wallet's own commits.
+        let options = options.read_only(true).synchronous(SqliteSynchronous::Off);
+        // A container may have no writable temporary directory.
+        let options = options
+            .pragma("temp_store", "MEMORY")
+            .busy_timeout(BUSY_TIMEOUT);
+        let mut connection = SqliteConnection::connect_with(&options).await?;
+        let vacuum = sqlx::query("VACUUM INTO ?").bind(target.to_string_lossy().into_owned());
+        let copied = vacuum.execute(&mut connection).await;
+        connection.close().await?;
+        copied?;
+        Ok(super::restore::mark_backup(target).await?)
     }
 
     /// Merges the WAL into the database file so that it can be moved. Returns `false` while another process has it open.

@@ -1,19 +1,25 @@
 //! `backup` and `restore`.
 
-use std::path::PathBuf;
+use std::{
+    fs::File,
+    io::{self, ErrorKind, Read},
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use serde_json::json;
-use synod_keyfile::{PrivateFileError, create_private_file, replace_private_file};
-use synod_wallet_core::dates::utc;
+use synod_atomic_file::{AtomicFile, Mode};
+use synod_keyfile::random_bytes;
+use synod_wallet_core::{dates::utc, keystore::KeystoreError};
+use zeroize::Zeroizing;
 
-use super::{PublicWallet, Session, read_public_wallet, shared::shared_with};
+use super::{PublicWallet, RECOVER_AGAIN, Session, read_public_wallet, shared::shared_with};
 use crate::{
-    backup::{Backup, MAX_BACKUP_BYTES},
+    backup::{Backup, Progress, SealedBackup, copy},
     exit::{Exit, Failure},
     hints::quote,
-    home::{Home, WalletKind, WalletName},
-    io::read_input,
+    home::{Home, Scratch, WalletKind, WalletName},
+    io::input_failure,
     output::Output,
 };
 
@@ -50,7 +56,7 @@ pub struct Restored {
 /// Runs `backup` in the cold wallet.
 ///
 /// # Errors
-/// When the wallet has a database, which this program cannot copy consistently; as [`write()`].
+/// When the wallet has a database, which this program cannot copy consistently; as [`PendingBackup`].
 pub fn run(session: &Session, args: &BackupArgs) -> Result<Output, Failure> {
     let name = session.public_wallet()?.name;
     if session.home.database(&name).exists() {
@@ -63,59 +69,90 @@ pub fn run(session: &Session, args: &BackupArgs) -> Result<Output, Failure> {
         let hint = format!("run `synod-wallet(hot) backup -o {file}{force}`");
         return Err(Failure::new(Exit::Refused, "backup-database", message).hint(hint));
     }
-    let password = password(session)?;
-    write(session, args, None, &password)
+    PendingBackup::begin(session, args)?.write(None)
+}
+
+/// A backup that has its password and its temporary file.
+pub struct PendingBackup<'a> {
+    session: &'a Session,
+    args: &'a BackupArgs,
+    password: Zeroizing<String>,
+    file: AtomicFile,
+}
+
+impl<'a> PendingBackup<'a> {
+    /// Checks what can be checked before a large database is copied.
+    ///
+    /// # Errors
+    /// When the file exists or cannot be written, or the password is missing or wrong.
+    pub fn begin(session: &'a Session, args: &'a BackupArgs) -> Result<Self, Failure> {
+        let public = session.public_wallet()?;
+        if !args.force && args.output.symlink_metadata().is_ok() {
+            return Err(unwritable(&args.output, &ErrorKind::AlreadyExists.into()));
+        }
+        let password = password(session, &public)?;
+        let id = u64::from_le_bytes(random_bytes().map_err(KeystoreError::from)?);
+        let file = AtomicFile::create(&args.output, &format!(".{id:016x}.tmp"), Mode::Private);
+        Ok(Self {
+            session,
+            args,
+            password,
+            file: file.map_err(|error| unwritable(&args.output, &error))?,
+        })
+    }
+
+    /// Writes the backup of the session's wallet, with the copies of its databases if it has any.
+    ///
+    /// # Errors
+    /// When the file exists or cannot be written.
+    pub fn write(mut self, databases: Option<Scratch>) -> Result<Output, Failure> {
+        let (home, path) = (&self.session.home, &self.args.output);
+        let public = self.session.public_wallet()?;
+        let mut backup = Backup::collect(home, &public.name, databases)?.encrypt(&self.password)?;
+        let failed = |error: io::Error| unwritable(path, &error);
+        let mut progress = Progress::on_stderr();
+        progress.begin("encrypting", backup.size_bytes);
+        copy(&mut backup, &mut self.file, &mut progress, &failed)?;
+        let committed = if self.args.force {
+            self.file.commit().map(drop)
+        } else {
+            self.file.commit_new()
+        };
+        committed.map_err(failed)?;
+        let name = public.name.as_str();
+        let data =
+            json!({"name": name, "file": path.to_string_lossy(), "size_bytes": backup.size_bytes});
+        let text = format!("Wallet '{name}' backed up to {}", path.display());
+        Ok(Output::new(data, text).warn_all(left_out(home, &public)))
+    }
 }
 
 /// Reads the password of a backup: that of the wallet's keystore, which is verified, or a new one where it has none.
-///
-/// # Errors
-/// When it is missing or wrong.
-pub fn password(session: &Session) -> Result<zeroize::Zeroizing<String>, Failure> {
-    let public = session.public_wallet()?;
+fn password(session: &Session, public: &PublicWallet) -> Result<Zeroizing<String>, Failure> {
     if public.wallet_kind == WalletKind::WatchOnly {
         return session.password.read_new();
     }
     session.password.retrying(|| {
         let password = session.password.read()?;
-        session.open(&public.name, &password)?;
-        Ok(password)
+        match session.open(&public.name, &password) {
+            Ok(_) => Ok(password),
+            Err(error @ KeystoreError::BadPassword) => Err(Failure::from(error).hint(format!(
+                "a backup takes the password of wallet '{}', not a new one; if you have forgotten it, {RECOVER_AGAIN}",
+                public.name.as_str()
+            ))),
+            Err(error) => Err(error.into()),
+        }
     })
 }
 
-/// Writes the backup of the session's wallet, with a copy of its database if it has one.
-///
-/// # Errors
-/// When the file exists or cannot be written.
-pub fn write(
-    session: &Session,
-    args: &BackupArgs,
-    database: Option<Vec<u8>>,
-    password: &str,
-) -> Result<Output, Failure> {
-    let public = session.public_wallet()?;
-    let bytes = Backup::collect(&session.home, &public.name, database)?.encrypt(password)?;
-    let (name, path) = (public.name.as_str(), args.output.display());
-    let written = if args.force {
-        replace_private_file(&args.output, &bytes)
-    } else {
-        create_private_file(&args.output, &bytes)
-    };
-    written.map_err(|error| match error {
-        PrivateFileError::Exists(_) => {
-            let message = format!("{path} already exists");
-            Failure::new(Exit::Refused, "file-exists", message).hint("--force overwrites it")
-        }
-        other => Failure::new(
-            Exit::Internal,
-            "file-io",
-            format!("cannot write {path}: {other}"),
-        ),
-    })?;
-    let data =
-        json!({"name": name, "file": args.output.to_string_lossy(), "size_bytes": bytes.len()});
-    let output = Output::new(data, format!("Wallet '{name}' backed up to {path}"));
-    Ok(output.warn_all(left_out(&session.home, &public)))
+fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    let path = path.display();
+    if error.kind() == ErrorKind::AlreadyExists {
+        let message = format!("{path} already exists");
+        return Failure::new(Exit::Refused, "file-exists", message).hint("--force overwrites it");
+    }
+    let message = format!("cannot write {path}: {error}");
+    Failure::new(Exit::Internal, "file-io", message)
 }
 
 /// Returns a warning for each shared wallet that this one signs for: it needs a backup of its own.
@@ -135,46 +172,45 @@ pub fn left_out(home: &Home, public: &PublicWallet) -> Vec<String> {
 /// # Errors
 /// When the file is no backup, the password is wrong, or the name is taken.
 pub fn restore(session: &Session, args: &RestoreArgs) -> Result<Restored, Failure> {
-    let bytes = read_input(&args.file, MAX_BACKUP_BYTES).map_err(|failure| {
-        if failure.exit() != Exit::NotFound || WalletName::parse(&args.file).is_err() {
-            return failure;
-        }
-        failure.hint(format!(
-            "restore reads a backup file; for seed words, use `synod-wallet create {} --recover`",
-            args.file
-        ))
-    })?;
-    let backup = session
-        .password
-        .retrying(|| Backup::decrypt(&bytes, || session.password.read()))?;
-    let name = args.name.as_deref().unwrap_or(backup.name.as_str());
-    let name = session.home.free_name(name);
+    let sealed = SealedBackup::read(open_input(&args.file)?)?;
+    let password = &session.password;
+    let secret = password.retrying(|| sealed.unlock(&password.read()?))?;
+    let (backup, home) = (sealed.open(secret)?, &session.home);
+    let name = home.free_name(args.name.as_deref().unwrap_or(backup.name.as_str()));
     let name =
         name.map_err(|failure| failure.hint("--name NAME restores it under another name"))?;
-    restore_as(&session.home, &backup, &name)
-}
-
-/// Restores a backup under a name.
-///
-/// # Errors
-/// As [`Backup::restore`].
-pub fn restore_as(home: &Home, backup: &Backup, name: &WalletName) -> Result<Restored, Failure> {
-    backup.restore(home, name)?;
+    let created_at = backup.created_at;
+    home.insert(&name, backup.unpack(home, &mut Progress::on_stderr())?)?;
     let (name, wallet_kind) = home.find(Some(name.as_str()))?;
     Ok(Restored {
         public: read_public_wallet(home, name, wallet_kind)?,
-        created_at: backup.created_at,
+        created_at,
     })
 }
 
-impl Restored {
-    /// Returns what the wallet does not know, as a warning.
-    pub fn age_note(&self) -> String {
-        format!(
-            "the wallet is restored as of {}: it lacks later request ids, labels and contracts, and may generate later addresses again",
-            utc(self.created_at)
-        )
+/// Opens a file, or standard input for `-`.
+fn open_input(name: &str) -> Result<Box<dyn Read + Send>, Failure> {
+    if name == "-" {
+        return Ok(Box::new(io::stdin()));
     }
+    let file = File::open(name).map_err(|error| {
+        let failure = input_failure(name, &error);
+        if failure.exit() != Exit::NotFound || WalletName::parse(name).is_err() {
+            return failure;
+        }
+        failure.hint(format!(
+            "restore reads a backup file; for seed words, use `synod-wallet create {name} --recover`"
+        ))
+    })?;
+    Ok(Box::new(file))
+}
+
+/// Returns what a wallet from a backup of this time (Unix seconds) does not know, as a warning.
+pub fn age_note(created_at: u64) -> String {
+    format!(
+        "the wallet is restored as of {}: it lacks later request ids, labels and contracts, and may generate later addresses again",
+        utc(created_at)
+    )
 }
 
 /// Returns the output for a restored wallet.
@@ -185,5 +221,5 @@ pub fn restored_output(restored: &Restored) -> Output {
         "watch_only": public.wallet_kind == WalletKind::WatchOnly, "backup_created_at": restored.created_at,
     });
     let text = format!("Wallet '{}' restored.", public.name.as_str());
-    Output::new(data, text).warn(restored.age_note())
+    Output::new(data, text).warn(age_note(restored.created_at))
 }

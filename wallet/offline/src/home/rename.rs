@@ -15,8 +15,8 @@ use synod_atomic_file::private;
 use synod_wallet_core::keystore::create_private_file;
 
 use super::{
-    CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, TOKENS_ENDING, WATCH_ONLY_ENDING,
-    WalletName, is_network_key,
+    CONTRACTS_ENDING, DATABASE_ENDING, Home, KEYSTORE_ENDING, Scratch, TOKENS_ENDING,
+    WATCH_ONLY_ENDING, WalletName, is_network_key, scratch::remove_abandoned,
 };
 use crate::exit::{Exit, Failure};
 
@@ -77,22 +77,27 @@ impl Home {
         self.finish_rename(&wallet.name, &new.name)
     }
 
-    /// Writes the files of a new wallet, by their endings: all of them or, also after a crash, none.
-    pub(crate) fn insert(
-        &self,
-        wallet: &WalletLock,
-        files: &[(&str, Vec<u8>)],
-    ) -> Result<(), Failure> {
-        self.check_unused(&wallet.name)?;
-        let note = self.hidden(&wallet.name, DELETE);
+    /// Makes a new wallet of files that are on disk: all of them or, also after a crash, none.
+    ///
+    /// # Errors
+    /// When the name is taken, or the system refuses.
+    pub fn insert(&self, name: &WalletName, files: Scratch) -> Result<(), Failure> {
+        let _held = self.hold(name)?;
+        self.check_unused(name)?;
+        let note = self.hidden(name, DELETE);
         create_private_file(&note, b"")?;
-        for (ending, bytes) in files {
-            if let Err(error) = create_private_file(&self.file(&wallet.name, ending), bytes) {
-                self.finish_delete(&wallet.name)?;
-                return Err(error.into());
-            }
+        let mut endings = files.endings().to_vec();
+        // The file that makes the wallet visible comes last.
+        endings.sort_by_key(|it| [KEYSTORE_ENDING, WATCH_ONLY_ENDING].contains(&it.as_str()));
+        let link = |it: &String| fs::hard_link(files.path(it), self.file(name, it));
+        let linked = endings.iter().try_for_each(link);
+        drop(files);
+        let sync = || File::open(&self.dir)?.sync_all();
+        if let Err(error) = linked.and_then(|()| sync()) {
+            self.finish_delete(name)?;
+            return Err(self.broken(&error));
         }
-        let done = remove(&note).and_then(|()| File::open(&self.dir)?.sync_all());
+        let done = remove(&note).and_then(|()| sync());
         done.map_err(|error| self.broken(&error))
     }
 
@@ -159,6 +164,7 @@ impl Home {
     /// # Errors
     /// When the system refuses.
     pub fn finish_moves(&self) -> Result<(), Failure> {
+        remove_abandoned(&self.dir);
         let Ok(entries) = fs::read_dir(&self.dir) else {
             return Ok(());
         };
@@ -240,7 +246,8 @@ impl Home {
         self.dir.join(format!(".{}{ending}", name.as_str()))
     }
 
-    pub(super) fn broken(&self, error: &io::Error) -> Failure {
+    /// Describes a failure of the directory or its disk.
+    pub fn broken(&self, error: &io::Error) -> Failure {
         let message = format!("{}: {error}", self.dir.display());
         Failure::new(Exit::Internal, "wallet-dir", message)
     }

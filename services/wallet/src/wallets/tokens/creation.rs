@@ -26,16 +26,16 @@ pub(crate) struct Restoration {
 }
 
 impl Wallets {
-    /// Looks up the key of a request to restore a backup.
+    /// Looks up the key of a request to restore the backup with this head.
     pub(crate) async fn begin_restoration(
         &self,
         name: &str,
-        backup: &[u8],
+        head: &[u8],
         key: &str,
     ) -> Result<Restoration, ApiError> {
         let running = self.name_locks.lock(&format!("{name}/creation")).await;
         let file = TokenFile {
-            creation: Some(hash(json!([key, hash(backup)]).to_string().as_bytes())),
+            creation: Some(hash(json!([key, hash(head)]).to_string().as_bytes())),
             ..TokenFile::default()
         };
         let free = self.free_name(name).await;
