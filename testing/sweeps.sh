@@ -235,6 +235,9 @@ sweep large-surplus 'a surplus in many small coins, moved to a cold wallet' \
 sweep large-backup 'the backup of a wallet with many customers, restored over REST and by the CLI' \
     'wallet/*backup services/wallet/*backup' \
     'SYNOD_BACKUP_CUSTOMERS=$(scaled 100000) acceptance test_large_backup.py'
+sweep huge-backup 'time and memory of a backup above 1 GiB, by the CLI and over REST' \
+    'wallet/*backup services/wallet/*backup crates/support/keyfile' \
+    'SYNOD_BACKUP_MIB=$(scaled 1100) acceptance test_backup_files.py -s -k any_size'
 sweep stake-operations 'every stake operation by CLI, curl and cold key' \
     'wallet/*stak services/wallet/*stake' \
     'SYNOD_STAKE_ALL_WAYS=1 acceptance test_stake_lifecycle.py -k "not one_review"'

@@ -4,6 +4,7 @@
 
 const http = require('node:http');
 const https = require('node:https');
+const { Readable } = require('node:stream');
 const { text } = require('node:stream/consumers');
 
 const { failure, toJson } = require('./control.js');
@@ -22,27 +23,32 @@ class Service {
   }
 
   /**
-   * Sends a request, and returns its unread response unless that is an error.
+   * Sends a request, and returns its unread response unless that is an error. A `Readable` as the body is streamed.
    * @param {string} method
    * @param {string} path
    * @param {unknown} [body]
    * @param {string} [idempotencyKey]
    * @param {string} [lastEventId]
+   * @param {Record<string, string>} [otherHeaders]
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  async send(method, path, body, idempotencyKey, lastEventId) {
+  async send(method, path, body, idempotencyKey, lastEventId, otherHeaders) {
     const isText = typeof body === 'string';
     const headers = {
       'content-type': isText ? 'text/plain' : 'application/json',
       ...(this.#token && { authorization: `Bearer ${this.#token}` }),
       ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
       ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
+      ...otherHeaders,
     };
     const { request } = this.url.startsWith('https:') ? https : http;
     const response = await new Promise((resolve, reject) => {
-      request(this.url + path, { method, headers, agent: false }, resolve)
-        .on('error', reject)
-        .end(isText ? body : toJson(body));
+      const outgoing = request(this.url + path, { method, headers, agent: false }, resolve).on('error', reject);
+      if (body instanceof Readable) {
+        body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
+      } else {
+        outgoing.end(isText ? body : toJson(body));
+      }
     });
     if (response.statusCode >= 300) {
       throw failure(response.statusCode, await text(response));

@@ -2,6 +2,11 @@
 
 'use strict';
 
+const { createReadStream, createWriteStream } = require('node:fs');
+const { mkdtemp, open, rename, rm } = require('node:fs/promises');
+const { text } = require('node:stream/consumers');
+const { pipeline } = require('node:stream/promises');
+
 const { EventStream } = require('./events.js');
 const { Inbox } = require('./inbox.js');
 const { checkOptions } = require('./options.js');
@@ -285,7 +290,7 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Its encrypted backup, in Base64.
+   * Its encrypted backup, in Base64. For a large wallet, use `downloadBackup`.
    * @param {string} passphrase
    * @returns {Promise<string>}
    */
@@ -300,6 +305,42 @@ class Wallet extends WebhookService {
    */
   async restore(backup, passphrase) {
     await this.call('POST', '/restore', { backup, passphrase });
+  }
+
+  /**
+   * Saves its encrypted backup of any size, and returns the warnings. The file is replaced only by a complete backup.
+   * @param {string} path
+   * @param {string} passphrase
+   * @returns {Promise<string[]>}
+   */
+  async downloadBackup(path, passphrase) {
+    const folder = await mkdtemp(`${path}.`);
+    try {
+      const response = await this.send('POST', '/backup/file', { passphrase });
+      await pipeline(response, createWriteStream(`${folder}/backup`, { mode: 0o600 }));
+      const file = await open(`${folder}/backup`, 'r+');
+      await file.sync().finally(() => file.close());
+      await rename(`${folder}/backup`, path);
+      return response.headersDistinct['backup-warning'] ?? [];
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  }
+
+  /**
+   * Creates the wallet of this name from a backup file of any size, and returns the warnings.
+   * @param {string} path
+   * @param {string} passphrase
+   * @returns {Promise<string[]>}
+   */
+  async uploadBackup(path, passphrase) {
+    const headers = { 'content-type': 'application/octet-stream', 'backup-passphrase': encodeURIComponent(passphrase) };
+    const file = createReadStream(path);
+    try {
+      return JSON.parse(await text(await this.send('POST', '/restore/file', file, undefined, undefined, headers))).warnings;
+    } finally {
+      file.destroy();
+    }
   }
 
   /**

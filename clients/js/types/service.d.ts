@@ -8,15 +8,16 @@ export class Service {
     constructor(url: string, token?: string);
     url: string;
     /**
-     * Sends a request, and returns its unread response unless that is an error.
+     * Sends a request, and returns its unread response unless that is an error. A `Readable` as the body is streamed.
      * @param {string} method
      * @param {string} path
      * @param {unknown} [body]
      * @param {string} [idempotencyKey]
      * @param {string} [lastEventId]
+     * @param {Record<string, string>} [otherHeaders]
      * @returns {Promise<import('node:http').IncomingMessage>}
      */
-    send(method: string, path: string, body?: unknown, idempotencyKey?: string, lastEventId?: string): Promise<import("node:http").IncomingMessage>;
+    send(method: string, path: string, body?: unknown, idempotencyKey?: string, lastEventId?: string, otherHeaders?: Record<string, string>): Promise<import("node:http").IncomingMessage>;
     /**
      * Calls any route, and returns its JSON or text. Throws a `ControlError` if the service refuses.
      * @param {string} method

@@ -200,7 +200,7 @@ export class Wallet extends WebhookService {
         gapLimit?: number;
     }): Promise<void>;
     /**
-     * Its encrypted backup, in Base64.
+     * Its encrypted backup, in Base64. For a large wallet, use `downloadBackup`.
      * @param {string} passphrase
      * @returns {Promise<string>}
      */
@@ -211,6 +211,20 @@ export class Wallet extends WebhookService {
      * @param {string} passphrase
      */
     restore(backup: string, passphrase: string): Promise<void>;
+    /**
+     * Saves its encrypted backup of any size, and returns the warnings. The file is replaced only by a complete backup.
+     * @param {string} path
+     * @param {string} passphrase
+     * @returns {Promise<string[]>}
+     */
+    downloadBackup(path: string, passphrase: string): Promise<string[]>;
+    /**
+     * Creates the wallet of this name from a backup file of any size, and returns the warnings.
+     * @param {string} path
+     * @param {string} passphrase
+     * @returns {Promise<string[]>}
+     */
+    uploadBackup(path: string, passphrase: string): Promise<string[]>;
     /**
      * Lets it sign.
      * @param {string} passphrase

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import io
 import json
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from .control import PATIENCE_S as TIMEOUT_S
@@ -39,15 +40,17 @@ class Service:
         body: Any = None,
         idempotency_key: str | None = None,
         last_event_id: str | None = None,
+        *,
+        headers: Mapping[str, str] | None = None,
     ) -> http.client.HTTPResponse:
-        """Sends a request, and returns its unread response unless that is an error."""
+        """Sends a request, and returns its unread response unless that is an error. A binary file as the body is streamed."""
         is_text = isinstance(body, str)
-        headers = {**self._headers, "Content-Type": "text/plain" if is_text else "application/json"}
+        headers = {**self._headers, "Content-Type": "text/plain" if is_text else "application/json", **(headers or {})}
         if idempotency_key is not None:
             headers["Idempotency-Key"] = idempotency_key
         if last_event_id is not None:
             headers["Last-Event-ID"] = last_event_id
-        data = None if body is None else (body if is_text else json.dumps(body)).encode()
+        data = body if body is None or isinstance(body, io.BufferedReader) else (body if is_text else json.dumps(body)).encode()
         connection.request(method, urllib.parse.urlsplit(self.url).path + path, data, headers)
         response = connection.getresponse()
         if response.status >= 300:

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import http.client
+import json
+import os
+import shutil
+import tempfile
 import urllib.parse
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, cast
 
 from .events import EventStream
@@ -207,12 +213,34 @@ class Wallet(WebhookService):
                 return events
 
     def backup(self, passphrase: str) -> str:
-        """Its encrypted backup, in Base64."""
+        """Its encrypted backup, in Base64. For a large wallet, use `download_backup`."""
         return str(self.call("POST", "/backup", {"passphrase": passphrase})["backup"])
 
     def restore(self, backup: str, passphrase: str) -> None:
         """Creates the wallet of this name from a backup."""
         self.call("POST", "/restore", {"backup": backup, "passphrase": passphrase})
+
+    def download_backup(self, path: str | os.PathLike[str], passphrase: str) -> list[str]:
+        """Saves its encrypted backup of any size, and returns the warnings. The file is replaced only by a complete backup."""
+        with contextlib.closing(self.connect()) as connection, tempfile.TemporaryDirectory(dir=Path(path).parent) as folder:
+            response = self.send(connection, "POST", "/backup/file", {"passphrase": passphrase})
+            partial = Path(folder, "backup")
+            partial.touch(0o600)
+            with partial.open("wb") as file:
+                shutil.copyfileobj(response, file)
+                # http.client does not report a body that ends early.
+                if response.length:
+                    raise ConnectionError(f"the backup's download ended {response.length} bytes early")
+                file.flush()
+                os.fsync(file.fileno())
+            partial.replace(path)
+        return response.headers.get_all("Backup-Warning", [])
+
+    def upload_backup(self, path: str | os.PathLike[str], passphrase: str) -> list[str]:
+        """Creates the wallet of this name from a backup file of any size, and returns the warnings."""
+        headers = {"Content-Type": "application/octet-stream", "Backup-Passphrase": segment(passphrase)}
+        with contextlib.closing(self.connect()) as connection, Path(path).open("rb") as file:
+            return list(json.load(self.send(connection, "POST", "/restore/file", file, headers=headers))["warnings"])
 
     def unlock(self, passphrase: str) -> None:
         """Lets it sign."""
