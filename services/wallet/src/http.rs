@@ -60,7 +60,6 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new()
         .routes(routes!(wallets::show, wallets::delete))
         .routes(routes!(wallets::rename))
-        .routes(routes!(wallets::rescan))
         .routes(routes!(wallets::unlock))
         .routes(routes!(wallets::signer_key))
         .routes(routes!(tokens::list, tokens::create))
@@ -72,14 +71,8 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(coins::unfreeze))
         .routes(replayable(routes!(coins::consolidate, coins::release)))
         .routes(routes!(history::list))
-        .routes(routes!(history::export))
-        .routes(routes!(history::statement))
         .routes(routes!(labels::list, labels::set))
-        .routes(routes!(labels::export))
-        .merge(label_files())
-        .merge(accounts::routes())
         .merge(raw::routes())
-        .merge(webhooks::routes())
         .merge(payouts::routes())
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))
@@ -108,6 +101,18 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(payments::amend))
         .routes(replayable(routes!(payments::amend_psbt)));
     contracts::split::document(dry_run::document(routes))
+}
+
+/// The routes that may have to read or index the whole history, and so get the timeout of a transfer.
+pub(crate) fn long_reads() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new()
+        .routes(routes!(wallets::rescan))
+        .routes(routes!(history::export))
+        .routes(routes!(history::statement))
+        .routes(routes!(labels::export))
+        .merge(label_files())
+        .merge(accounts::routes())
+        .merge(webhooks::routes())
 }
 
 fn label_files() -> OpenApiRouter<AppState> {

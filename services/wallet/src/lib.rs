@@ -15,6 +15,7 @@ mod block_wait;
 mod bodies;
 mod coins;
 mod contracts;
+mod download;
 mod dry_run;
 pub mod error;
 mod examples;
@@ -289,15 +290,17 @@ fn router(
 ) -> Router {
     App::deferred(move || {
         let with_ticker = from_fn_with_state(Arc::clone(&state.wallets), ticker::scope_request);
-        let routes = examples::add(http::routes())
-            .route_layer(with_ticker)
-            .with_state(state.clone());
+        let [routes, long_reads] = [http::routes(), http::long_reads()].map(|routes| {
+            let routes = examples::add(routes).route_layer(with_ticker.clone());
+            routes.with_state(state.clone())
+        });
         let streams = examples::add(http::streams()).with_state(state.clone());
         let transfers = examples::add(http::transfers()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)
             .route_words(http::ROUTE_WORDS)
             .routes(auth::protect(routes, &token, &state.wallets))
             .transfers(auth::protect(transfers, &token, &state.wallets))
+            .transfers(auth::protect(long_reads, &token, &state.wallets))
             .streams(auth::protect(streams, &token, &state.wallets))
             .access(config.access.clone())
             .health(&health)
@@ -310,6 +313,7 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
     let routes = examples::add(
         http::routes()
             .merge(http::transfers())
+            .merge(http::long_reads())
             .merge(http::streams()),
     );
     let (_, routes) = auth::scopes::document(routes).split_for_parts();

@@ -365,7 +365,12 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::List { all: false } => wallets::list(&hot.session, &[]),
         Command::List { all: true } => wallets::list(&hot.session, &hot.network_wallets()),
         Command::Info(args) => wallets::show(&hot.session, &args),
-        Command::Message(command) => message::run(&hot.session, &command),
+        Command::Message(command) => match &command {
+            message::MessageCommand::Sign(args) => {
+                address::with_position(&hot, &args.address, |it| message::run(it, &command)).await
+            }
+            message::MessageCommand::Verify(_) => message::run(&hot.session, &command),
+        },
         Command::Signer(command) => signer::run(&command),
         Command::Export(command) => export::run(&hot, &command).await,
         Command::Seed => seed::run(&hot.session),

@@ -122,7 +122,7 @@ pub enum LabelFileError {
     #[error("the file contains no BIP329 labels")]
     NoLabels,
     /// More than [`MAX_FILE_LABELS`].
-    #[error("the file has more than {MAX_FILE_LABELS} lines")]
+    #[error("the file has more than {MAX_FILE_LABELS} lines; split it, and import each part")]
     TooMany,
 }
 

@@ -22,7 +22,7 @@ mod verify;
 pub use self::{
     encoding::Form,
     reserves::{MAX_PROOF_BYTES, MAX_RESERVES, Proof, Reserve, sign_reserves, verify_reserves},
-    signer::{find_position, sign},
+    signer::{check_or_find_position, find_position, sign},
     verify::{Verified, verify},
 };
 use crate::ErrorKind;

@@ -267,8 +267,8 @@ impl Wallet {
 
     /// Returns the first receiving address that has received nothing and is not taken, and reveals it if necessary.
     pub fn unused_address(&mut self, is_taken: impl Fn(&Address) -> bool) -> IndexedAddress {
-        let mut revealed = self.addresses().into_iter();
-        let mut unused = match revealed.find(|it| !it.is_used && !is_taken(&it.address)) {
+        let found = self.unused_addresses().find(|it| !is_taken(&it.address));
+        let mut unused = match found {
             Some(found) => self.derive_unused(found.index),
             None => self.new_address(),
         };
@@ -290,17 +290,30 @@ impl Wallet {
 
     /// Returns the revealed receiving addresses, oldest first.
     pub fn addresses(&self) -> Vec<IndexedAddress> {
-        let index = &self.graph.index;
-        let revealed = index.revealed_keychain_spks(KeychainKind::External);
-        let at = |(number, script): (u32, bdk_wallet::bitcoin::ScriptBuf)| {
-            let address = Address::from_script(&script, NETWORK).ok()?;
-            Some(IndexedAddress {
-                address,
-                index: number,
-                is_used: index.is_used(KeychainKind::External, number),
-            })
-        };
-        revealed.filter_map(at).collect()
+        let indices = 0..self.revealed().external;
+        indices.filter_map(|index| self.address(index)).collect()
+    }
+
+    /// Returns those that have received nothing.
+    pub fn unused_addresses(&self) -> impl Iterator<Item = IndexedAddress> {
+        let unused = self
+            .graph
+            .index
+            .unused_keychain_spks(KeychainKind::External);
+        unused.filter_map(|(index, _)| self.address(index))
+    }
+
+    /// Returns the receiving address with an index, if it is revealed or looked ahead.
+    pub fn address(&self, index: u32) -> Option<IndexedAddress> {
+        let script = self
+            .graph
+            .index
+            .spk_at_index(KeychainKind::External, index)?;
+        Some(IndexedAddress {
+            address: Address::from_script(&script, NETWORK).ok()?,
+            index,
+            is_used: self.graph.index.is_used(KeychainKind::External, index),
+        })
     }
 
     /// Returns how many of the newest receiving addresses in a row are unused.

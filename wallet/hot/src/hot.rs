@@ -36,8 +36,10 @@ pub use self::{
     funds::{
         coins::{HeldCoin, Holds},
         gap_limit::{PLAIN_GAP, ScanExtent},
+        label_list::LabelCursor,
     },
     listing::{
+        export::{Export, ExportFormat},
         pages::{ListPage, PageRange},
         payment_filter::PaymentFilter,
     },
@@ -307,10 +309,24 @@ impl HotWallet {
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
         let mut locked = self.lock_recent().await?;
-        let labels = self.labels().await?;
-        let address = locked
-            .edit()
-            .unused_address(|it| labels.contains_key(&it.to_string()));
+        let mut candidates = Vec::from_iter(
+            locked
+                .wallet()
+                .unused_addresses()
+                .map(|it| it.address.to_string()),
+        );
+        let mut labels = self.store.find_labels(&candidates).await?;
+        let address = loop {
+            let address = locked
+                .edit()
+                .unused_address(|it| labels.contains_key(&it.to_string()));
+            // An address that was not revealed before can have a label too.
+            candidates = vec![address.address.to_string()];
+            match self.store.find_labels(&candidates).await?.pop_first() {
+                Some((taken, label)) => labels.insert(taken, label),
+                None => break address,
+            };
+        };
         self.save(&mut locked).await?;
         Ok(address)
     }
@@ -374,7 +390,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn restore(&self, psbt: &mut Psbt) -> Result<(), HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_around(&[&psbt.unsigned_tx]).await?;
         locked.wallet().restore(psbt);
         Ok(())
     }

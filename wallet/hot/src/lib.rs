@@ -83,6 +83,7 @@ pub mod holdings;
 pub mod hot;
 pub mod inputs;
 pub mod manage;
+mod progress;
 pub mod records;
 pub mod recovery;
 pub mod request;

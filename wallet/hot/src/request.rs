@@ -287,6 +287,15 @@ impl Purpose {
         self.bumped().or(self.amended(Amendment::Cancel))
     }
 
+    /// Returns the transactions that it amends or retries.
+    pub(crate) fn named(&self) -> Vec<Txid> {
+        match self {
+            Self::Amendment { txid, .. } => vec![*txid],
+            Self::Batch(batch) => batch.earlier.iter().map(|(_, txid)| *txid).collect(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the earlier attempt of the same payment that it names.
     pub(crate) fn continued(&self) -> Option<Txid> {
         self.bumped()

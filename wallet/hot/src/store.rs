@@ -2,6 +2,7 @@
 //!
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
+mod account_backlog;
 pub(crate) mod accounts;
 mod allocation;
 pub(crate) mod approvals;
@@ -24,6 +25,7 @@ mod labels;
 mod min_fee;
 mod network_times;
 pub(crate) mod networks;
+mod paid_scripts;
 mod payment_list;
 mod payments;
 mod payout_file;
@@ -69,7 +71,6 @@ use self::batch::Batch;
 pub use self::{
     accounts::AccountFilter,
     contracts::StoredSpend,
-    labels::MAX_LABELS,
     payments::{EndReason, MAX_PAYMENTS_LISTED, NewPayment, PaymentRow},
     payouts::{MAX_QUEUED_PAYOUTS, NewPayout, PayoutFilter},
     responses::{Envelope, RequestKey, ResponseStore, StoredResponse},
@@ -131,9 +132,6 @@ pub enum StoreError {
         "another process has cancelled or paid a payout of this batch; nothing was paid, try again"
     )]
     PayoutsChanged,
-    /// More than [`MAX_LABELS`].
-    #[error("a wallet has at most {MAX_LABELS} labels; nothing was changed")]
-    TooManyLabels,
     /// The stored state is broken.
     #[error(transparent)]
     Wallet(#[from] WalletError),
@@ -169,7 +167,6 @@ impl StoreError {
             Self::Reserved => "coin-reserved",
             Self::RequestIdTaken => "request-id-taken",
             Self::PayoutsChanged => "payouts-changed",
-            Self::TooManyLabels => "labels-too-many",
             Self::Wallet(e) => e.code(),
         }
     }
@@ -181,7 +178,7 @@ impl StoreError {
             Self::Sql(_) | Self::Schema(_) => ErrorKind::Internal,
             Self::InUse | Self::PayoutsChanged | Self::RequestIdTaken => ErrorKind::Conflict,
             Self::Reserved => ErrorKind::Refused,
-            Self::Broken { .. } | Self::OtherWallet | Self::TooManyLabels => ErrorKind::InvalidData,
+            Self::Broken { .. } | Self::OtherWallet => ErrorKind::InvalidData,
             Self::Wallet(e) => e.kind(),
         }
     }

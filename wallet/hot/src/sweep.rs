@@ -63,7 +63,7 @@ impl PreparedSweep {
             .await?;
         // Anyone can send a small coin in a large transaction that pays little.
         let costly: Vec<Txid> = wallet
-            .read(|wallet| {
+            .read_about(&[], |wallet| {
                 let is_costly =
                     |txid: &Txid| unconfirmed[txid] <= wallet.ancestor_fee([*txid], fee_rate);
                 unconfirmed.keys().copied().filter(is_costly).collect()
@@ -76,8 +76,7 @@ impl PreparedSweep {
             Sweep::build(&keys, coins.clone(), script, fee_rate, ancestor_fee)
                 .map_err(SweepingError::Keys)
         };
-        let revealed = wallet.addresses().await?;
-        let mut index = revealed.last().map_or(0, |last| last.index + 1);
+        let mut index = wallet.read_recent(|it| it.revealed().external).await?;
         let mut sweep = build(index, Amount::ZERO)?;
         let mut parents: Vec<Txid> = sweep
             .psbt()
@@ -88,7 +87,7 @@ impl PreparedSweep {
             .collect();
         parents.retain(|txid| unconfirmed.contains_key(txid));
         let ancestor_fee = wallet
-            .read(|wallet| wallet.ancestor_fee(parents, fee_rate))
+            .read_about(&[], |wallet| wallet.ancestor_fee(parents, fee_rate))
             .await?;
         sweep = build(index, ancestor_fee)?;
         if !is_dry_run {

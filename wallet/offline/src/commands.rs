@@ -23,6 +23,7 @@ use synod_wallet_core::{
     descriptors::{DescriptorError, Descriptors},
     keys::AccountKeys,
     keystore::{Keystore, KeystoreError},
+    psbt::KeychainPosition,
     signers::WalletKeys,
     watch_only::{MAX_WATCH_ONLY_BYTES, WatchOnly},
 };
@@ -56,6 +57,8 @@ pub struct Session {
     pub network: Option<String>,
     /// The network's seed file, and the name of a wallet whose keys derive from it.
     pub seeded: Option<(PathBuf, String)>,
+    /// Where the wallet's database has the command's address, if a search would not reach it.
+    pub position: Option<KeychainPosition>,
 }
 
 /// See [`Session::opened`].

@@ -107,13 +107,22 @@ pub fn read_secret_text(
 /// # Errors
 /// When it exists or cannot be written.
 pub fn write_output(path: &Path, bytes: &[u8], force: bool) -> Result<(), Failure> {
+    copy_output(path, bytes, force)
+}
+
+/// As [`write_output`], from a stream.
+///
+/// # Errors
+/// When the file exists or cannot be written.
+pub fn copy_output(path: &Path, mut source: impl io::Read, force: bool) -> Result<(), Failure> {
     let opened = File::options()
         .write(true)
         .create(true)
         .create_new(!force)
         .truncate(force)
         .open(path);
-    let written = opened.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()));
+    let written =
+        opened.and_then(|mut file| io::copy(&mut source, &mut file).and_then(|_| file.sync_all()));
     written.map_err(|e| match e.kind() {
         io::ErrorKind::AlreadyExists => file_exists(path),
         _ => Failure::new(

@@ -32,8 +32,13 @@ pub(crate) async fn sign(
     let address = parse_address(&body.address).map_err(|e| of_failure(&e))?;
     let wallet = state.wallets.find(&name).await?;
     let (script, text) = (address.script_pubkey(), body.message.clone());
+    let known = wallet
+        .hot()
+        .position_of(&address)
+        .await
+        .map_err(crate::error::of_hot)?;
     // Looking for an address takes a core for a while.
-    let signed = tokio::task::spawn_blocking(move || wallet.sign_message(&script, &text));
+    let signed = tokio::task::spawn_blocking(move || wallet.sign_message(&script, known, &text));
     let signature = signed.await.map_err(ApiError::internal)??;
     let signed = SignedMessage {
         address: address.to_string(),

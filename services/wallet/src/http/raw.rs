@@ -12,13 +12,13 @@ use synod_api::wallet::raw::KeyPosition;
 use synod_service::{ApiError, body_limit, routes};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
-    bitcoin::{Address, Script},
+    bitcoin::{Address, Script, Txid},
     psbt::KeychainPosition,
 };
-use synod_wallet_hot::hot::Labels;
+use synod_wallet_hot::hot::{HotWallet, Labels};
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::{AppState, OpenWallet};
+use crate::{AppState, OpenWallet, error::of_hot};
 
 /// The items of a page without `limit`.
 const DEFAULT_LIMIT: usize = 100;
@@ -60,6 +60,23 @@ fn key_position(key: KeychainPosition) -> KeyPosition {
         change: key.keychain == KeychainKind::Internal,
         index: key.index,
     }
+}
+
+/// Loads the labels of some scripts' addresses, and of a transaction.
+async fn labels_of(
+    wallet: &HotWallet,
+    scripts: Vec<&Script>,
+    txid: Option<Txid>,
+) -> Result<Labels, ApiError> {
+    let addresses = scripts
+        .into_iter()
+        .filter_map(|it| Address::from_script(it, synod_wallet_core::NETWORK).ok());
+    let references = Vec::from_iter(
+        addresses
+            .map(|it| it.to_string())
+            .chain(txid.map(|it| it.to_string())),
+    );
+    wallet.find_labels(&references).await.map_err(of_hot)
 }
 
 /// Returns the label of a script's address.

@@ -16,19 +16,36 @@ impl OpenWallet {
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<Accounts<'a>, ApiError>> {
         Box::pin(async move {
+            loop {
+                if let (accounts, true) = self.advance_accounts(explorer).await? {
+                    return Ok(accounts);
+                }
+            }
+        })
+    }
+
+    /// As [`Self::accounts`], but records only the next part of a long history. Returns whether that was all.
+    pub(crate) fn advance_accounts<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+    ) -> BoxFuture<'a, Result<(Accounts<'a>, bool), ApiError>> {
+        Box::pin(async move {
             let final_height = explorer.final_height().await;
             self.refresh(explorer).await?;
             let mut index = self.account_index.lock().await;
             let accounts = Accounts::new(&self.hot, explorer, final_height)
                 .await
                 .map_err(of_hot)?;
+            if index.reduce_backlog(accounts).await.map_err(of_hot)? {
+                return Ok((accounts, false));
+            }
             index.update(accounts).await.map_err(of_hot)?;
             // Its lock orders all writes to the outboxes.
             let _reporter = self.reporter.lock().await;
             for webhook in self.account_webhooks().await? {
                 self.queue_account_events(accounts, webhook).await?;
             }
-            Ok(accounts)
+            Ok((accounts, true))
         })
     }
 

@@ -2,13 +2,14 @@
 
 use synod_wallet_core::{
     bitcoin::Script,
-    message::{find_position, sign},
+    message::{check_or_find_position, sign},
+    psbt::KeychainPosition,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{OpenWallet, WalletsError};
 
-/// Indices of each keychain that are looked through for the address that signs.
+/// Indices of each keychain that are looked through for an address that the wallet has not issued.
 const SEARCHED: u32 = 10_000;
 
 impl OpenWallet {
@@ -16,12 +17,18 @@ impl OpenWallet {
     ///
     /// # Errors
     /// [`WalletsError::Locked`] without keys; when the address is not this wallet's, or the text is too long.
-    pub fn sign_message(&self, script: &Script, text: &str) -> Result<String, WalletsError> {
+    pub fn sign_message(
+        &self,
+        script: &Script,
+        known: Option<KeychainPosition>,
+        text: &str,
+    ) -> Result<String, WalletsError> {
         let keys = self.keys()?;
-        let place = find_position(self.hot.descriptors(), script, SEARCHED).ok_or_else(|| {
-            let message = "the address does not belong to this wallet";
-            Failure::new(Exit::NotFound, "address-not-found", message)
-        })?;
+        let place = check_or_find_position(self.hot.descriptors(), script, known, SEARCHED)
+            .ok_or_else(|| {
+                let message = "the address does not belong to this wallet";
+                Failure::new(Exit::NotFound, "address-not-found", message)
+            })?;
         Ok(sign(text.as_bytes(), place, &keys).map_err(Failure::from)?)
     }
 }

@@ -56,6 +56,7 @@ impl Wallets {
             opened: None,
             network: None,
             seeded: None,
+            position: None,
         };
         let owner = match shared::find(&session, &psbt)? {
             Some(shared) => self.find(shared.public.name.as_str()).await?,
@@ -136,7 +137,7 @@ fn sign(
     };
     let mut keystore = reopen(&session.home, name, key)?;
     let Some(shared) = shared::find(session, &psbt)? else {
-        let (signed, _) = sign_with(&mut keystore, psbt, approve)?;
+        let (signed, _) = sign_with(&mut keystore, psbt, chain_state.revealed, approve)?;
         return Ok(SigningOutcome {
             is_complete: psbt::finalize(signed.psbt.clone()).is_ok(),
             signed,
@@ -149,7 +150,7 @@ fn sign(
         // Its fingerprint is like a signer's, and it is none.
         return Err(Failure::from(PsbtError::Refused(vec![Finding::NothingToSign])).into());
     }
-    let (signed, _) = sign_shared(&shared, &psbt, &mut unlocked, approve)?;
+    let (signed, _) = sign_shared(&shared, &psbt, &mut unlocked, chain_state.revealed, approve)?;
     let missing = missing_signatures(&signed.psbt, &shared);
     let missing = u32::try_from(missing).unwrap_or(u32::MAX);
     Ok(SigningOutcome {

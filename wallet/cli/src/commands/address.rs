@@ -7,7 +7,7 @@ use synod_wallet_hot::{
     responses::{address_body, with_fields},
 };
 use synod_wallet_offline::{
-    commands::{address as offline, label::shown, signer},
+    commands::{Session, address as offline, label::shown, signer},
     exit::Failure,
     output::{Output, table},
 };
@@ -51,9 +51,40 @@ pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Ou
             ))
         }
         AddressCommand::List => list(hot).await,
-        AddressCommand::Verify(args) => offline::verify(&hot.session, args),
+        AddressCommand::Verify(args) => {
+            with_position(hot, &args.address, |it| offline::verify(it, args)).await
+        }
         AddressCommand::Qr(args) => offline::qr(args),
-        AddressCommand::Show(args) => signer::show(&hot.session, args),
+        AddressCommand::Show(args) => {
+            with_position(hot, &args.address, |it| signer::show(it, args)).await
+        }
+    }
+}
+
+/// Runs a command that searches the keys for an address. If that gives up, it runs again with the position in the database.
+pub(crate) async fn with_position(
+    hot: &HotSession,
+    address: &str,
+    command: impl Fn(&Session) -> Result<Output, Failure>,
+) -> Result<Output, Failure> {
+    let not_found = match command(&hot.session) {
+        Err(failure) if failure.code() == "address-not-found" => failure,
+        outcome => return outcome,
+    };
+    let Ok(wallet) = Box::pin(hot.wallet()).await else {
+        return Err(not_found);
+    };
+    let position = wallet.position_of(&offline::parse_address(address)?).await;
+    // A lower index is missed only by a search that `--limit` has shortened on purpose.
+    match position
+        .map_err(failure)?
+        .filter(|it| it.index >= offline::VERIFIED)
+    {
+        None => Err(not_found),
+        position => command(&Session {
+            position,
+            ..hot.session.clone()
+        }),
     }
 }
 
@@ -93,11 +124,11 @@ async fn new(
 async fn list(hot: &HotSession) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
     let addresses = wallet.addresses().await.map_err(failure)?;
-    let labels = wallet.labels_for(&[]).await.map_err(failure)?;
+    let labels = wallet.labels().await.map_err(failure)?;
     let (mut data, mut rows) = (Vec::new(), Vec::new());
     for at in &addresses {
         let address = at.address.to_string();
-        let label = labels.of_address(&address);
+        let label = labels.get(&address).map(String::as_str);
         let body = address_body(at, label);
         data.push(with_fields(body, json!({"is_used": at.is_used})));
         let state = if at.is_used { "used" } else { "unused" };

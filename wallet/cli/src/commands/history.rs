@@ -5,7 +5,7 @@ pub(crate) mod table;
 
 use std::{
     collections::HashMap,
-    io::IsTerminal as _,
+    io::{IsTerminal as _, Read},
     ops::RangeInclusive,
     path::{Path, PathBuf},
 };
@@ -23,25 +23,23 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     history::{HistoryReferences, Order, Selection, csv, parse_date},
-    hot::{HotError, HotWallet, Labels, RecentWallet},
+    hot::{ExportFormat, HotError, HotWallet, Labels, RecentWallet},
     responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{
-    commands::label::shown, exit::Failure, io::write_output, output::Output,
+    commands::label::shown, exit::Failure, io::copy_output, output::Output,
 };
 
 use super::{HotSession, attempts::to_txid, failure};
 
 /// The default number of transactions to list.
 const LISTED: u32 = 50;
-/// The largest `--limit`, and the default for CSV.
-const MAX_LISTED: u32 = 100_000;
 
 /// Options of `history`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct HistoryArgs {
     /// Maximum number of transactions [default: 50, with --csv all]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LISTED)))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
     /// Sort order
     #[arg(long, value_enum, default_value_t = Order::Newest)]
@@ -97,10 +95,14 @@ pub(crate) fn shown_reference(text: &str) -> String {
 
 /// Returns the text of a CSV file, and warns if a spreadsheet would change one of its references.
 fn csv_text(hot: &HotSession, table: csv::Table) -> String {
-    hot.warn_all(table.numeric_reference.map(|it| {
+    warn_of_number(hot, table.numeric_reference.as_deref());
+    table.text
+}
+
+fn warn_of_number(hot: &HotSession, reference: Option<&str>) {
+    hot.warn_all(reference.map(|it| {
         format!("a spreadsheet may read a reference such as {it:?} as a number, and change it; --references-as-text keeps it text")
     }));
-    table.text
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, Failure> {
@@ -110,14 +112,30 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         since: args.since.clone(),
         until: args.until.clone(),
     };
+    if let Some(path) = &args.output
+        && args.limit.is_none()
+        && !args.by_recipient
+    {
+        let references = args.references();
+        let format = match args.statement {
+            true => ExportFormat::Statement { references },
+            false => ExportFormat::History { references },
+        };
+        let export = wallet
+            .export(&selection, format, hot.network())
+            .await
+            .map_err(failure)?;
+        warn_of_number(hot, export.numeric_reference.as_deref());
+        let transactions = export.count;
+        return write(path, export, transactions, args.force);
+    }
     if args.statement {
         let statement = wallet.statement(&selection, hot.network()).await;
-        let labels = wallet.labels().await.map_err(failure)?;
-        return books::output(hot, &statement.map_err(failure)?, &labels, args);
+        return books::output(hot, &wallet, &statement.map_err(failure)?, args).await;
     }
     let limit = args
         .limit
-        .unwrap_or(if args.csv { MAX_LISTED } else { LISTED });
+        .unwrap_or(if args.csv { u32::MAX } else { LISTED });
     let (mut entries, all) = selection
         .read_first(&wallet, limit as usize)
         .await
@@ -156,8 +174,9 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         listing.by_transaction(args.csv)
     };
     let output = match &args.output {
-        Some(path) => write(path, &text, entries.len(), args.force)?,
-        None => Output::new(listing.json()?, text),
+        Some(path) => write(path, csv::file(&text).as_slice(), entries.len(), args.force)?,
+        None if hot.as_json => Output::new(listing.json()?, text),
+        None => Output::new((), text),
     };
     if entries.len() == all {
         return Ok(output);
@@ -235,8 +254,13 @@ impl Listing<'_> {
     }
 }
 
-fn write(path: &Path, table: &str, transactions: usize, force: bool) -> Result<Output, Failure> {
-    write_output(path, &csv::file(table), force)?;
+fn write(
+    path: &Path,
+    table: impl Read,
+    transactions: usize,
+    force: bool,
+) -> Result<Output, Failure> {
+    copy_output(path, table, force)?;
     let text = format!(
         "{} written to {}",
         counted(transactions, "transaction"),

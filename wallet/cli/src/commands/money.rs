@@ -158,7 +158,17 @@ async fn freeze(hot: &HotSession, coins: &[OutPoint], is_frozen: bool) -> Result
 async fn list(hot: &HotSession, with_references: bool) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
     let coins = wallet.coins().await.map_err(failure)?;
-    let labels = wallet.labels_for(&[]).await.map_err(failure)?;
+    let references = coins.iter().flat_map(|(it, _)| {
+        [
+            it.outpoint.to_string(),
+            it.address.clone(),
+            it.outpoint.txid.to_string(),
+        ]
+    });
+    let labels = wallet
+        .find_labels(&Vec::from_iter(references))
+        .await
+        .map_err(failure)?;
     let (mut data, mut text) = (Vec::new(), Vec::new());
     let references = wallet.coin_references(&coins).await.map_err(failure)?;
     for (held @ (coin, payment), reference) in coins.iter().zip(references) {

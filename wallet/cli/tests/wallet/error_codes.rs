@@ -138,7 +138,6 @@ fn database_errors_keep_their_codes() {
             (E::Reserved.into(), "coin-reserved", 5, 422),
             (E::RequestIdTaken.into(), "request-id-taken", 5, 409),
             (E::PayoutsChanged.into(), "payouts-changed", 5, 409),
-            (E::TooManyLabels.into(), "labels-too-many", 10, 422),
         ]
     });
 }

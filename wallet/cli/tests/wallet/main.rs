@@ -30,6 +30,7 @@ mod killed;
 mod killed_service;
 mod messages;
 mod mock_explorer;
+mod old_wallets;
 mod parties;
 mod paying;
 mod payment_ids;

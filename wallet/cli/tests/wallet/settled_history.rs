@@ -12,7 +12,7 @@ use synod_wallet_core::{
     },
     psbt::Overrides,
     stake::{Delegate, StakeKind, StakeProgram},
-    wallet::{ChainChange, Funding, Recipient},
+    wallet::{ChainChange, Funding, HistoryEntry, Recipient},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
@@ -157,6 +157,8 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         deposit.first_seen_at = deposit.first_seen_at.and(Some(0));
     }
     json!({
+        "statements": statements(wallet, explorer, &history).await,
+        "outputs": format!("{:?}", wallet.raw_coins().await.expect("outputs")),
         "payments": payments,
         "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
         "order": (oldest, total, confirmed),
@@ -164,6 +166,31 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         "deposits": deposits,
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })
+}
+
+/// Returns the totals and the confirmed rows of the statements that begin and end at some of the history's blocks.
+async fn statements(
+    wallet: &HotWallet,
+    explorer: &Explorer,
+    history: &[HistoryEntry],
+) -> Vec<Value> {
+    let times = BTreeSet::from_iter(history.iter().filter_map(|it| it.time));
+    let middle = times.iter().nth(times.len() / 2).map(|time| *time..=*time);
+    let mut statements = Vec::new();
+    for (since, until) in [(None, None), (middle.clone(), None), (None, middle)] {
+        let selection = Selection {
+            since,
+            until,
+            ..Selection::default()
+        };
+        let mut statement = wallet
+            .statement(&selection, Some(explorer))
+            .await
+            .expect("a statement");
+        statement.rows.retain(|it| it.height.is_some());
+        statements.push(json!(statement));
+    }
+    statements
 }
 
 /// Syncs a newly opened wallet and its reference, and compares them. Returns the checkpoint after the sync.

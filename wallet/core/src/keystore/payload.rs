@@ -43,6 +43,17 @@ pub struct Revealed {
     pub internal: u32,
 }
 
+impl Revealed {
+    /// Returns the higher number of each keychain.
+    #[must_use]
+    pub fn max_each(self, other: Self) -> Self {
+        Self {
+            external: self.external.max(other.external),
+            internal: self.internal.max(other.internal),
+        }
+    }
+}
+
 /// A transaction that was signed here once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -166,8 +177,7 @@ impl Payload {
 
     /// Raises the numbers of addresses given out; they never fall.
     pub fn raise_revealed(&mut self, revealed: Revealed) {
-        self.revealed.external = self.revealed.external.max(revealed.external);
-        self.revealed.internal = self.revealed.internal.max(revealed.internal);
+        self.revealed = self.revealed.max_each(revealed);
     }
 
     /// Returns the labels by what they name (an address, a transaction id or an outpoint).

@@ -26,6 +26,25 @@ use crate::{
     psbt::KeychainPosition,
 };
 
+/// As [`find_position`], but first tries the position that a wallet's database has.
+///
+/// Security: that is derived anew, whatever the database says.
+pub fn check_or_find_position(
+    descriptors: &Descriptors,
+    script: &Script,
+    known: Option<KeychainPosition>,
+    limit: u32,
+) -> Option<KeychainPosition> {
+    let is_there = |it: &KeychainPosition| {
+        descriptors
+            .script_at(it.keychain, it.index)
+            .is_ok_and(|it| it == *script)
+    };
+    known
+        .filter(is_there)
+        .or_else(|| find_position(descriptors, script, limit))
+}
+
 /// Finds an address among the first `limit` indices of both keychains.
 pub fn find_position(
     descriptors: &Descriptors,

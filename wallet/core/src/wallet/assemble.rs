@@ -18,7 +18,8 @@ use bdk_wallet::{
 };
 
 use super::{
-    BuildError, Funding, Wallet, build::tip_lock, funding::output, raw::invalid, view::Coin,
+    BuildError, Funding, Wallet, build::tip_lock, funding::output, raw::invalid,
+    recovery::Timelock, view::Coin,
 };
 use crate::{keys::ScriptKind, references};
 
@@ -34,15 +35,44 @@ pub(super) struct Parts<'w> {
     pub(super) fee: Fee,
 }
 
+impl Parts<'_> {
+    /// Returns whether the transaction cannot do without its change.
+    fn needs_change(&self) -> bool {
+        match self.fee {
+            // Its builder reports a recipient that the fee has reduced to dust.
+            Fee::Replacement(_) => self.outputs.is_empty(),
+            Fee::Rate(_) | Fee::Exact(_) => self.outputs.iter().all(references::is_data),
+        }
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(super) enum Fee {
     Rate(FeeRate),
+    /// A rate that already includes what the ancestors lack.
+    Replacement(FeeRate),
     Exact(Amount),
 }
 
 impl Wallet {
     /// Selects the coins of a transaction, adds its change, and returns its PSBT.
     pub(super) fn assemble(&self, parts: Parts<'_>, funding: &Funding) -> Result<Psbt, BuildError> {
+        let timelock = self.timelock(funding.recovery_path)?;
+        let mut transaction = self.unsigned(parts, funding.is_repeatable, timelock)?;
+        if !funding.is_repeatable {
+            transaction.lock_time = tip_lock(self.height());
+            shuffle(&mut transaction);
+        }
+        self.describe(transaction)
+    }
+
+    /// Selects the coins of a transaction and appends its change. The required coins come first.
+    pub(super) fn unsigned(
+        &self,
+        parts: Parts<'_>,
+        is_repeatable: bool,
+        timelock: Timelock,
+    ) -> Result<Transaction, BuildError> {
         let is_dust = |output: &TxOut| {
             output.value.is_dust(&output.script_pubkey) && !output.script_pubkey.is_op_return()
         };
@@ -55,8 +85,8 @@ impl Wallet {
             input: Vec::new(),
             output: parts.outputs.clone(),
         };
-        let selection = self.select(&parts, transaction.weight(), funding)?;
-        let timelock = self.timelock(funding.recovery_path)?.condition().csv;
+        let selection = self.select(&parts, transaction.weight(), is_repeatable)?;
+        let timelock = timelock.condition().csv;
         transaction
             .input
             .extend(selection.selected.iter().map(|coin| TxIn {
@@ -70,7 +100,7 @@ impl Wallet {
                 dust_threshold,
                 remaining_amount,
                 change_fee,
-            } if parts.outputs.iter().all(references::is_data) => {
+            } if parts.needs_change() => {
                 return Err(BuildError::InsufficientFunds {
                     needed_sat: dust_threshold.to_sat(),
                     available_sat: remaining_amount
@@ -80,12 +110,7 @@ impl Wallet {
             }
             Excess::NoChange { .. } => {}
         }
-        if !funding.is_repeatable {
-            transaction.lock_time = tip_lock(self.height());
-            transaction.input.shuffle(&mut OsRng);
-            transaction.output.shuffle(&mut OsRng);
-        }
-        self.describe(transaction)
+        Ok(transaction)
     }
 
     /// Selects coins for a transaction that has `weight` without inputs and change.
@@ -93,10 +118,10 @@ impl Wallet {
         &self,
         parts: &Parts<'_>,
         weight: Weight,
-        funding: &Funding,
+        is_repeatable: bool,
     ) -> Result<CoinSelectionResult, BuildError> {
         let (rate, fee) = match parts.fee {
-            Fee::Rate(rate) => (rate, rate * weight),
+            Fee::Rate(rate) | Fee::Replacement(rate) => (rate, rate * weight),
             Fee::Exact(fee) => (FeeRate::ZERO, fee),
         };
         let target = parts
@@ -115,7 +140,10 @@ impl Wallet {
         if matches!(parts.fee, Fee::Rate(FeeRate::ZERO)) && !parts.outputs.is_empty() {
             return self.select_without_fee(required, optional, target, change, weight);
         }
-        if funding.is_repeatable {
+        if matches!(parts.fee, Fee::Replacement(_)) {
+            self.least_waste()
+                .coin_select(required, optional, rate, target, change, &mut OsRng)
+        } else if is_repeatable {
             ancestry
                 .selection(LargestFirstCoinSelection)
                 .with_base(weight)
@@ -155,6 +183,12 @@ impl Wallet {
         self.describe_own_outputs(&mut psbt)?;
         Ok(psbt)
     }
+}
+
+/// Hides which output is the change, and the order of the selection.
+pub(super) fn shuffle(transaction: &mut Transaction) {
+    transaction.input.shuffle(&mut OsRng);
+    transaction.output.shuffle(&mut OsRng);
 }
 
 /// Sorts coins by their keys. This order breaks ties in the transactions of seeded wallets, so it must not change.
@@ -227,7 +261,7 @@ mod tests {
             ] {
                 let (payment, script) = (seeded(sat), foreign_address(9).script_pubkey());
                 let mut reference = wallet
-                    .builder_wallet(&wallet.spendable_coins(&[]), None)
+                    .builder_wallet(&wallet.spendable_coins(&[]))
                     .expect("a wallet");
                 let mut builder = reference
                     .wallet

@@ -1,11 +1,11 @@
-//! A temporary BDK wallet that builds one replacement or stake transaction. It contains only the offered coins, marked as
+//! A temporary BDK wallet that builds one stake transaction. It contains only the offered coins, marked as
 //! confirmed, but a copy of all scripts.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use bdk_wallet::{
     ChangeSet, KeychainKind, LoadParams,
-    bitcoin::{OutPoint, ScriptBuf, Transaction},
+    bitcoin::{OutPoint, ScriptBuf},
     chain::{ConfirmationBlockTime, DescriptorExt as _, Indexer as _, local_chain, tx_graph},
 };
 
@@ -22,19 +22,11 @@ pub(super) struct BuilderWallet {
 }
 
 impl Wallet {
-    /// Makes a builder's wallet of some coins; `replaced` is an unconfirmed transaction that it may replace.
-    pub(super) fn builder_wallet(
-        &self,
-        coins: &[&Coin],
-        replaced: Option<&Arc<Transaction>>,
-    ) -> Result<BuilderWallet, BuildError> {
+    /// Makes a builder's wallet of some coins.
+    pub(super) fn builder_wallet(&self, coins: &[&Coin]) -> Result<BuilderWallet, BuildError> {
         let broken = |reason: &str| BuildError::Other(reason.to_owned());
         let given: BTreeSet<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        let graph = self.graph.graph();
-        let parents = given.iter().map(|outpoint| outpoint.txid);
-        let spent = replaced.iter().flat_map(|it| &it.input);
-        let parents = parents.chain(spent.map(|input| input.previous_output.txid));
-        let parents: BTreeSet<_> = parents.collect();
+        let parents: BTreeSet<_> = given.iter().map(|outpoint| outpoint.txid).collect();
         let mut transactions = tx_graph::ChangeSet::default();
         let mut excluded = Vec::new();
         let first = self.blocks.down_from(0).next();
@@ -43,18 +35,15 @@ impl Wallet {
             confirmation_time: 0,
         };
         for txid in parents {
-            let Some(transaction) = graph.get_tx(txid) else {
+            let Some(known) = self.view().get(txid) else {
                 continue;
             };
+            let transaction = Arc::clone(&known.transaction);
             let outputs = (0..).zip(&transaction.output);
             let outputs = outputs.map(|(vout, _)| OutPoint::new(txid, vout));
             excluded.extend(outputs.filter(|outpoint| !given.contains(outpoint)));
             transactions.anchors.insert((anchor, txid));
             transactions.txs.insert(transaction);
-        }
-        if let Some(replaced) = replaced {
-            transactions.last_seen.insert(replaced.compute_txid(), 1);
-            transactions.txs.insert(Arc::clone(replaced));
         }
 
         let (change_index, change) = self.change_address()?;

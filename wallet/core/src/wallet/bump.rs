@@ -1,18 +1,17 @@
 //! Fee bumping and cancellation of unconfirmed payments (replace-by-fee).
 
 use bdk_wallet::{
-    KeychainKind, TxOrdering,
-    bitcoin::{Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, TxOut, Txid},
-    error::BuildFeeBumpError,
+    KeychainKind,
+    bitcoin::{Amount, FeeRate, Psbt, ScriptBuf, Transaction, TxOut, Txid},
 };
 
 use super::{
     BuildError, TransactionCost, Wallet,
-    build::{create_error, tip_lock},
-    builder_wallet::BuilderWallet,
+    assemble::{Fee, Parts, shuffle},
+    build::{OFFERED, tip_lock},
     records::is_record,
     references::Required,
-    view::CanonicalTransaction,
+    view::{CanonicalTransaction, Coin},
 };
 use crate::{references, stake::StakeProgram};
 
@@ -78,24 +77,19 @@ impl Wallet {
         if paid.is_empty() {
             return self.build_to_one(wanted, replaced, None, &[]);
         }
-        let mut wallet_to_build = self.replacement_builder(replaced, true)?;
-        let change = self.change_of(transaction, &wallet_to_build);
-        let mut builder = wallet_to_build
-            .wallet
-            .build_fee_bump(wanted.txid)
-            .map_err(bump_error)?;
-        builder
-            .set_condition(self.timelock_of(transaction).condition())
-            .fee_rate(wanted.fee_rate)
-            .nlocktime(tip_lock(self.height()))
-            .unspendable(wallet_to_build.excluded)
-            .drain_to(change);
-        // Correctness: the first input is a record's author.
-        if is_record(transaction) {
-            builder.ordering(TxOrdering::Untouched);
+        let mut kept = transaction.output.clone();
+        if let Some(change) = kept
+            .iter()
+            .rposition(|it| self.is_change(&it.script_pubkey))
+        {
+            kept.remove(change);
         }
-        let builder = builder.coin_selection(self.least_waste());
-        let built = builder.finish().map_err(create_error);
+        // Nodes reject a replacement that adds unconfirmed inputs (BIP125, rule 2).
+        let (mut coins, timelock) = (self.spendable_coins(&[]), self.timelock_of(transaction));
+        coins.retain(|coin| coin.height.is_some() && self.blocks_left(coin, timelock) == 0);
+        coins.truncate(OFFERED);
+        let change = self.change_of(transaction)?;
+        let built = self.assemble_replacement(transaction, wanted.fee_rate, coins, kept, change);
         match (built, paid.as_slice()) {
             (Err(BuildError::InsufficientFunds { .. }), [only]) => {
                 let place = self.graph.index.index_of_spk(ScriptBuf::clone(only));
@@ -144,25 +138,13 @@ impl Wallet {
         to: Option<ScriptBuf>,
         kept: &[&TxOut],
     ) -> Result<Psbt, BuildError> {
-        let mut wallet_to_build = self.replacement_builder(replaced, false)?;
-        let change = self.change_of(&replaced.known.transaction, &wallet_to_build);
-        let mut builder = wallet_to_build
-            .wallet
-            .build_fee_bump(wanted.txid)
-            .map_err(bump_error)?;
-        builder
-            .set_condition(self.timelock_of(&replaced.known.transaction).condition())
-            .set_recipients(
-                kept.iter()
-                    .map(|it| (it.script_pubkey.clone(), it.value))
-                    .collect(),
-            )
-            .manually_selected_only()
-            .fee_rate(wanted.fee_rate)
-            .nlocktime(tip_lock(self.height()))
-            .drain_to(to.unwrap_or(change));
-        let psbt = self.check_fee(builder.finish().map_err(create_error)?, replaced)?;
-        // The builder drops an output that the fee has reduced to dust.
+        let transaction = &replaced.known.transaction;
+        let to = to.map_or_else(|| self.change_of(transaction), Ok)?;
+        let outputs = kept.iter().copied().cloned().collect();
+        let built =
+            self.assemble_replacement(transaction, wanted.fee_rate, Vec::new(), outputs, to);
+        let psbt = self.check_fee(built?, replaced)?;
+        // Coin selection drops an output that the fee has reduced to dust.
         if psbt.outputs.len() == kept.len() {
             return Err(BuildError::Dust(0));
         }
@@ -193,35 +175,56 @@ impl Wallet {
         Ok(Replaced { known, later })
     }
 
-    /// Makes a builder's wallet that knows what is replaced, and other coins where they are wanted.
-    fn replacement_builder(
+    /// Spends the coins of a transaction, and `optional` ones as needed, to some outputs. The script `change` gets the rest.
+    fn assemble_replacement(
         &self,
-        replaced: &Replaced<'_>,
-        has_coins: bool,
-    ) -> Result<BuilderWallet, BuildError> {
-        let txid = replaced.known.txid;
-        let mut coins = if has_coins {
-            self.spendable_coins(&[])
-        } else {
-            Vec::new()
+        replaced: &Transaction,
+        rate: FeeRate,
+        optional: Vec<&Coin>,
+        outputs: Vec<TxOut>,
+        change: ScriptBuf,
+    ) -> Result<Psbt, BuildError> {
+        let refused = || BuildError::NotReplaceable(replaced.compute_txid());
+        let spent: Option<Vec<Coin>> = replaced
+            .input
+            .iter()
+            .map(|it| self.spent_coin(it))
+            .collect();
+        let spent = spent
+            .filter(|_| replaced.is_explicitly_rbf())
+            .ok_or_else(refused)?;
+        let fee = self
+            .graph
+            .graph()
+            .calculate_fee(replaced)
+            .map_err(|_| refused())?;
+        let least = (fee / replaced.weight()).to_sat_per_kwu() + RELAY_SAT_PER_VB * 250;
+        if rate.to_sat_per_kwu() < least {
+            return Err(BuildError::FeeTooLow(least * 4));
+        }
+        let parts = Parts {
+            required: spent.iter().collect(),
+            optional,
+            outputs,
+            change,
+            fee: Fee::Replacement(rate),
         };
-        // Nodes reject a replacement that adds unconfirmed inputs (BIP125, rule 2).
-        let transaction = &replaced.known.transaction;
-        let timelock = self.timelock_of(transaction);
-        coins.retain(|coin| coin.height.is_some() && self.blocks_left(coin, timelock) == 0);
-        coins.truncate(super::build::OFFERED);
-        let mut wallet_to_build = self.builder_wallet(&coins, Some(transaction))?;
-        let outputs = (0..).zip(&transaction.output);
-        let outputs = outputs.map(|(vout, _)| OutPoint::new(txid, vout));
-        wallet_to_build.excluded.extend(outputs);
-        Ok(wallet_to_build)
+        let mut transaction = self.unsigned(parts, false, self.timelock_of(replaced))?;
+        (transaction.version, transaction.lock_time) = (replaced.version, tip_lock(self.height()));
+        // Correctness: the first input is a record's author.
+        if !is_record(replaced) {
+            shuffle(&mut transaction);
+        }
+        self.describe(transaction)
     }
 
     /// Returns where change goes: where that of the replaced payment went, or to a new address.
-    fn change_of(&self, transaction: &Transaction, wallet_to_build: &BuilderWallet) -> ScriptBuf {
+    fn change_of(&self, transaction: &Transaction) -> Result<ScriptBuf, BuildError> {
         let mut scripts = transaction.output.iter().map(|it| &it.script_pubkey);
-        let change = scripts.find(|script| self.is_change(script));
-        change.unwrap_or(&wallet_to_build.change).clone()
+        match scripts.find(|script| self.is_change(script)) {
+            Some(script) => Ok(script.clone()),
+            None => Ok(self.change_address()?.1),
+        }
     }
 
     /// Returns whether a script is one of the change addresses.
@@ -274,13 +277,4 @@ pub fn check_replacement_fee(
         return Err(BuildError::FeeTooLow(needed * 4));
     }
     Ok(psbt)
-}
-
-fn bump_error(error: BuildFeeBumpError) -> BuildError {
-    match error {
-        BuildFeeBumpError::TransactionNotFound(txid) => BuildError::UnknownTransaction(txid),
-        BuildFeeBumpError::TransactionConfirmed(txid) => BuildError::Confirmed(txid),
-        BuildFeeBumpError::IrreplaceableTransaction(txid) => BuildError::NotReplaceable(txid),
-        other => BuildError::Other(other.to_string()),
-    }
 }

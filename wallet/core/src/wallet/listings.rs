@@ -168,7 +168,7 @@ impl Wallet {
             .then(|| self.history_entry(known))
     }
 
-    fn is_recent(&self, height: Option<u32>) -> bool {
+    pub(super) fn is_recent(&self, height: Option<u32>) -> bool {
         height.is_none() || height > self.checkpoint_height()
     }
 

@@ -93,7 +93,7 @@ impl Wallet {
             .collect()
     }
 
-    /// Returns the transactions that are [`Origin::Returned`]. The wallet must have its whole history.
+    /// Returns the transactions in memory that are [`Origin::Returned`].
     pub fn returned_payments(&self) -> Vec<Arc<Transaction>> {
         let all = self.graph.graph().full_txs().map(|node| node.tx);
         all.filter(|it| self.origin(it) == Origin::Returned)

@@ -30,14 +30,6 @@ impl Wallet {
         }
     }
 
-    /// Returns the wallet's own addresses that a transaction pays, spent coins too.
-    pub fn paid_addresses(&self, txid: Txid) -> impl Iterator<Item = Address> {
-        let outputs = self.graph.index.txouts_in_tx(txid);
-        outputs.filter_map(|(_, (_, output))| {
-            Address::from_script(&output.script_pubkey, NETWORK).ok()
-        })
-    }
-
     /// Adds the key paths of the outputs that pay to this wallet to a PSBT, so that reviews recognize them.
     ///
     /// # Errors

@@ -311,7 +311,7 @@ impl Wallet {
         } else {
             tip_lock(self.height())
         };
-        let mut wallet_to_build = self.builder_wallet(&[], None)?;
+        let mut wallet_to_build = self.builder_wallet(&[])?;
         let builder = wallet_to_build.wallet.build_tx();
         let mut builder = builder.coin_selection(ancestry.selection(LargestFirstCoinSelection));
         builder
@@ -344,7 +344,7 @@ impl Wallet {
         optional: &[&Coin],
         ancestry: Ancestry,
     ) -> Result<Psbt, BuildError> {
-        let mut wallet_to_build = self.builder_wallet(&[required, optional].concat(), None)?;
+        let mut wallet_to_build = self.builder_wallet(&[required, optional].concat())?;
         let required: Vec<OutPoint> = required.iter().map(|coin| coin.outpoint).collect();
         let builder = wallet_to_build.wallet.build_tx();
         let mut builder = builder.coin_selection(ancestry.selection(self.least_waste()));
@@ -373,12 +373,13 @@ impl Wallet {
             .collect()
     }
 
-    /// Returns what blocks that were sealed or mined for this wallet paid it, in satoshis. `allocated` returns the outputs of the
+    /// Returns what the blocks after the checkpoint have paid this wallet, in satoshis. `allocated` returns the outputs of the
     /// coinbase at a height that are first balances, which do not count.
     pub fn earned_sat(&self, allocated: impl Fn(u32) -> std::ops::Range<u32>) -> u64 {
         let index = &self.graph.index;
         let known = self.view().transactions.values();
-        let coinbases = known.filter(|known| known.transaction.is_coinbase());
+        let coinbases =
+            known.filter(|it| it.transaction.is_coinbase() && self.is_recent(it.height));
         coinbases
             .flat_map(|known| {
                 let allocated = known.height.map(&allocated).unwrap_or_default();

@@ -122,7 +122,8 @@ impl Wallet {
         stake_tag(input).is_some() && self.descriptors.stake_owner().is_ok_and(is_signer)
     }
 
-    fn spent_coin(&self, input: &TxIn) -> Option<Coin> {
+    /// Returns the coin that an input of an unconfirmed transaction spends, if it is the wallet's.
+    pub(super) fn spent_coin(&self, input: &TxIn) -> Option<Coin> {
         let outpoint = input.previous_output;
         let ((keychain, index), output) = self.graph.index.txout(outpoint)?;
         let parent = self.view().get(outpoint.txid)?;

@@ -57,7 +57,7 @@ impl ContractSpender<'_, '_> {
             .fetch_ancestors(Some(explorer), parents, false)
             .await?;
         let (ancestor_fee, costly) = wallet
-            .read(|wallet| {
+            .read_about(&[], |wallet| {
                 let all = coins.len();
                 remove_costly(&mut coins, wallet, fee_rate);
                 let costly = all - coins.len();

@@ -10,7 +10,6 @@ use synod_wallet_core::{
 };
 use utoipa::ToSchema;
 
-use super::{Order, Selection};
 use crate::responses::txid_hex;
 
 /// What a wallet owned before and after a period, and the rows that add up to the difference.
@@ -84,39 +83,8 @@ pub enum StatementKind {
     Signed,
 }
 
-impl Statement {
-    /// Selects a period from all rows. Unconfirmed changes keep their order, since the clock of their times can go back.
-    pub(crate) fn new(mut rows: Vec<StatementEntry>, selection: &Selection, now: u64) -> Self {
-        let (mut statement, period) = (Self::default(), selection.period());
-        rows.retain(|it| it.booked_at(now) <= *period.end());
-        rows.sort_by_key(|it| (!it.awaits_block()).then_some(it.time));
-        // The times of blocks can be ahead of the wallet's clock, so only a row that waits for no block is placed by its time.
-        let mut reached = 0;
-        let mut rows = Vec::from_iter(rows.into_iter().map(|row| {
-            reached = reached.max(row.height.unwrap_or(0));
-            let height = row
-                .height
-                .or((row.kind == StatementKind::Signed).then_some(reached));
-            (height.unwrap_or(u32::MAX), row)
-        }));
-        rows.sort_by_key(|(height, _)| *height);
-        for (_, row) in rows {
-            statement.closing.apply(&row);
-            if period.contains(&row.booked_at(now)) {
-                statement.rows.push(row);
-            } else {
-                statement.opening.apply(&row);
-            }
-        }
-        if selection.order == Order::Newest {
-            statement.rows.reverse();
-        }
-        statement
-    }
-}
-
 impl StatementTotals {
-    fn apply(&mut self, row: &StatementEntry) {
+    pub(crate) fn apply(&mut self, row: &StatementEntry) {
         self.balance_sat += row.balance_change_sat;
         self.stake_sat += row.stake_change_sat;
     }
@@ -144,20 +112,6 @@ impl StatementEntry {
             signed_sat: None,
             label: None,
             reference: None,
-        }
-    }
-
-    fn awaits_block(&self) -> bool {
-        self.height.is_none() && self.kind != StatementKind::Signed
-    }
-
-    /// Returns the time that decides its period. An unconfirmed change can be replaced, and gets the time of its block, so it
-    /// belongs to no period that has ended.
-    fn booked_at(&self, now: u64) -> u64 {
-        if self.awaits_block() {
-            self.time.max(now)
-        } else {
-            self.time
         }
     }
 

@@ -19,6 +19,8 @@ const RECIPIENT_HEADER: &str =
     "date,txid,vout,state,height,confirmations,address,amount_sat,fee_sat,label,transaction_label";
 const STATEMENT_HEADER: &str =
     "date,kind,txid,vout,state,height,address,balance_change_sat,stake_change_sat,signed_sat,label";
+/// Begins a file that is not ASCII. Spreadsheets read UTF-8 only after it.
+pub(crate) const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// The text of a CSV file.
 #[derive(Debug)]
@@ -123,9 +125,9 @@ fn table<const N: usize>(
     }
 }
 
-/// Returns the contents of a CSV file. Spreadsheets read UTF-8 only after a byte-order mark.
+/// Returns the contents of a CSV file.
 pub fn file(text: &str) -> Vec<u8> {
-    let mark = if text.is_ascii() { "" } else { "\u{feff}" };
+    let mark = if text.is_ascii() { "" } else { BYTE_ORDER_MARK };
     format!("{mark}{text}").into_bytes()
 }
 

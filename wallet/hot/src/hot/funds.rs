@@ -3,5 +3,6 @@
 pub(super) mod addresses;
 pub(super) mod coins;
 pub(super) mod gap_limit;
+pub(super) mod label_list;
 pub(super) mod labels;
 pub(super) mod siblings;

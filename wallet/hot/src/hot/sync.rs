@@ -12,13 +12,14 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::{OutPoint, Txid},
-    wallet::{LOOKAHEAD, SyncRun},
+    wallet::{LOOKAHEAD, SyncPosition, SyncRun, Wallet},
 };
 
 pub use self::{arrivals::SyncStart, feed::FeedStatus};
 use super::{Extent, HotError, HotWallet, LockedWallet, RecentWallet};
 use crate::{
     explorer::Explorer,
+    progress,
     store::{Findings, PaymentState},
 };
 
@@ -158,9 +159,11 @@ impl<'w> Syncer<'w> {
                     extent = Extent::Complete;
                     continue;
                 }
+                let before = locked.wallet().position();
                 locked
                     .edit()
                     .apply_script_update(&mut run, news, self.hot.now().machine)?;
+                report_scan(before, locked.wallet());
                 self.save_sync(&mut locked).await?;
             }
             // After a failed request, the next sync tries again.
@@ -385,5 +388,20 @@ impl<'w> Syncer<'w> {
             }
         }
         Ok(())
+    }
+}
+
+/// Reports the issued addresses that a scan has covered since a position. Other syncs report nothing.
+fn report_scan(before: SyncPosition, wallet: &Wallet) {
+    let revealed = wallet.revealed();
+    let covered =
+        |it: SyncPosition| it.external.min(revealed.external) + it.internal.min(revealed.internal);
+    if before.height.is_none() {
+        let total = revealed.external + revealed.internal;
+        progress::report(
+            "scanning addresses",
+            covered(before)..covered(wallet.position()),
+            total,
+        );
     }
 }

@@ -111,9 +111,12 @@ impl AccountStore<'_> {
         Ok(marks)
     }
 
-    /// Returns the numbers and txids of the oldest payments that are not indexed.
+    /// Returns the numbers and txids of the oldest payments that are not indexed, alone or with a backlog.
     pub(crate) async fn new_payments(self, limit: u32) -> Result<Vec<(i64, Txid)>, StoreError> {
-        let query = "SELECT id, txid FROM payments WHERE id > (SELECT payment FROM account_progress) ORDER BY id LIMIT ?";
+        let query = "SELECT id, txid FROM payments WHERE id > (SELECT payment FROM account_progress) AND NOT EXISTS ( \
+             SELECT 1 FROM account_backlog CROSS JOIN checkpoint_transactions \
+             WHERE payments.id <= last_payment AND txid = payments.txid AND sequence BETWEEN first_sequence AND last_sequence) \
+             ORDER BY id LIMIT ?";
         let rows: Vec<(i64, Vec<u8>)> = sqlx::query_as(query)
             .bind(limit)
             .fetch_all(&mut *self.0.connection().await?)

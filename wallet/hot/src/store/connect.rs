@@ -25,6 +25,11 @@ const CHANNEL_CAPACITY: usize = 4096;
 const MIGRATION_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// With this target at the level `trace`, the log counts the steps of SQLite's virtual machine. Unlike the rows that a query
+/// returns, they include those that it scans.
+const STEPS_TARGET: &str = "sqlite_steps";
+const STEPS_PER_EVENT: i32 = 100;
+
 /// Speed: a process runs the migrations for its first new database only, and copies the result.
 static EMPTY_DATABASE: OnceCell<Vec<u8>> = OnceCell::const_new();
 const TEMPORARY: &str = ".empty";
@@ -46,6 +51,13 @@ pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError>
         connection = options(path).connect().await?;
     }
     SCHEMA.update(&mut connection).await?;
+    if tracing::enabled!(target: STEPS_TARGET, tracing::Level::TRACE) {
+        let mut handle = connection.lock_handle().await?;
+        handle.set_progress_handler(STEPS_PER_EVENT, || {
+            tracing::trace!(target: STEPS_TARGET, steps = STEPS_PER_EVENT);
+            true
+        });
+    }
     Ok(connection)
 }
 

@@ -1,6 +1,9 @@
 //! Reading the part of the settled history that determines the state of some transactions.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use futures_util::TryStreamExt as _;
 use sqlx::{Row as _, SqliteConnection};
@@ -40,7 +43,8 @@ impl Store {
                 return Ok(reader.excerpt);
             }
             let mut inputs = reader.read_transactions(&next).await?;
-            reader.find_spenders(&inputs).await?;
+            let spenders = find_spenders(reader.connection, &inputs).await?;
+            reader.waiting.extend(spenders);
             inputs.retain(|input| !wallet.knows_output(*input));
             if !inputs.is_empty() {
                 reader.read_parents(&inputs).await?;
@@ -49,22 +53,51 @@ impl Store {
         }
     }
 
-    /// Returns the outputs of some stored transactions.
-    pub(crate) async fn find_outputs(
+    /// Returns some stored transactions.
+    pub(crate) async fn find_transactions(
         &self,
         txids: &[Txid],
-    ) -> Result<Vec<(Txid, Vec<TxOut>)>, StoreError> {
+    ) -> Result<HashMap<Txid, Transaction>, StoreError> {
         let query = "SELECT txid, raw FROM transactions WHERE txid IN (SELECT unhex(value) FROM json_each(?)) AND raw IS NOT NULL";
-        let (mut connection, mut outputs) = (self.connection().await?, Vec::new());
+        let (mut connection, mut found) = (self.connection().await?, HashMap::new());
         let mut rows = sqlx::query(query)
             .bind(txid_list(txids))
             .fetch(&mut *connection);
         while let Some(row) = rows.try_next().await? {
             let txid = hash("transactions", "txid", row.try_get("txid")?)?;
-            outputs.push((txid, decode_transaction(txid, row.try_get("raw")?)?.output));
+            found.insert(txid, decode_transaction(txid, row.try_get("raw")?)?);
         }
-        Ok(outputs)
+        Ok(found)
     }
+
+    /// Returns the settled transactions that spend some outputs.
+    pub(crate) async fn settled_spenders(
+        &self,
+        outputs: &BTreeSet<OutPoint>,
+    ) -> Result<Vec<Txid>, StoreError> {
+        find_spenders(&mut *self.connection().await?, outputs).await
+    }
+}
+
+async fn find_spenders(
+    connection: &mut SqliteConnection,
+    outputs: &BTreeSet<OutPoint>,
+) -> Result<Vec<Txid>, StoreError> {
+    let query = "SELECT txid, vout, spender FROM checkpoint_spends WHERE txid IN (SELECT unhex(value) FROM json_each(?))";
+    let rows: Vec<(Vec<u8>, u32, Vec<u8>)> = sqlx::query_as(query)
+        .bind(parent_list(outputs))
+        .fetch_all(connection)
+        .await?;
+    let mut spenders = Vec::new();
+    for (txid, vout, spender) in rows {
+        if outputs.contains(&OutPoint::new(
+            hash("checkpoint_spends", "txid", &txid)?,
+            vout,
+        )) {
+            spenders.push(hash("checkpoint_spends", "spender", &spender)?);
+        }
+    }
+    Ok(spenders)
 }
 
 struct Reader<'a> {
@@ -130,27 +163,6 @@ impl Reader<'_> {
             parents.filter(|txid| !wallet.is_in_block(*txid) && wallet.location(*txid).is_some()),
         );
         self.waiting.extend(wallet.conflicts(transaction));
-    }
-
-    async fn find_spenders(&mut self, inputs: &BTreeSet<OutPoint>) -> Result<(), StoreError> {
-        let query = "SELECT txid, vout, spender FROM checkpoint_spends WHERE txid IN (SELECT unhex(value) FROM json_each(?)) \
-             AND spender NOT IN (SELECT unhex(value) FROM json_each(?))";
-        let known = txid_list(&Vec::from_iter(self.excerpt.subjects.iter().copied()));
-        let rows: Vec<(Vec<u8>, u32, Vec<u8>)> = sqlx::query_as(query)
-            .bind(parent_list(inputs))
-            .bind(known)
-            .fetch_all(&mut *self.connection)
-            .await?;
-        for (txid, vout, spender) in rows {
-            if inputs.contains(&OutPoint::new(
-                hash("checkpoint_spends", "txid", &txid)?,
-                vout,
-            )) {
-                self.waiting
-                    .insert(hash("checkpoint_spends", "spender", &spender)?);
-            }
-        }
-        Ok(())
     }
 
     /// Adds the outputs that some inputs spend. A parent that the chain excludes is needed whole.

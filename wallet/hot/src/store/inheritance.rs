@@ -64,6 +64,8 @@ const COPY_ATTEMPTS: &str = "
         WHERE txid IN (SELECT txid FROM main.payments WHERE state = 'replaced');
     INSERT OR IGNORE INTO main.payment_list (txid)
         SELECT txid FROM origin.payment_list JOIN main.transactions USING (txid);
+    DELETE FROM main.paid_scripts;
+    UPDATE main.paid_scripts_end SET position = 0;
     UPDATE main.payment_list SET position = -position;
     UPDATE main.payment_list AS own SET position = coalesce(
         (SELECT position FROM origin.payment_list WHERE txid = own.txid),
@@ -196,7 +198,7 @@ impl Store {
         Ok(Some(Records {
             payments,
             spends,
-            labels: main.all_labels().await?,
+            labels: main.labels_from(("", ""), usize::MAX).await?,
             frozen,
         }))
     }

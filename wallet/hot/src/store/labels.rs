@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sqlx::{Row, SqliteConnection};
+use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_wallet_core::{
     bitcoin::{ScriptBuf, Txid},
     labels::{Label, LabelKind, normal_reference},
@@ -10,9 +10,6 @@ use synod_wallet_core::{
 };
 
 use super::{Batch, Store, StoreError};
-
-/// Most labels of a wallet.
-pub const MAX_LABELS: i64 = 200_000;
 
 /// Where a label is written that is there already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,7 +36,7 @@ pub(super) fn inherit_from_drafts(batch: &mut Batch, changes: &ChangeSet) {
     }
 }
 
-/// Labels a payment that is being stored. Neither an invalid label nor [`MAX_LABELS`] stops the payment.
+/// Labels a payment that is being stored. An invalid label does not stop the payment.
 pub(super) fn label_payment(batch: &mut Batch, txid: Txid, label: &str) {
     batch
         .add("INSERT OR IGNORE INTO labels (kind, reference, label) VALUES ('tx', ")
@@ -62,16 +59,6 @@ pub(super) async fn label_address(
         .bind(label)
         .execute(&mut *connection)
         .await?;
-    check_count(connection).await
-}
-
-async fn check_count(connection: &mut SqliteConnection) -> Result<(), StoreError> {
-    let count: i64 = sqlx::query_scalar("SELECT count(*) FROM labels")
-        .fetch_one(connection)
-        .await?;
-    if count > MAX_LABELS {
-        return Err(StoreError::TooManyLabels);
-    }
     Ok(())
 }
 
@@ -79,7 +66,7 @@ impl Store {
     /// Sets the label of an address, transaction or coin; an empty text removes it.
     ///
     /// # Errors
-    /// When one of them is too long, there are too many labels, or SQLite fails.
+    /// When one of them is too long, or SQLite fails.
     pub async fn set_label(&self, reference: &str, label: &str) -> Result<(), StoreError> {
         let kind = LabelKind::of(reference.trim());
         let reference = normal_reference(kind, reference);
@@ -132,7 +119,7 @@ impl Store {
                     .execute(&mut *connection)
                     .await?;
             }
-            check_count(connection).await
+            Ok(())
         })
         .await
     }
@@ -196,31 +183,53 @@ impl Store {
         Ok(rows.into_iter().collect())
     }
 
-    /// Returns the labels of every kind.
-    ///
-    /// # Errors
-    /// When a row is broken or SQLite fails.
-    pub(crate) async fn all_labels(&self) -> Result<Vec<Label>, StoreError> {
+    /// Returns the labels of every kind in order, from a kind and reference on.
+    pub(crate) async fn labels_from(
+        &self,
+        (kind, reference): (&str, &str),
+        limit: usize,
+    ) -> Result<Vec<Label>, StoreError> {
+        if let Some(main) = self
+            .label_owner(LabelKind::Addr)
+            .filter(|_| kind.is_empty())
+        {
+            self.mirror_labels(main).await?;
+        }
+        let query = "SELECT * FROM labels WHERE (kind, reference) >= (?, ?) ORDER BY kind, reference LIMIT ?";
+        let rows = sqlx::query(query)
+            .bind(kind)
+            .bind(reference)
+            .bind(i64::try_from(limit).unwrap_or(i64::MAX))
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
+        rows.iter().map(read).collect()
+    }
+
+    /// Returns the stored labels with the kinds and references of some others.
+    pub(crate) async fn labels_like(&self, others: &[Label]) -> Result<Vec<Label>, StoreError> {
         if let Some(main) = self.label_owner(LabelKind::Addr) {
             self.mirror_labels(main).await?;
         }
-        let query = "SELECT kind, reference, label FROM labels ORDER BY kind, reference";
+        let query = "SELECT labels.* FROM json_each(?) CROSS JOIN labels ON kind = value ->> 0 AND reference = value ->> 1";
+        let keys = Vec::from_iter(others.iter().map(|it| (it.kind.as_str(), &it.reference)));
         let rows = sqlx::query(query)
+            .bind(serde_json::json!(keys).to_string())
             .fetch_all(&mut *self.connection().await?)
             .await?;
-        let label = |row: &sqlx::sqlite::SqliteRow| {
-            let kind: String = row.try_get("kind")?;
-            let (table, what) = ("labels", "kind");
-            Ok(Label {
-                kind: kind
-                    .parse()
-                    .map_err(|()| StoreError::Broken { table, what })?,
-                reference: row.try_get("reference")?,
-                label: Some(row.try_get("label")?),
-                origin: None,
-                spendable: None,
-            })
-        };
-        rows.iter().map(label).collect()
+        rows.iter().map(read).collect()
     }
+}
+
+fn read(row: &SqliteRow) -> Result<Label, StoreError> {
+    let (table, what) = ("labels", "kind");
+    let kind: &str = row.try_get(what)?;
+    Ok(Label {
+        kind: kind
+            .parse()
+            .map_err(|()| StoreError::Broken { table, what })?,
+        reference: row.try_get("reference")?,
+        label: Some(row.try_get("label")?),
+        origin: None,
+        spendable: None,
+    })
 }

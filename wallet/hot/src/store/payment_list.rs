@@ -40,17 +40,24 @@ impl Store {
         rows.iter().map(read).collect()
     }
 
-    /// As [`Self::payment_list`], without the settled transactions that are confirmed.
-    pub(crate) async fn unsettled_list(
-        &self,
-        from: i64,
-        limit: u32,
-    ) -> Result<Vec<Listed>, StoreError> {
-        let query = "SELECT position, txid, draft FROM payment_list LEFT JOIN checkpoint_transactions USING (txid) \
-             WHERE position <= ? AND location IS NOT 'block' ORDER BY position DESC LIMIT ?";
+    /// Returns the positions of all entries but the settled transactions that are confirmed, in ascending order.
+    pub(crate) async fn unsettled_positions(&self) -> Result<Vec<i64>, StoreError> {
+        let query = "SELECT position FROM unsettled CROSS JOIN payment_list USING (txid) \
+             UNION SELECT position FROM checkpoint_transactions INDEXED BY excluded_checkpoint_transactions \
+             CROSS JOIN payment_list USING (txid) WHERE location IS NOT 'block' \
+             UNION SELECT position FROM payment_list AS own INDEXED BY listed_drafts \
+             WHERE draft IS NOT NULL AND NOT EXISTS (SELECT 1 FROM checkpoint_transactions WHERE txid = own.txid)";
+        let query = sqlx::query_scalar(query);
+        let mut positions: Vec<i64> = query.fetch_all(&mut *self.connection().await?).await?;
+        positions.sort_unstable();
+        Ok(positions)
+    }
+
+    /// Returns the entries at some positions, the last first.
+    pub(crate) async fn listed_at(&self, positions: &[i64]) -> Result<Vec<Listed>, StoreError> {
+        let query = "SELECT position, txid, draft FROM payment_list WHERE position IN (SELECT value FROM json_each(?)) ORDER BY position DESC";
         let rows = sqlx::query(query)
-            .bind(from)
-            .bind(limit)
+            .bind(serde_json::json!(positions).to_string())
             .fetch_all(&mut *self.connection().await?)
             .await?;
         rows.iter().map(read).collect()

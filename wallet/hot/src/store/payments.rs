@@ -1,5 +1,7 @@
 //! The attempts of requests, and the coins that they reserve.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 use sqlx::{
     Row, Sqlite, SqliteConnection,
@@ -16,7 +18,7 @@ use super::{
     Batch, Store, StoreError, StoredResponse,
     accounts::name,
     payment_list, requests,
-    row::{hash, signed, unsigned, variant},
+    row::{hash, signed, txid_list, unsigned, variant},
 };
 use crate::{
     clock::Times,
@@ -256,6 +258,34 @@ impl Store {
     ) -> Result<Vec<PaymentRow>, StoreError> {
         let query = sqlx::query(select!("WHERE state = ? ORDER BY id LIMIT ?")).bind(name(state));
         self.fetch_payments(query.bind(MAX_PAYMENTS_LISTED)).await
+    }
+
+    /// Returns the fee bumps, cancellations and children among some transactions.
+    pub(crate) async fn amendments_among(
+        &self,
+        txids: &[Txid],
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = select!(
+            "WHERE txid IN (SELECT unhex(value) FROM json_each(?)) AND kind = 'amendment' ORDER BY id DESC"
+        );
+        self.fetch_payments(sqlx::query(query).bind(txid_list(txids)))
+            .await
+    }
+
+    /// Returns the transactions that were signed in a period, without the settled ones that are confirmed.
+    pub(crate) async fn signed_in(
+        &self,
+        period: &RangeInclusive<u64>,
+    ) -> Result<Vec<Txid>, StoreError> {
+        let query = "SELECT DISTINCT txid FROM payments INDEXED BY payments_by_time WHERE created_at BETWEEN ? AND ? AND raw IS NOT NULL \
+             AND NOT EXISTS (SELECT 1 FROM checkpoint_transactions WHERE txid = payments.txid AND location = 'block') ORDER BY txid";
+        let [since, until] = super::summaries::bounds(period);
+        let query = sqlx::query_scalar(query).bind(since).bind(until);
+        let txids: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
+        txids
+            .iter()
+            .map(|txid| hash("payments", "txid", txid))
+            .collect()
     }
 
     /// Lists payments older than `before`, newest first.

@@ -5,7 +5,10 @@ use synod_wallet_core::{
     payment_text::PaymentText,
 };
 
-use super::{Store, StoreError, row::signed};
+use super::{
+    Store, StoreError,
+    row::{hash, signed, txid_list},
+};
 
 /// A recipient as it was requested: address, amount in satoshis, label.
 pub(crate) type RecipientLabel = (String, u64, Option<String>);
@@ -41,6 +44,18 @@ impl Store {
         Ok(sqlx::query_scalar(query)
             .fetch_one(&mut *self.connection().await?)
             .await?)
+    }
+
+    /// Returns some transactions without the plain payments among them: first attempts whose recipients have no labels.
+    pub(crate) async fn possibly_named(&self, txids: &[Txid]) -> Result<Vec<Txid>, StoreError> {
+        let query = "SELECT unhex(value) FROM json_each(?) WHERE unhex(value) IN (SELECT payment_id FROM recipient_labels) OR ( \
+             SELECT min(kind = 'payment' AND id = (SELECT min(id) FROM payments WHERE request = own.request)) \
+             FROM payments AS own CROSS JOIN requests USING (request) WHERE txid = unhex(value)) IS NOT 1";
+        let query = sqlx::query_scalar(query).bind(txid_list(txids));
+        let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
+        rows.iter()
+            .map(|txid| hash("payments", "txid", txid))
+            .collect()
     }
 
     /// Returns the recipients of a payment that has labels for them, or of a batch of payouts.

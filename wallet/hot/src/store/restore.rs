@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use serde_json::json;
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
 use synod_wallet_core::{
     bitcoin::{Address, Script, Txid, hashes::Hash as _},
@@ -204,21 +205,31 @@ impl Store {
     }
 
     /// Returns the unexplained spends, and `since_backup` the suspected payers and all transactions after the backup, oldest first.
-    /// With a script, only those that contain its bytes. Without one, a presumed sweep is left out unless a queued payout has its address.
+    /// With a script, only those that may pay it. Without one, a presumed sweep is left out unless a queued payout has its address.
     pub(crate) async fn find_candidates(
         &self,
         script: Option<&Script>,
         since_backup: bool,
     ) -> Result<Vec<Txid>, StoreError> {
-        let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) WHERE status = 'open' \
+        // Speed: a wallet that does not know when it was copied has its whole history after the backup.
+        let paying = match script.filter(|_| since_backup) {
+            Some(script) => Some(json!(self.positions_paying(script).await?).to_string()),
+            None => None,
+        };
+        let query = "SELECT txid FROM (SELECT txid, position FROM unexplained_spends CROSS JOIN payment_list USING (txid) \
+             WHERE ?3 IS NULL AND status = 'open' \
              AND (swept_to IS NULL OR ?1 IS NOT NULL OR swept_to IN (SELECT address FROM payouts WHERE stage = 'queued')) \
-             UNION SELECT txid, position FROM (SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2) \
+             UNION SELECT txid, position FROM ( \
+             SELECT txid, position FROM payment_list WHERE position > (SELECT backup_position FROM restore WHERE ?2 AND ?3 IS NULL) \
+             UNION ALL SELECT txid, position FROM json_each(?3) CROSS JOIN payment_list AS own ON position = value \
+             WHERE position > (SELECT backup_position FROM restore) OR (SELECT status FROM unexplained_spends WHERE txid = own.txid) = 'open' \
              UNION ALL SELECT txid, position FROM payment_list WHERE txid IN (SELECT suspected_payer FROM payments WHERE ?2 AND suspected_payer IS NOT NULL)) \
-             WHERE txid NOT IN (SELECT txid FROM unexplained_spends WHERE status = 'dismissed')) \
+             AS later WHERE (SELECT status FROM unexplained_spends WHERE txid = later.txid) IS NOT 'dismissed') \
              CROSS JOIN transactions USING (txid) WHERE ?1 IS NULL OR instr(raw, ?1) ORDER BY position";
         let query = sqlx::query_scalar(query)
             .bind(script.map(Script::to_bytes))
-            .bind(since_backup);
+            .bind(since_backup)
+            .bind(paying);
         let rows: Vec<Vec<u8>> = query.fetch_all(&mut *self.connection().await?).await?;
         rows.iter()
             .map(|txid| hash("payment_list", "txid", txid))

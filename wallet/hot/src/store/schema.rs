@@ -185,5 +185,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "clocks",
             include_str!("../../../../migrations/wallet/0036_clocks.sql"),
         ),
+        (
+            37,
+            "old wallets",
+            include_str!("../../../../migrations/wallet/0037_old_wallets.sql"),
+        ),
     ],
 );

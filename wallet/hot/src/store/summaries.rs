@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use futures_util::TryStreamExt as _;
 use sqlx::{
-    Row as _, Sqlite, SqliteConnection,
+    QueryBuilder, Row as _, Sqlite, SqliteConnection,
     query::Query,
     sqlite::{SqliteArguments, SqliteRow},
 };
@@ -22,6 +22,8 @@ use super::{
 use crate::{history::Order, responses::count};
 
 const TABLE: &str = "checkpoint_transactions";
+/// The rows that are read at a time while other users of the database wait.
+const STEP: u32 = 1000;
 
 /// The summaries in a wallet's database. They change only while the wallet is locked.
 #[derive(Debug, Clone, Copy)]
@@ -94,37 +96,92 @@ impl Summaries<'_> {
         order: Order,
         limit: usize,
     ) -> Result<(Vec<TransactionSummary>, usize), StoreError> {
-        let [since, until] =
-            [*period.start(), *period.end()].map(|time| i64::try_from(time).unwrap_or(i64::MAX));
-        let query = match order {
-            Order::Newest => {
-                "SELECT * FROM checkpoint_transactions WHERE time BETWEEN ? AND ? ORDER BY height DESC, time DESC, txid DESC LIMIT ?"
-            }
-            Order::Oldest => {
-                "SELECT * FROM checkpoint_transactions WHERE time BETWEEN ? AND ? ORDER BY height, time, txid LIMIT ?"
-            }
-        };
-        let first = self
-            .fetch(
-                sqlx::query(query)
-                    .bind(since)
-                    .bind(until)
-                    .bind(count(limit)),
-            )
+        let [since, until] = bounds(period);
+        let is_all = [since, until] == [0, i64::MAX];
+        let (by_height, by_time) = (
+            "checkpoint_transactions_by_height",
+            "checkpoint_transactions_by_time",
+        );
+        let mut query = QueryBuilder::new("SELECT * FROM checkpoint_transactions INDEXED BY ");
+        query
+            .push(if is_all { by_height } else { by_time })
+            .push(" WHERE time BETWEEN ")
+            .push_bind(since)
+            .push(" AND ")
+            .push_bind(until)
+            .push(match order {
+                Order::Newest => " ORDER BY height DESC, time DESC, txid DESC LIMIT ",
+                Order::Oldest => " ORDER BY height, time, txid LIMIT ",
+            })
+            .push_bind(count(limit));
+        let first = self.fetch(query.build()).await?;
+        let total = "SELECT iif(?, confirmed, (SELECT count(*) FROM checkpoint_transactions WHERE time BETWEEN ? AND ?)) FROM checkpoint_totals";
+        let total: i64 = sqlx::query_scalar(total)
+            .bind(is_all)
+            .bind(since)
+            .bind(until)
+            .fetch_one(&mut *self.0.connection().await?)
             .await?;
-        let total: i64 = sqlx::query_scalar(
-            "SELECT count(*) FROM checkpoint_transactions WHERE time BETWEEN ? AND ?",
-        )
-        .bind(since)
-        .bind(until)
-        .fetch_one(&mut *self.0.connection().await?)
-        .await?;
         Ok((first, unsigned(TABLE, "count", total)?))
+    }
+
+    /// Returns those up to the cursor `end` that were confirmed in a period, oldest first, and what the earlier ones have added to
+    /// the balance. This reads in steps and needs no lock; it returns `None` if the checkpoint was discarded meanwhile.
+    pub(crate) async fn all_in(
+        self,
+        period: &RangeInclusive<u64>,
+        end: i64,
+    ) -> Result<Option<(Vec<TransactionSummary>, i64)>, StoreError> {
+        // The two halves let SQLite seek within the transactions of one time.
+        let query = "SELECT * FROM checkpoint_transactions INDEXED BY checkpoint_transactions_by_time \
+             WHERE time = ?1 AND time <= ?3 AND sequence > ?2 AND sequence <= ?4 \
+             UNION ALL SELECT * FROM checkpoint_transactions INDEXED BY checkpoint_transactions_by_time \
+             WHERE time > ?1 AND time <= ?3 AND sequence <= ?4 ORDER BY time, sequence LIMIT ?5";
+        let ([since, until], mut all) = (bounds(period), Vec::new());
+        let (mut time, mut sequence) = (since, 0_i64);
+        loop {
+            let step = sqlx::query(query)
+                .bind(time)
+                .bind(sequence)
+                .bind(until)
+                .bind(end)
+                .bind(STEP);
+            let rows = step.fetch_all(&mut *self.0.connection().await?).await?;
+            let Some(last) = rows.last() else { break };
+            (time, sequence) = (last.try_get("time")?, last.try_get("sequence")?);
+            all.extend(rows.iter().map(read).collect::<Result<Vec<_>, _>>()?);
+        }
+        all.sort_unstable_by_key(|it| (it.height, it.time, it.txid));
+        let earlier = "SELECT iif(?1 = 0, 0, net_sat \
+             - (SELECT coalesce(sum(received_sat - sent_sat), 0) FROM checkpoint_transactions WHERE time >= ?1) \
+             - (SELECT coalesce(sum(received_sat - sent_sat), 0) FROM checkpoint_transactions WHERE sequence > ?2 AND +time < ?1)) \
+             FROM checkpoint_totals WHERE ?2 = 0 OR ?2 IN (SELECT sequence FROM checkpoint_transactions)";
+        let earlier = sqlx::query_scalar(earlier).bind(since).bind(end);
+        let earlier: Option<i64> = earlier
+            .fetch_optional(&mut *self.0.connection().await?)
+            .await?;
+        Ok(earlier.map(|sat| (all, sat)))
+    }
+
+    /// Returns the number of those that the network has ever had.
+    pub(crate) async fn count_accepted(self) -> Result<u64, StoreError> {
+        let query = sqlx::query_scalar("SELECT accepted FROM checkpoint_totals");
+        Ok(query.fetch_one(&mut *self.0.connection().await?).await?)
+    }
+
+    /// Returns the confirmed ones up to the cursor `end` that spend no coin of the wallet and pay no fee, as a coinbase does.
+    pub(crate) async fn without_cost(
+        self,
+        end: i64,
+    ) -> Result<Vec<TransactionSummary>, StoreError> {
+        let query = "SELECT * FROM checkpoint_transactions INDEXED BY free_checkpoint_transactions \
+             WHERE sent_sat = 0 AND fee_sat = 0 AND sequence <= ? AND height IS NOT NULL";
+        self.fetch(sqlx::query(query).bind(end)).await
     }
 
     async fn fetch(
         self,
-        query: Query<'static, Sqlite, SqliteArguments>,
+        query: Query<'_, Sqlite, SqliteArguments>,
     ) -> Result<Vec<TransactionSummary>, StoreError> {
         let mut connection = self.0.connection().await?;
         let (mut rows, mut summaries) = (query.fetch(&mut *connection), Vec::new());
@@ -163,6 +220,11 @@ pub(super) async fn save(
         },
     )
     .await
+}
+
+/// Returns the first and last second of a period as parameters of a statement.
+pub(super) fn bounds(period: &RangeInclusive<u64>) -> [i64; 2] {
+    [*period.start(), *period.end()].map(|time| i64::try_from(time).unwrap_or(i64::MAX))
 }
 
 fn read(row: &SqliteRow) -> Result<TransactionSummary, StoreError> {

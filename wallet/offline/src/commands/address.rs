@@ -4,7 +4,8 @@ use clap::{Args, Subcommand};
 use qrcode::{EcLevel, QrCode, render::unicode::Dense1x2};
 use serde_json::json;
 use synod_wallet_core::{
-    bdk_wallet::KeychainKind, bitcoin::Address, keystore::Revealed, payment_text, text::grouped,
+    bdk_wallet::KeychainKind, bitcoin::Address, keystore::Revealed,
+    message::check_or_find_position, payment_text, text::grouped,
 };
 
 use super::{
@@ -19,6 +20,8 @@ use crate::{
 
 /// Most addresses that one call derives.
 pub const MAX_DERIVED: u32 = 100_000;
+/// The indices of each keychain that `address verify` searches by default.
+pub const VERIFIED: u32 = 1000;
 
 /// The address commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -55,7 +58,7 @@ pub struct VerifyArgs {
     /// The address
     pub address: String,
     /// Number of indices to search in each keychain
-    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_DERIVED)))]
+    #[arg(long, value_name = "N", default_value_t = VERIFIED, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_DERIVED)))]
     pub limit: u32,
 }
 
@@ -126,21 +129,18 @@ fn list(session: &Session, args: &ListArgs) -> Result<Output, Failure> {
 pub fn verify(session: &Session, args: &VerifyArgs) -> Result<Output, Failure> {
     let wanted = parse_address(&args.address)?;
     let (public, script) = (session.public_wallet()?, wanted.script_pubkey());
-    for index in 0..args.limit {
-        for keychain in [KeychainKind::External, KeychainKind::Internal] {
-            if public.descriptors.script_at(keychain, index)? == script {
-                let is_change = keychain == KeychainKind::Internal;
-                let what = if is_change { "change" } else { "receiving" };
-                let text = format!(
-                    "{}\nis {what} address {index} of '{}'",
-                    grouped(&wanted.to_string()),
-                    public.name.as_str()
-                );
-                let data =
-                    json!({"address": wanted.to_string(), "index": index, "is_change": is_change});
-                return Ok(Output::new(data, text));
-            }
-        }
+    if let Some(place) =
+        check_or_find_position(&public.descriptors, &script, session.position, args.limit)
+    {
+        let (index, is_change) = (place.index, place.keychain == KeychainKind::Internal);
+        let what = if is_change { "change" } else { "receiving" };
+        let text = format!(
+            "{}\nis {what} address {index} of '{}'",
+            grouped(&wanted.to_string()),
+            public.name.as_str()
+        );
+        let data = json!({"address": wanted.to_string(), "index": index, "is_change": is_change});
+        return Ok(Output::new(data, text));
     }
     let message = format!(
         "the address is not among the first {} of '{}'",

@@ -110,7 +110,12 @@ pub fn run(session: &Session, command: &MessageCommand) -> Result<Output, Failur
 fn sign(session: &Session, args: &SignArgs) -> Result<Output, Failure> {
     let address = parse_address(&args.address)?;
     let public = session.public_wallet()?;
-    let place = message::find_position(&public.descriptors, &address.script_pubkey(), args.limit);
+    let place = message::check_or_find_position(
+        &public.descriptors,
+        &address.script_pubkey(),
+        session.position,
+        args.limit,
+    );
     let place = place.ok_or_else(|| {
         let name = public.name.as_str();
         let message = format!(

@@ -17,7 +17,6 @@ use serde_json::json;
 use synod_wallet_core::{
     amount::Ticker,
     bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
-    keystore::Revealed,
     psbt::{self, ChainState, Context, Overrides},
     stake::find_ticker,
 };
@@ -232,7 +231,7 @@ pub fn inspect(
         Context {
             descriptors,
             signed: &[],
-            revealed: Revealed::default(),
+            revealed: chain_state.revealed,
         },
     );
     review.set_chain_state(chain_state);

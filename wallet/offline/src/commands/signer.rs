@@ -5,7 +5,8 @@ use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Address, address::NetworkUnchecked, bip32::Fingerprint},
     descriptors::Descriptors,
-    message::find_position,
+    message::check_or_find_position,
+    psbt::KeychainPosition,
     text::displayable,
 };
 
@@ -129,16 +130,19 @@ pub fn show(session: &Session, args: &ShowArgs) -> Result<Output, Failure> {
         Some(signer) => signer,
         None => connected_signer(&public.descriptors)?,
     };
-    let shown =
-        show_on_device((signer, &public.descriptors), &address, args.limit).map_err(|failure| {
-            match failure.code() {
-                "address-not-found" => failure.hint(format!(
-                    "-w NAME selects a wallet other than '{}'; --limit N searches further",
-                    public.name.as_str()
-                )),
-                _ => failure,
-            }
-        })?;
+    let shown = show_on_device(
+        (signer, &public.descriptors),
+        &address,
+        session.position,
+        args.limit,
+    )
+    .map_err(|failure| match failure.code() {
+        "address-not-found" => failure.hint(format!(
+            "-w NAME selects a wallet other than '{}'; --limit N searches further",
+            public.name.as_str()
+        )),
+        _ => failure,
+    })?;
     let data =
         json!({"address": address.to_string(), "signer": signer.to_string(), "shown": shown});
     let mut text = format!("The device shows {shown}");
@@ -165,16 +169,17 @@ fn connected_signer(descriptors: &Descriptors) -> Result<Fingerprint, Failure> {
 }
 
 /// Has a device show an address of a wallet, and compares its response with what the wallet derives; `limit` indices of each
-/// keychain are looked through for the address. Returns the address as the device writes it.
+/// keychain are looked through unless its position is `known`. Returns the address as the device writes it.
 ///
 /// # Errors
 /// As [`show`].
 pub fn show_on_device(
     (signer, descriptors): (Fingerprint, &Descriptors),
     address: &Address,
+    known: Option<KeychainPosition>,
     limit: u32,
 ) -> Result<String, Failure> {
-    let place = find_position(descriptors, &address.script_pubkey(), limit);
+    let place = check_or_find_position(descriptors, &address.script_pubkey(), known, limit);
     let place = place.ok_or_else(|| {
         let message = format!("the address is not among the first {limit} of this wallet");
         Failure::new(Exit::NotFound, "address-not-found", message)

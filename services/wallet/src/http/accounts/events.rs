@@ -36,13 +36,20 @@ pub(crate) async fn list(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<AccountEventPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let accounts = wallet.accounts(state.wallets.explorer()).await?;
-    let after = match &query.cursor {
-        Some(id) => accounts.find_sequence(id).await.map_err(of_hot)?,
-        None => Some(0),
+    let limit = query.limit.unwrap_or(PAGE);
+    // A long history is indexed only as far as the page needs it.
+    let events = loop {
+        let (accounts, is_complete) = wallet.advance_accounts(state.wallets.explorer()).await?;
+        let after = match &query.cursor {
+            Some(id) => accounts.find_sequence(id).await.map_err(of_hot)?,
+            None => Some(0),
+        };
+        let events = accounts.events(after.ok_or_else(cursor_gone)?, limit + 1);
+        let events = events.await.map_err(of_hot)?;
+        if is_complete || events.len() > limit {
+            break events;
+        }
     };
-    let (after, limit) = (after.ok_or_else(cursor_gone)?, query.limit.unwrap_or(PAGE));
-    let events = accounts.events(after, limit + 1).await.map_err(of_hot)?;
     let (mut page, has_more) = (AccountEventPage::default(), events.len() > limit);
     page.items
         .extend(events.into_iter().take(limit).map(|(_, event)| event));

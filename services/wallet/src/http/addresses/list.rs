@@ -4,7 +4,7 @@ use axum::extract::State;
 use synod_api::wallet::AddressPage;
 use synod_service::{
     ApiError, Json, Path, Query,
-    page::{CursorGone, Page, PageQuery},
+    page::{CursorGone, PageQuery},
 };
 use synod_wallet_hot::responses::address_body;
 
@@ -32,8 +32,12 @@ pub(crate) async fn list(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<AddressPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let addresses = wallet.hot().addresses().await.map_err(of_hot)?;
-    let Page { items, next_cursor } = query.select(addresses, PAGE, |at| at.index)?;
+    let page = wallet.hot().read_recent(|it| {
+        let page = query.select(0..it.revealed().external, PAGE, |index| *index)?;
+        let items = Vec::from_iter(page.items.into_iter().filter_map(|index| it.address(index)));
+        Ok::<_, ApiError>((items, page.next_cursor))
+    });
+    let (items, next_cursor) = page.await.map_err(of_hot)??;
     let references = Vec::from_iter(items.iter().map(|at| at.address.to_string()));
     let labels = wallet
         .hot()

@@ -4,17 +4,21 @@ use std::ops::RangeInclusive;
 
 use axum::{
     extract::State,
-    http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, WARNING},
+    http::header::{CONTENT_DISPOSITION, WARNING},
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
 use synod_service::{ApiError, Path, Query};
 use synod_wallet_core::references::spreadsheet::Marking;
-use synod_wallet_hot::history::{Order, Selection, csv, parse_date};
+use synod_wallet_hot::{
+    history::{Order, Selection, parse_date},
+    hot::ExportFormat,
+};
 use utoipa::IntoParams;
 
 use crate::{
     AppState,
+    download::download,
     error::of_hot,
     problems::{HistoryProblem, WalletProblem},
 };
@@ -73,34 +77,29 @@ pub(crate) async fn export(
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let (hot, explorer) = (wallet.hot(), Some(state.wallets.explorer()));
-    let marking = Marking::of_options(
+    let references = Marking::of_options(
         query.references == Some(true),
         query.references_as_text == Some(true),
     );
-    let table = if query.statement == Some(true) {
-        csv::statement(
-            &hot.statement(&selection, explorer).await.map_err(of_hot)?,
-            marking,
-        )
-    } else {
-        let mut entries = selection.read(hot).await.map_err(of_hot)?;
-        hot.add_fees(&mut entries, explorer).await.map_err(of_hot)?;
-        let labels = wallet.hot().labels_for(&entries).await.map_err(of_hot)?;
-        let mut references = None;
-        if marking.is_some() {
-            references = Some(hot.references_for(&entries).await.map_err(of_hot)?);
-        }
-        csv::text(&entries, &labels, references.as_ref().zip(marking))
+    let format = match query.statement {
+        Some(true) => ExportFormat::Statement { references },
+        _ => ExportFormat::History { references },
     };
-    let file = format!("attachment; filename=\"{}.csv\"", wallet.hot().name());
-    let head = [
-        (CONTENT_TYPE, "text/csv; charset=utf-8"),
-        (CONTENT_DISPOSITION, &file),
-    ];
-    let warning = table
+    let export = hot
+        .export(&selection, format, explorer)
+        .await
+        .map_err(of_hot)?;
+    let file = format!("attachment; filename=\"{}.csv\"", hot.name());
+    let warning = export
         .numeric_reference
+        .as_ref()
         .map(|_| [(WARNING, NUMERIC_REFERENCE)]);
-    Ok((head, warning, csv::file(&table.text)).into_response())
+    Ok((
+        [(CONTENT_DISPOSITION, file)],
+        warning,
+        download(export, "text/csv; charset=utf-8"),
+    )
+        .into_response())
 }
 
 pub(super) fn date(text: Option<&str>) -> Result<Option<RangeInclusive<u64>>, ApiError> {

@@ -1,14 +1,18 @@
 //! `GET /v1/wallets/{name}/history/statement`.
 
-use axum::extract::State;
+use axum::{extract::State, response::Response};
 use serde::Deserialize;
-use synod_service::{ApiError, Json, Path, Query};
-use synod_wallet_hot::history::{Order, Selection, books::Statement};
+use synod_service::{ApiError, Path, Query};
+use synod_wallet_hot::{
+    history::{Order, Selection, books::Statement},
+    hot::ExportFormat,
+};
 use utoipa::IntoParams;
 
 use super::export::date;
 use crate::{
     AppState,
+    download::download,
     error::of_hot,
     problems::{HistoryProblem, WalletProblem},
 };
@@ -51,7 +55,7 @@ pub(crate) async fn statement(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<StatementQuery>,
-) -> Result<Json<Statement>, ApiError> {
+) -> Result<Response, ApiError> {
     let selection = Selection {
         order: query.order,
         since: date(query.since.as_deref())?,
@@ -59,10 +63,8 @@ pub(crate) async fn statement(
     };
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     wallet.refresh(explorer).await?;
-    wallet
+    let export = wallet
         .hot()
-        .statement(&selection, Some(explorer))
-        .await
-        .map(Json)
-        .map_err(of_hot)
+        .export(&selection, ExportFormat::StatementJson, Some(explorer));
+    Ok(download(export.await.map_err(of_hot)?, "application/json"))
 }

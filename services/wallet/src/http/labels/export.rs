@@ -1,14 +1,9 @@
 //! `GET /v1/wallets/{name}/labels/export`.
 
-use axum::{
-    extract::State,
-    http::header::CONTENT_TYPE,
-    response::{IntoResponse, Response},
-};
+use axum::{extract::State, response::Response};
 use synod_service::{ApiError, Path};
-use synod_wallet_core::labels::write;
 
-use crate::{AppState, error::of_hot, problems::WalletProblem};
+use crate::{AppState, download::download, error::of_hot, problems::WalletProblem};
 
 /// Export labels
 ///
@@ -30,6 +25,6 @@ pub(crate) async fn export(
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let labels = wallet.hot().export_with_payees().await.map_err(of_hot)?;
-    Ok(([(CONTENT_TYPE, "application/jsonl")], write(&labels)).into_response())
+    let labels = wallet.hot().export_label_file().await.map_err(of_hot)?;
+    Ok(download(labels, "application/jsonl"))
 }

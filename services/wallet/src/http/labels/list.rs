@@ -4,9 +4,8 @@ use axum::extract::State;
 use synod_api::wallet::{LabelBody, LabelPage};
 use synod_service::{
     ApiError, Json, Path, Query,
-    page::{CursorGone, Page, PageQuery},
+    page::{CursorGone, PageQuery},
 };
-use synod_wallet_core::labels::Label;
 
 use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
 
@@ -32,9 +31,9 @@ pub(crate) async fn list(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<LabelPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
-    let labels = wallet.hot().export_labels().await.map_err(of_hot)?;
-    let key = |label: &Label| format!("{}-{}", label.kind, label.reference);
-    let Page { items, next_cursor } = query.select(labels, PAGE, key)?;
+    let from = query.parse_cursor()?.unwrap_or_default();
+    let page = wallet.hot().label_page(&from, query.limit.unwrap_or(PAGE));
+    let (items, next) = page.await.map_err(of_hot)?;
     let items = items.into_iter().map(|label| LabelBody {
         kind: label.kind.to_string(),
         reference: label.reference,
@@ -43,6 +42,6 @@ pub(crate) async fn list(
     });
     Ok(Json(LabelPage {
         items: items.collect(),
-        next_cursor,
+        next_cursor: next.map(|it| it.to_string()),
     }))
 }

@@ -160,9 +160,10 @@ pub(super) async fn sign(
         .map(|it| it.as_ref().map(decode).transpose());
     let prevouts: Vec<Option<TxOut>> = prevouts.collect::<Result<_, _>>()?;
     let given = (prevouts.as_slice(), body.sighash_type);
+    let parents = Vec::from_iter(transaction.input.iter().map(|it| it.previous_output.txid));
     let signed = wallet
         .hot()
-        .read(|it| it.sign_raw(&mut transaction, &keys, given));
+        .read_about(&parents, |it| it.sign_raw(&mut transaction, &keys, given));
     let signed = signed.await.and_then(|it| it.map_err(HotError::Psbt));
     let signed = signed.map_err(of_hot)?.into_iter();
     let txid = unsigned_txid(transaction.clone());

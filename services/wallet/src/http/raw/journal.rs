@@ -11,9 +11,9 @@ use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid, hashes::Hash as _},
     keystore::Revealed,
-    wallet::{Sibling, Wallet},
+    wallet::Sibling,
 };
-use synod_wallet_hot::responses::txid_hex;
+use synod_wallet_hot::{hot::RecentWallet, responses::txid_hex};
 
 use super::{funding::decode, synced};
 use crate::{
@@ -148,7 +148,7 @@ pub(super) async fn sync(
         }
         let locked = account
             .hot()
-            .read(Wallet::locked_coins)
+            .read_recent(RecentWallet::locked_coins)
             .await
             .map_err(of_hot)?;
         shared.locked = locked.iter().map(ToString::to_string).collect();

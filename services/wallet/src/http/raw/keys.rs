@@ -14,15 +14,15 @@ use synod_service::{
 };
 use synod_wallet_core::{
     bitcoin::hashes::Hash as _,
-    wallet::{LOOKAHEAD, RawCoin, Wallet},
+    wallet::{LOOKAHEAD, RawCoin},
 };
 use synod_wallet_hot::{
-    hot::Labels,
+    hot::{HotError, HotWallet, Labels},
     responses::{amount, txid_hex},
 };
 use synod_wallet_offline::commands::address::parse_address;
 
-use super::{key_position, label_of, synced};
+use super::{key_position, label_of, labels_of, synced};
 use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Look up an address of a wallet
@@ -91,9 +91,14 @@ pub(super) async fn outputs(
     Query(query): Query<PageQuery>,
 ) -> Result<Json<WalletOutputPage>, ApiError> {
     let wallet = synced(&state, &name).await?;
-    let read = wallet.hot().read(|it| (wallet_state(it), it.raw_coins()));
+    let read = read_outputs(wallet.hot());
     let (state, page) = wallet.outputs.page(wallet.hot(), &query, read).await?;
-    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
+    let scripts = page
+        .items
+        .iter()
+        .map(|it| it.output.script_pubkey.as_script())
+        .collect();
+    let labels = labels_of(wallet.hot(), scripts, None).await?;
     let items = page.items.iter().map(|coin| output(coin, &labels));
     Ok(Json(WalletOutputPage {
         state,
@@ -102,13 +107,15 @@ pub(super) async fn outputs(
     }))
 }
 
-fn wallet_state(wallet: &Wallet) -> WalletState {
-    WalletState {
-        tip_hash: HashHex::from_internal(wallet.tip().hash.to_byte_array()),
-        tip_height: wallet.tip().height,
-        transactions: wallet.raw_txids().count() as u64,
+async fn read_outputs(wallet: &HotWallet) -> Result<(WalletState, Vec<RawCoin>), HotError> {
+    let (coins, tip, transactions) = wallet.raw_coins().await?;
+    let state = WalletState {
+        tip_hash: HashHex::from_internal(tip.hash.to_byte_array()),
+        tip_height: tip.height,
+        transactions,
         lookahead: LOOKAHEAD,
-    }
+    };
+    Ok((state, coins))
 }
 
 fn output(coin: &RawCoin, labels: &Labels) -> Result<WalletOutput, ApiError> {

@@ -14,11 +14,11 @@ use synod_wallet_core::{
     wallet::{BuildError, RawTransaction},
 };
 use synod_wallet_hot::{
-    hot::{HotError, HotWallet, Labels},
+    hot::{HotError, HotWallet},
     responses::{amount, txid_hex},
 };
 
-use super::{key_position, label_of, synced};
+use super::{key_position, label_of, labels_of, synced};
 use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// List a wallet's raw transactions
@@ -45,10 +45,9 @@ pub(super) async fn list(
     let wallet = synced(&state, &name).await?;
     let read = async { Ok(((), wallet.hot().raw_transactions().await?)) };
     let ((), page) = wallet.transactions.page(wallet.hot(), &query, read).await?;
-    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
     let mut items = Vec::new();
     for transaction in page.items {
-        items.push(body(wallet.hot(), &transaction, &labels).await?);
+        items.push(body(wallet.hot(), &transaction).await?);
     }
     let next_cursor = page.next_cursor;
     Ok(Json(WalletTransactionPage { items, next_cursor }))
@@ -78,29 +77,34 @@ pub(super) async fn show(
 ) -> Result<Json<WalletTransaction>, ApiError> {
     let wallet = synced(&state, &name).await?;
     let txid = Txid::from_byte_array(txid.to_internal());
-    let found = wallet.hot().read(|it| it.raw_transaction(txid)).await;
+    let found = wallet
+        .hot()
+        .read_about(&[txid], |it| it.raw_transaction(txid))
+        .await;
     let unknown = || of_hot(HotError::Build(BuildError::UnknownTransaction(txid)));
     let mut found = found.map_err(of_hot)?.ok_or_else(unknown)?;
     let seen_at = wallet.hot().network_time(txid).await.map_err(of_hot)?;
     found.time = seen_at.unwrap_or(found.time);
-    let labels = wallet.hot().labels_for(&[]).await.map_err(of_hot)?;
-    Ok(Json(body(wallet.hot(), &found, &labels).await?))
+    Ok(Json(body(wallet.hot(), &found).await?))
 }
 
-async fn body(
-    wallet: &HotWallet,
-    known: &RawTransaction,
-    labels: &Labels,
-) -> Result<WalletTransaction, ApiError> {
+async fn body(wallet: &HotWallet, known: &RawTransaction) -> Result<WalletTransaction, ApiError> {
     let [replaces, replaced_by] = if known.conflicts.is_empty() {
         [None, None]
     } else {
         wallet.bumps(known).await.map_err(of_hot)?
     };
+    let scripts = known
+        .transaction
+        .output
+        .iter()
+        .map(|it| it.script_pubkey.as_script())
+        .collect();
+    let labels = labels_of(wallet, scripts, Some(known.txid)).await?;
     let outputs = known.transaction.output.iter().zip(&known.keys);
     let outputs = outputs.map(|(output, key)| WalletTransactionOutput {
         key: key.map(key_position),
-        label: label_of(labels, &output.script_pubkey),
+        label: label_of(&labels, &output.script_pubkey),
     });
     let in_mempool = known.conflicts.iter().filter(|(_, is_pending)| *is_pending);
     Ok(WalletTransaction {

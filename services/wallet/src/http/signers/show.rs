@@ -7,7 +7,7 @@ use synod_wallet_offline::commands::{address::parse_address, signer::show_on_dev
 
 use crate::{
     AppState,
-    error::of_failure,
+    error::{of_failure, of_hot},
     problems::{SignerProblem, WalletProblem},
     signers::{call_device, fingerprint},
 };
@@ -43,9 +43,10 @@ pub(crate) async fn show_address(
     let signer = fingerprint(&signer)?;
     let address = parse_address(&body.address).map_err(|e| of_failure(&e))?;
     let wallet = state.wallets.find(&name).await?;
+    let known = wallet.hot().position_of(&address).await.map_err(of_hot)?;
     let shown = move || {
         let descriptors = wallet.hot().descriptors();
-        show_on_device((signer, descriptors), &address, SEARCHED)
+        show_on_device((signer, descriptors), &address, known, SEARCHED)
     };
     call_device(&state, shown).await?;
     Ok(StatusCode::NO_CONTENT)

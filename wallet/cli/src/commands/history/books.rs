@@ -1,12 +1,13 @@
 //! `history --statement`.
 
-use std::collections::{BTreeMap, HashSet};
-
 use serde_json::json;
 use synod_wallet_core::amount::format_btc;
-use synod_wallet_hot::history::{
-    books::{Statement, StatementTotals},
-    csv,
+use synod_wallet_hot::{
+    history::{
+        books::{Statement, StatementTotals},
+        csv,
+    },
+    hot::{HotWallet, Labels},
 };
 use synod_wallet_offline::{
     exit::Failure,
@@ -14,40 +15,40 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HistoryArgs, HotSession, csv_text, shown_reference,
+    HistoryArgs, HotSession, csv_text, failure, shown_reference,
     table::{SHORT_TXID_CHARS, shown_labels},
-    write,
 };
+use crate::commands::attempts::to_txid;
 
 const HEADER: [&str; 7] = [
     "DATE", "KIND", "TXID", "BALANCE", "STAKE", "STATE", "DETAILS",
 ];
 
-pub(super) fn output(
+pub(super) async fn output(
     hot: &HotSession,
+    wallet: &HotWallet,
     statement: &Statement,
-    labels: &BTreeMap<String, String>,
     args: &HistoryArgs,
 ) -> Result<Output, Failure> {
     let text = if args.csv {
         csv_text(hot, csv::statement(statement, args.references()))
     } else {
-        text(statement, labels, args.references().is_some())
+        let mut txids = Vec::from_iter(statement.rows.iter().map(|it| it.txid.to_string()));
+        txids.dedup();
+        let labels = wallet.find_labels(&txids).await.map_err(failure)?;
+        text(statement, &labels, args.references().is_some())
     };
-    let Some(path) = &args.output else {
-        return Ok(Output::new(statement, text));
-    };
-    let txids: HashSet<_> = statement.rows.iter().map(|it| it.txid).collect();
-    write(path, &text, txids.len(), args.force)
+    // Speed: the JSON of a row takes several times the memory of its text.
+    Ok(Output::new(hot.as_json.then_some(statement), text))
 }
 
-fn text(statement: &Statement, labels: &BTreeMap<String, String>, with_references: bool) -> String {
+fn text(statement: &Statement, labels: &Labels, with_references: bool) -> String {
     let rows = statement.rows.iter().map(|row| {
         let [kind, state] = [json!(row.kind), json!(row.state)]
             .map(|it| it.as_str().unwrap_or_default().to_owned());
         let [balance, stake] = [row.balance_change_sat, row.stake_change_sat]
             .map(|it| if it == 0 { String::new() } else { signed(it) });
-        let of_transaction = labels.get(&row.txid.to_string()).map(String::as_str);
+        let of_transaction = labels.of_txid(to_txid(row.txid));
         let details = [
             row.signed_sat.map(format_btc),
             shown_labels(row.label.as_deref(), of_transaction).or(row.address.clone()),

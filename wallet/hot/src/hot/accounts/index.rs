@@ -4,6 +4,8 @@
 //! An entry is closed when only another change of a mark can change its state. Each step is one commit, so an update can
 //! be dropped at any await.
 
+mod backlog;
+
 use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
@@ -14,7 +16,10 @@ use synod_api::{
         AccountEvent, DepositState as Stage, Payout, PayoutState, Withdrawal, WithdrawalState,
     },
 };
-use synod_wallet_core::bitcoin::{OutPoint, Txid, hashes::Hash as _};
+use synod_wallet_core::{
+    bitcoin::{OutPoint, Txid, hashes::Hash as _},
+    wallet::TransactionSummary,
+};
 
 use super::Accounts;
 use crate::{
@@ -45,6 +50,7 @@ impl AccountIndex {
     /// When the database or a request to the explorer fails.
     pub fn update<'a>(&'a mut self, accounts: Accounts<'a>) -> BoxFuture<'a, Result<(), HotError>> {
         Box::pin(async move {
+            while self.reduce_backlog(accounts).await? {}
             let was_completed = self.marks.is_some();
             let marks = self.marks.take().unwrap_or_default();
             let version = Some((accounts.hot.revision().await?, accounts.final_height));
@@ -66,7 +72,7 @@ impl AccountIndex {
                 self.compared = version;
             }
             accounts.store().index_payouts().await?;
-            update.revise_open(is_unchanged).await?;
+            update.revise_open(0, is_unchanged).await?;
             self.marks = Some(update.marks);
             Ok(())
         })
@@ -95,21 +101,27 @@ impl Update<'_> {
         }
         changed.sort_by_cached_key(|(txid, _)| positions.get(txid).copied());
         for marks in changed.chunks(STEP as usize) {
-            let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
-            let found = Discovery {
-                entries: self.find_entries(&txids).await?,
-                marks: marks.to_vec(),
-                reopens_cancelled: txids
-                    .iter()
-                    .any(|txid| matches!(self.stage(*txid), Some(Stage::Settled | Stage::Dropped))),
-                ..Discovery::default()
-            };
-            self.accounts.store().open(&found).await?;
-            self.marks.extend(found.marks);
+            self.open(marks).await?;
         }
         if let Some(cursor) = settled {
             self.accounts.store().set_settled(cursor).await?;
         }
+        Ok(())
+    }
+
+    /// Opens the entries of some transactions, and stores their new marks.
+    async fn open(&mut self, marks: &[(Txid, Mark)]) -> Result<(), HotError> {
+        let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
+        let found = Discovery {
+            entries: self.find_entries(&txids).await?,
+            marks: marks.to_vec(),
+            reopens_cancelled: txids
+                .iter()
+                .any(|txid| matches!(self.stage(*txid), Some(Stage::Settled | Stage::Dropped))),
+            ..Discovery::default()
+        };
+        self.accounts.store().open(&found).await?;
+        self.marks.extend(found.marks);
         Ok(())
     }
 
@@ -121,11 +133,10 @@ impl Update<'_> {
         if locked.checkpoint_height.is_some() {
             let deep_height = wallet.height().saturating_sub(CONFLICT_CONFIRMATIONS - 1);
             for settled in summaries.unindexed(deep_height).await? {
-                let stage = settled
-                    .location
-                    .and_then(|it| accounts.stage(wallet.height(), it));
-                let involvement = count(settled.involvement);
-                marks.insert(settled.txid, Mark { stage, involvement });
+                marks.insert(
+                    settled.txid,
+                    settled_mark(accounts, wallet.height(), &settled),
+                );
             }
             if !marks.is_empty() {
                 cursor = Some(summaries.end().await?);
@@ -155,7 +166,7 @@ impl Update<'_> {
             let (numbers, txids): (Vec<i64>, Vec<Txid>) =
                 store.new_payments(STEP).await?.into_iter().unzip();
             let Some(&last_payment) = numbers.last() else {
-                return Ok(());
+                return Ok(store.skip_backlog_payments().await?);
             };
             let found = Discovery {
                 entries: self.find_entries(&txids).await?,
@@ -184,14 +195,14 @@ impl Update<'_> {
         Ok(entries)
     }
 
-    async fn revise_open(&mut self, is_unchanged: bool) -> Result<(), HotError> {
+    /// Derives the states of the open entries after a position.
+    async fn revise_open(&mut self, mut after: i64, is_unchanged: bool) -> Result<(), HotError> {
         let (
             Accounts {
                 hot, final_height, ..
             },
             store,
         ) = (self.accounts, self.accounts.store());
-        let mut after = 0;
         loop {
             let entries = store.open_entries(after, STEP, is_unchanged).await?;
             let Some(last) = entries.last() else {
@@ -313,6 +324,13 @@ impl Update<'_> {
         self.load_marks(Vec::from_iter(txid)).await?;
         let stage = txid.and_then(|txid| self.stage(txid));
         Ok(matches!(stage, Some(Stage::Confirmed | Stage::Settled)))
+    }
+}
+
+fn settled_mark(accounts: Accounts<'_>, tip: u32, settled: &TransactionSummary) -> Mark {
+    Mark {
+        stage: settled.location.and_then(|it| accounts.stage(tip, it)),
+        involvement: count(settled.involvement),
     }
 }
 

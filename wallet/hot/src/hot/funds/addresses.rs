@@ -1,6 +1,9 @@
 //! Hands out receiving addresses, skipping those that may have been handed out before.
 
-use synod_wallet_core::{bdk_wallet::KeychainKind, labels::LabelKind, wallet::IndexedAddress};
+use synod_wallet_core::{
+    bdk_wallet::KeychainKind, bitcoin::Address, labels::LabelKind, psbt::KeychainPosition,
+    wallet::IndexedAddress,
+};
 
 use crate::hot::{HotError, HotWallet, LockedWallet, PayoutError, RecentWallet};
 
@@ -36,6 +39,20 @@ impl HotWallet {
             new = locked.edit().new_address();
         }
         Ok(new)
+    }
+
+    /// Returns the key of one of the wallet's addresses.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn position_of(
+        &self,
+        address: &Address,
+    ) -> Result<Option<KeychainPosition>, HotError> {
+        let found = self
+            .read_recent(|it| it.key_of(&address.script_pubkey()))
+            .await?;
+        Ok(found.map(|(position, _)| position))
     }
 
     /// Records that an address is about to be handed out to a payer.

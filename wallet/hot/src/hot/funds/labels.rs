@@ -9,6 +9,7 @@ use synod_wallet_core::{
     bitcoin::{Address, OutPoint, Txid},
     keystore::Keystore,
     labels::{Label, LabelFile, LabelKind, normal_reference, origin},
+    payment_text::parse_address,
     wallet::HistoryEntry,
 };
 use synod_wallet_offline::commands::label::{keep_replaced, sealed};
@@ -60,17 +61,11 @@ impl HotWallet {
         })
     }
 
-    /// Returns the labels of these transactions; without any, all labels, for a list of addresses or coins.
+    /// Returns the labels of these transactions.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn labels_for(&self, transactions: &[HistoryEntry]) -> Result<Labels, HotError> {
-        if transactions.is_empty() {
-            return Ok(Labels {
-                by_reference: self.store.labels().await?,
-                ..Labels::default()
-            });
-        }
         let mut references = Vec::from_iter(transactions.iter().map(|it| it.txid.to_string()));
         let paid = self.paid_addresses(transactions).await?;
         references.extend(paid.iter().map(|(_, address)| address.clone()));
@@ -92,25 +87,17 @@ impl HotWallet {
         &self,
         transactions: &[HistoryEntry],
     ) -> Result<Vec<(Txid, String)>, HotError> {
-        let locked = self.lock_recent().await?;
-        let (wallet, mut paid, mut settled) = (locked.wallet(), Vec::new(), Vec::new());
-        for entry in transactions {
-            if let Some(addresses) = wallet.paid_addresses(entry.txid) {
-                paid.extend(addresses.map(|it| (entry.txid, it.to_string())));
-            } else {
-                settled.push(entry.txid);
-            }
-        }
-        for txids in settled.chunks(LOOKUP) {
-            for (txid, outputs) in self.store.find_outputs(txids).await? {
-                let addresses = outputs
-                    .iter()
-                    .filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
-                paid.extend(
-                    addresses
-                        .filter(|it| wallet.is_own(it))
-                        .map(|it| (txid, it.to_string())),
-                );
+        let mut paid = Vec::new();
+        for part in transactions.chunks(LOOKUP) {
+            let txids = Vec::from_iter(part.iter().map(|it| it.txid));
+            let found = self.store.find_transactions(&txids).await?;
+            let locked = self.lock_recent().await?;
+            for (txid, transaction) in found {
+                let outputs = transaction.output.iter();
+                let addresses =
+                    outputs.filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
+                let own = addresses.filter(|it| locked.wallet().is_own(it));
+                paid.extend(own.map(|it| (txid, it.to_string())));
             }
         }
         Ok(paid)
@@ -123,15 +110,16 @@ impl HotWallet {
     pub async fn has_reference(&self, reference: &str) -> Result<bool, HotError> {
         let kind = LabelKind::of(reference.trim());
         let reference = normal_reference(kind, reference);
-        let is_own = self.lock().await?.wallet().has_reference(kind, &reference);
-        Ok(is_own
-            || (kind == LabelKind::Addr && self.payee_addresses().await?.contains(&reference)))
+        let locked = self.lock_about(txid_in(&reference).as_slice()).await?;
+        let is_own = locked.wallet().has_reference(kind, &reference);
+        drop(locked);
+        Ok(is_own || (kind == LabelKind::Addr && self.has_paid(&reference).await?))
     }
 
     /// Atomically imports the labels of a file that belong to this wallet, and applies their `spendable` flags.
     ///
     /// # Errors
-    /// When there are too many, or the database fails.
+    /// When the database fails.
     pub async fn import_labels(&self, file: &LabelFile) -> Result<ImportedLabels, HotError> {
         let (ours, foreign) = self.split_by_owner(&file.labels).await?;
         let coins = |spendable| {
@@ -144,8 +132,11 @@ impl HotWallet {
         };
         let (frozen, thawed) = (coins(false), coins(true));
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
-        self.keep(&overridden(self.export_labels().await?, &ours))
+        let mut old = self
+            .with_flags(self.store.labels_like(&ours).await?)
             .await?;
+        old.extend(self.unnamed_frozen().await?);
+        self.keep(&overridden(old, &ours)).await?;
         self.store.put_labels(&ours, OnExisting::Replace).await?;
         for (coins, is_frozen) in [(&frozen, true), (&thawed, false)] {
             if !coins.is_empty() {
@@ -159,35 +150,6 @@ impl HotWallet {
             foreign: foreign as u64,
             broken_lines: file.broken_lines.iter().map(|line| *line as u64).collect(),
         })
-    }
-
-    /// Returns everything that BIP329 has for this wallet: labels, and which coins are frozen.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn export_labels(&self) -> Result<Vec<Label>, HotError> {
-        let mut labels = self.store.all_labels().await?;
-        let mut frozen: BTreeSet<String> = BTreeSet::new();
-        frozen.extend(self.store.frozen().await?.iter().map(ToString::to_string));
-        let origin = origin(&self.descriptors.external());
-        for label in &mut labels {
-            match label.kind {
-                LabelKind::Tx => label.origin.clone_from(&origin),
-                LabelKind::Output if frozen.remove(&label.reference) => {
-                    label.spendable = Some(false);
-                }
-                _ => {}
-            }
-        }
-        let unnamed = frozen.into_iter().map(|reference| Label {
-            kind: LabelKind::Output,
-            reference,
-            label: None,
-            origin: None,
-            spendable: Some(false),
-        });
-        labels.extend(unnamed);
-        Ok(labels)
     }
 
     /// Moves the labels that earlier releases kept encrypted in the keystore to the database, and returns their number. A label
@@ -204,8 +166,11 @@ impl HotWallet {
         }
         let labels = labels.iter().map(|(name, text)| sealed(name, text));
         let labels: Vec<Label> = labels.collect();
-        self.keep(&overridden(labels.clone(), &self.store.all_labels().await?))
-            .await?;
+        self.keep(&overridden(
+            labels.clone(),
+            &self.store.labels_like(&labels).await?,
+        ))
+        .await?;
         self.store.put_labels(&labels, OnExisting::Keep).await?;
         keystore.payload_mut().take_labels();
         keystore.save()?;
@@ -231,50 +196,58 @@ impl HotWallet {
             named.is_some() && own.is_some() && named != own
         };
         let (mut ours, mut others) = (Vec::new(), Vec::new());
-        let locked = self.lock().await?;
-        for label in labels {
-            let wallet = locked.wallet();
-            if !is_of_another(label) && wallet.has_reference(label.kind, &label.reference) {
-                ours.push(label.clone());
-            } else {
-                others.push(label);
+        for part in labels.chunks(LOOKUP) {
+            let txids = Vec::from_iter(part.iter().filter_map(|it| txid_in(&it.reference)));
+            let locked = self.lock_about(&txids).await?;
+            for label in part {
+                if !is_of_another(label)
+                    && locked.wallet().has_reference(label.kind, &label.reference)
+                {
+                    ours.push(label.clone());
+                } else {
+                    others.push(label);
+                }
             }
         }
-        let derived = locked.wallet().revealed().external;
-        drop(locked);
-        if others.iter().any(|label| label.kind == LabelKind::Addr) {
-            let mut known = self.addresses_past_gap(derived).await?;
-            known.extend(self.payee_addresses().await?);
-            others.retain(|label| {
-                let is_known = label.kind == LabelKind::Addr && known.contains(&label.reference);
-                if is_known {
-                    ours.push((*label).clone());
+        others.retain(|label| label.kind == LabelKind::Addr);
+        if !others.is_empty() {
+            let derived = self.read_recent(|it| it.revealed().external).await?;
+            let far = self.addresses_past_gap(derived).await?;
+            for label in others {
+                if far.contains(&label.reference) || self.has_paid(&label.reference).await? {
+                    ours.push(label.clone());
                 }
-                !is_known
-            });
+            }
         }
-        Ok((ours, others.len()))
+        let foreign = labels.len() - ours.len();
+        Ok((ours, foreign))
     }
 
-    /// Returns the addresses that this wallet has paid.
-    async fn payee_addresses(&self) -> Result<Vec<String>, HotError> {
-        let history = self.history().await?;
-        let sent = Vec::from_iter(
-            history
-                .iter()
-                .filter(|it| it.sent_sat > 0)
-                .map(|it| it.txid),
-        );
-        let mut payees = Vec::new();
-        for txids in sent.chunks(LOOKUP) {
-            for (_, outputs) in self.store.find_outputs(txids).await? {
-                let addresses = outputs
-                    .iter()
-                    .filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
-                payees.extend(addresses.map(|it| it.to_string()));
+    /// Returns whether this wallet has paid an address.
+    async fn has_paid(&self, address: &str) -> Result<bool, HotError> {
+        let Ok(address) = parse_address(address) else {
+            return Ok(false);
+        };
+        let script = address.script_pubkey();
+        for positions in self.store.positions_paying(&script).await?.chunks(LOOKUP) {
+            let listed = self.store.listed_at(positions).await?;
+            let mut entries = self
+                .find_history_entries(&Vec::from_iter(listed.iter().map(|it| it.txid)))
+                .await?;
+            entries.retain(|_, it| it.sent_sat > 0);
+            let sent = self
+                .store
+                .find_transactions(&Vec::from_iter(entries.into_keys()))
+                .await?;
+            if sent
+                .values()
+                .flat_map(|it| &it.output)
+                .any(|it| it.script_pubkey == script)
+            {
+                return Ok(true);
             }
         }
-        Ok(payees)
+        Ok(false)
     }
 
     /// Derives the receiving addresses that follow the known ones.
@@ -292,6 +265,11 @@ impl HotWallet {
             .await
             .map_err(|error| HotError::Lock(std::io::Error::other(error)))
     }
+}
+
+/// Returns the transaction in the reference of a transaction, input or output.
+fn txid_in(reference: &str) -> Option<Txid> {
+    reference.split(':').next()?.parse().ok()
 }
 
 /// Returns the `old` entries whose text or `spendable` flag one of `new` changes.

@@ -6,20 +6,30 @@ use std::{collections::HashMap, ops::RangeInclusive};
 
 use synod_wallet_core::{
     bitcoin::{Amount, Txid},
-    wallet::HistoryEntry,
+    wallet::{HistoryEntry, TransactionSummary},
 };
 
 use crate::{
     explorer::Explorer,
     history::{Order, Selection},
-    hot::{HotError, HotWallet},
+    hot::{HotError, HotWallet, RecentWallet},
     store::summaries::Summaries,
 };
 
 impl Selection {
     /// Returns these transactions of a wallet.
     pub async fn read(&self, wallet: &HotWallet) -> Result<Vec<HistoryEntry>, HotError> {
-        Ok(self.read_first(wallet, usize::MAX).await?.0)
+        let (period, now) = (self.period(), wallet.now().network);
+        let ((mut entries, tip), settled, _) = wallet
+            .read_period(&period, |it| (it.history(), it.height()))
+            .await?;
+        wallet.use_network_times(&mut entries).await?;
+        entries.retain(|entry| period.contains(&entry.time.unwrap_or(now)));
+        entries.extend(settled.iter().rev().filter_map(|it| it.history_entry(tip)));
+        if self.order == Order::Oldest {
+            entries.reverse();
+        }
+        Ok(entries)
     }
 
     /// Returns the first of these transactions, and the number of all.
@@ -33,6 +43,27 @@ impl Selection {
 }
 
 impl HotWallet {
+    /// Reads the wallet in memory. Also returns the transactions of a period that were settled then, oldest first, and what the
+    /// earlier ones have added to the balance. The wallet is not locked while those are read.
+    pub(super) async fn read_period<T>(
+        &self,
+        period: &RangeInclusive<u64>,
+        read: impl Fn(&RecentWallet) -> T,
+    ) -> Result<(T, Vec<TransactionSummary>, i64), HotError> {
+        loop {
+            let (locked, summaries) = (self.lock_recent().await?, Summaries(&self.store));
+            let recent = read(locked.wallet());
+            if locked.wallet().checkpoint_height().is_none() {
+                return Ok((recent, Vec::new(), 0));
+            }
+            let end = summaries.end().await?;
+            drop(locked);
+            if let Some((settled, earlier_sat)) = summaries.all_in(period, end).await? {
+                return Ok((recent, settled, earlier_sat));
+            }
+        }
+    }
+
     /// Returns the first transactions of a period, and the number of all.
     pub(crate) async fn history_in(
         &self,
@@ -121,15 +152,15 @@ impl HotWallet {
             .iter_mut()
             .map(|it| (it.txid, &mut it.fee_sat))
             .collect();
-        self.fill_fees(fees, explorer).await
+        self.fill_fees(fees, explorer).await.map(drop)
     }
 
-    /// Fills in those fees of some transactions that are still unknown.
+    /// Fills in those fees of some transactions that are still unknown. Returns whether the explorer is worth further requests.
     pub(in crate::hot) async fn fill_fees(
         &self,
         mut fees: Vec<(Txid, &mut Option<u64>)>,
         mut explorer: Option<&Explorer>,
-    ) -> Result<(), HotError> {
+    ) -> Result<bool, HotError> {
         fees.retain(|(_, fee)| fee.is_none());
         let mut new = Vec::new();
         for (txid, fee) in fees {
@@ -147,7 +178,8 @@ impl HotWallet {
                 Err(_) => explorer = None,
             }
         }
-        Ok(self.store.insert_reported_fees(&new).await?)
+        self.store.insert_reported_fees(&new).await?;
+        Ok(explorer.is_some())
     }
 
     /// Returns a height up to which the wallet's transactions are known to be final.

@@ -9,13 +9,12 @@ use synod_wallet_core::{
 
 use crate::{
     hot::{HotError, HotWallet},
+    responses::count,
     store::{Listed, Store},
 };
 
 /// The entries that are examined under one lock.
 const BATCH: u32 = 128;
-/// How many entries a filter may skip before the whole history is loaded, which is then faster than reading it in parts.
-const MAX_SKIPPED: usize = 1000;
 
 /// Which page is requested.
 #[derive(Debug, Clone, Copy)]
@@ -50,7 +49,7 @@ impl HotWallet {
 
     /// Returns a page of the history.
     pub async fn history_page(&self, range: PageRange) -> Result<ListPage<HistoryEntry>, HotError> {
-        let mut pager = Pager::new(range, true);
+        let mut pager = Pager::new(range, None);
         while let Some(batch) = pager.next_batch(&self.store).await? {
             let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
             let mut entries = self.find_history_entries(&txids).await?;
@@ -61,29 +60,18 @@ impl HotWallet {
         Ok(pager.page)
     }
 
-    /// Returns a page of the entries for which `select` returns an item. Without `wants_confirmed`, confirmed entries may be
-    /// skipped before `select` sees them.
+    /// Returns a page of the entries for which `select` returns an item. With `positions` in ascending order, it sees only those.
     pub(in crate::hot) async fn page<T>(
         &self,
         range: PageRange,
-        wants_confirmed: bool,
+        positions: Option<Vec<i64>>,
         select: impl Fn(&Wallet, Listed) -> Option<T>,
     ) -> Result<ListPage<T>, HotError> {
-        let mut pager = Pager::new(range, wants_confirmed);
+        let mut pager = Pager::new(range, positions);
         while let Some(mut batch) = pager.next_batch(&self.store).await? {
             let txids = Vec::from_iter(batch.iter().map(|listed| listed.txid));
-            let is_search = wants_confirmed && pager.skipped > MAX_SKIPPED;
-            let portions = if is_search {
-                vec![txids]
-            } else {
-                self.portions(&txids).await?
-            };
-            for portion in portions {
-                let locked = if is_search {
-                    self.lock().await?
-                } else {
-                    self.lock_about(&portion).await?
-                };
+            for portion in self.portions(&txids).await? {
+                let locked = self.lock_about(&portion).await?;
                 for listed in batch.drain(..portion.len()) {
                     pager.push(listed.position, select(locked.wallet(), listed));
                 }
@@ -99,23 +87,23 @@ impl HotWallet {
 /// A page that is being filled.
 struct Pager<T> {
     page: ListPage<T>,
+    examined: usize,
     from: i64,
     limit: usize,
-    skipped: usize,
-    wants_confirmed: bool,
+    positions: Option<Vec<i64>>,
 }
 
 impl<T> Pager<T> {
-    fn new(range: PageRange, wants_confirmed: bool) -> Self {
+    fn new(range: PageRange, positions: Option<Vec<i64>>) -> Self {
         Self {
             page: ListPage {
                 items: Vec::new(),
                 next: None,
             },
+            examined: 0,
             from: range.from.unwrap_or(i64::MAX),
             limit: range.limit,
-            skipped: 0,
-            wants_confirmed,
+            positions,
         }
     }
 
@@ -124,18 +112,25 @@ impl<T> Pager<T> {
         if self.page.next.is_some() {
             return Ok(None);
         }
-        let batch = if self.wants_confirmed {
-            store.payment_list(self.from, BATCH).await?
-        } else {
-            store.unsettled_list(self.from, BATCH).await?
+        // Without a filter, the first entries fill the page. With one, the batches double.
+        let size = BATCH.min(count(self.limit.max(self.examined)).saturating_add(1));
+        let batch = match &self.positions {
+            Some(positions) => {
+                let end = positions.partition_point(|it| *it <= self.from);
+                store
+                    .listed_at(&positions[end.saturating_sub(size as usize)..end])
+                    .await?
+            }
+            None => store.payment_list(self.from, size).await?,
         };
         Ok((!batch.is_empty()).then_some(batch))
     }
 
     fn push(&mut self, position: i64, item: Option<T>) {
         self.from = position - 1;
+        self.examined += 1;
         match item {
-            None => self.skipped += 1,
+            None => {}
             Some(item) if self.page.items.len() < self.limit => self.page.items.push(item),
             Some(_) => self.page.next = self.page.next.or(Some(position)),
         }

@@ -108,7 +108,7 @@ impl HotWallet {
         }
     }
 
-    /// Returns a page of the transactions that may pass a filter. A filter by id does not scan the history.
+    /// Returns a page of the transactions that may pass a filter. A filter by id, address or an unconfirmed state does not scan the history.
     async fn filter_candidates(
         &self,
         filter: &PaymentFilter,
@@ -117,8 +117,14 @@ impl HotWallet {
         let owner = self.descriptors.stake_owner().ok();
         let select = |wallet: &Wallet, listed| filter.preselect(wallet, listed, owner.as_ref());
         if filter.request_id.is_none() && filter.payment_id.is_none() {
-            let wants_confirmed = filter.state.is_none_or(|state| state == State::Confirmed);
-            return self.page(range, wants_confirmed, select).await;
+            let positions = if filter.state.is_some_and(|state| state != State::Confirmed) {
+                Some(self.store.unsettled_positions().await?)
+            } else if let Some(script) = &filter.recipient {
+                Some(self.store.positions_paying(script).await?)
+            } else {
+                None
+            };
+            return self.page(range, positions, select).await;
         }
         let locked = self.lock_attempts(filter).await?;
         let wallet = locked.wallet();

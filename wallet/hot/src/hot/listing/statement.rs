@@ -1,46 +1,47 @@
-//! Collecting the rows of a statement from the history, the scripts of the wallet's stake, and the stored payments.
+//! Reading the rows of a statement, a part at a time. The cost follows the transactions of its period, and those of the stake.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+mod items;
+mod stake;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures_util::future::BoxFuture;
-use synod_api::{node::Allocation, wallet::WalletPaymentState as State};
+use synod_api::node::Allocation;
 use synod_wallet_core::{
-    bitcoin::{OutPoint, Transaction, TxOut, Txid},
+    bitcoin::{Transaction, Txid},
     references,
-    stake::{Delegate, StakeKind, StakeProgram},
-    wallet::{TransactionState, Wallet, own_scripts},
 };
 
+use self::{items::Item, stake::StakeHistory};
 use crate::{
-    explorer::{Explorer, ExplorerError},
+    explorer::Explorer,
     history::{
-        Selection,
+        Order, Selection,
         books::{Account, Movement, Statement, StatementEntry, StatementTotals, sat},
     },
     hot::{Amendment, HotError, HotWallet, RecentWallet, operations::stake::SLASH_TAG},
-    store::MAX_PAYMENTS_LISTED,
+    progress,
 };
 
-/// What a statement needs in addition to the wallet's history.
-#[derive(Default)]
-struct Sources {
-    /// The owner of the wallet's stake, if it ever had any.
-    owner: Option<[u8; 20]>,
-    /// The transactions that pay or spend that stake, each with a blank row that has its state and time.
-    stake: HashMap<Txid, (Transaction, StatementEntry)>,
+/// The transactions that are read at a time.
+const STEP: usize = 250;
+
+/// A statement that is being read.
+pub(super) struct StatementReader<'w> {
+    hot: &'w HotWallet,
+    stake: StakeHistory,
     allocation: Allocation,
-    signed: BTreeSet<Txid>,
-    cancellations: HashSet<Txid>,
-    /// The transaction that each fee bump replaces.
-    bumps: HashMap<Txid, Txid>,
-    /// The times that are shown for unconfirmed transactions, where they are not those of the history.
-    network_times: HashMap<Txid, u64>,
-    /// The machine's times of unconfirmed transactions, which give their order.
-    seen_at: HashMap<Txid, u64>,
+    order: Order,
+    has_payee_labels: bool,
+    items: Vec<Item>,
+    done: usize,
+    pub(super) opening: StatementTotals,
+    /// The opening totals with the rows that were read.
+    pub(super) closing: StatementTotals,
 }
 
 impl HotWallet {
-    /// Returns the statement of a period. This reads the whole history.
+    /// Returns the statement of a period.
     ///
     /// # Errors
     /// When the database or the explorer fails, or a wallet with stake has no explorer.
@@ -50,224 +51,197 @@ impl HotWallet {
         explorer: Option<&'a Explorer>,
     ) -> BoxFuture<'a, Result<Statement, HotError>> {
         Box::pin(async move {
-            let (mut sources, now) = (Sources::default(), self.now().network);
-            sources.add_stake(self, explorer).await?;
-            sources.allocation = self.allocation(explorer).await?;
-            sources.add_payments(self).await?;
-            sources.add_times(self).await?;
-            let (mut rows, others) = self.read(|wallet| sources.rows(wallet, now)).await?;
-            for txid in others {
-                for payment in self.describe_with_recipients(&[txid], explorer).await? {
-                    let blank = StatementEntry::new(
-                        txid,
-                        payment.state,
-                        payment.height,
-                        payment.created_at.unwrap_or(now),
-                    );
-                    rows.extend(payment.recipients.iter().map(|it| StatementEntry {
-                        vout: Some(it.vout),
-                        address: it.address.clone(),
-                        signed_sat: Some(it.amount_sat.to_sat()),
-                        label: it.label.clone(),
-                        reference: payment.reference(it.vout).map(str::to_owned),
-                        ..blank.clone()
-                    }));
-                }
+            let (mut reader, mut rows) =
+                (self.read_statement(selection, explorer).await?, Vec::new());
+            while let Some(part) = reader.next_rows().await? {
+                rows.extend(part);
             }
-            let mut statement = Statement::new(rows, selection, now);
-            let mut labels = self.payee_labels().await?;
-            labels.extend(self.labels().await?);
-            for row in statement.rows.iter_mut().filter(|it| it.label.is_none()) {
-                let output = row.vout.map(|vout| format!("{}:{vout}", row.txid));
-                let references = [output, row.address.clone(), Some(row.txid.to_string())];
-                row.label = references
-                    .iter()
-                    .flatten()
-                    .find_map(|it| labels.get(it))
-                    .cloned();
-            }
-            Ok(statement)
+            Ok(Statement {
+                opening: reader.opening,
+                closing: reader.closing,
+                rows,
+            })
         })
     }
-}
 
-impl Sources {
-    /// Follows the stake from script to script, including that of rewards.
-    async fn add_stake(
-        &mut self,
-        hot: &HotWallet,
+    /// Begins to read the statement of a period.
+    pub(super) async fn read_statement(
+        &self,
+        selection: &Selection,
         explorer: Option<&Explorer>,
-    ) -> Result<(), HotError> {
-        let Some((owner, mut known)) = hot.stake_scripts().await? else {
-            return Ok(());
-        };
-        let explorer = explorer.ok_or(ExplorerError::Offline)?;
-        self.owner = Some(owner.hash());
-        let rewards = StakeProgram {
-            kind: StakeKind::Unbonding,
-            owner: owner.hash(),
-            delegate: Delegate::NOBODY,
-        };
-        known.insert(rewards.script());
-        let mut waiting = Vec::from_iter(known.iter().cloned());
-        while !waiting.is_empty() {
-            let history = explorer.history_of(&std::mem::take(&mut waiting)).await?;
-            for (txid, (transaction, height)) in history.0 {
-                for script in own_scripts(&transaction, &owner) {
-                    if known.insert(script.clone()) {
-                        waiting.push(script);
-                    }
-                }
-                let time = match height.and_then(|it| history.1.get(&it)) {
-                    Some(time) => Some(*time),
-                    None => explorer.status(txid).await?.and_then(|it| it.block_time),
-                };
-                let state = height.map_or(State::Pending, |_| State::Confirmed);
-                let blank = StatementEntry::new(
-                    txid,
-                    state,
-                    height,
-                    time.unwrap_or_else(|| hot.now().network),
-                );
-                self.stake.insert(txid, (transaction, blank));
-            }
+    ) -> Result<StatementReader<'_>, HotError> {
+        let stake = StakeHistory::find(self, explorer).await?;
+        let allocation = self.allocation(explorer).await?;
+        let (opening, mut items) = self
+            .statement_items(&selection.period(), &stake, explorer)
+            .await?;
+        if selection.order == Order::Newest {
+            items.reverse();
         }
-        Ok(())
+        Ok(StatementReader {
+            hot: self,
+            stake,
+            allocation,
+            order: selection.order,
+            has_payee_labels: self.store.has_recipient_labels().await?,
+            items,
+            done: 0,
+            opening,
+            closing: opening,
+        })
     }
 
-    async fn add_payments(&mut self, hot: &HotWallet) -> Result<(), HotError> {
-        let mut before = None;
-        loop {
-            let rows = hot.store.payments(before, MAX_PAYMENTS_LISTED).await?;
-            let Some(last) = rows.last() else {
-                return Ok(());
-            };
-            before = Some(last.id);
-            for row in rows {
-                self.signed.extend(row.transaction.map(|_| row.txid));
-                self.bumps
-                    .extend(row.request.purpose.bumped().map(|it| (row.txid, it)));
-                self.cancellations.extend(
+    /// Returns those of some transactions that are cancellations, or fee bumps of one.
+    async fn cancellations(&self, txids: &[Txid]) -> Result<HashSet<Txid>, HotError> {
+        let (mut cancellations, mut bumps, mut waiting) =
+            (HashSet::new(), HashMap::new(), txids.to_vec());
+        while !waiting.is_empty() {
+            for row in self
+                .store
+                .amendments_among(&std::mem::take(&mut waiting))
+                .await?
+            {
+                cancellations.extend(
                     row.request
                         .purpose
                         .amended(Amendment::Cancel)
                         .map(|_| row.txid),
                 );
-            }
-        }
-    }
-
-    async fn add_times(&mut self, hot: &HotWallet) -> Result<(), HotError> {
-        let recent = hot.read_recent(RecentWallet::history).await?;
-        for entry in recent {
-            if let (None, Some(time)) = (entry.height, entry.time) {
-                self.seen_at.insert(entry.txid, time);
-            }
-        }
-        let txids = Vec::from_iter(self.seen_at.keys().copied());
-        self.network_times = hot.store.network_times(&txids).await?;
-        Ok(())
-    }
-
-    /// Returns a row for each change of the balance, and the signed transactions that have not changed it.
-    fn rows(&self, wallet: &Wallet, now: u64) -> (Vec<StatementEntry>, BTreeSet<Txid>) {
-        let mut txids = BTreeSet::from_iter(self.stake.keys().copied());
-        // Only the transactions that syncs follow are taken from the history: it does not know the state of the others.
-        txids.extend(
-            wallet
-                .history()
-                .iter()
-                .map(|it| it.txid)
-                .filter(|it| wallet.is_followed(*it)),
-        );
-        let mut rows = Vec::new();
-        let mut ordered = Vec::from_iter(txids.iter().copied());
-        ordered.sort_by_key(|txid| self.seen_at.get(txid).copied().unwrap_or(u64::MAX));
-        for txid in ordered {
-            let entry = wallet.find_history_entry(txid);
-            let found = self.stake.get(&txid).cloned().or_else(|| {
-                let entry = entry.as_ref()?;
-                let state = match entry.state {
-                    TransactionState::Confirmed => State::Confirmed,
-                    TransactionState::Pending => State::Pending,
-                    TransactionState::Unsent => State::Unsent,
-                };
-                Some((
-                    wallet.transaction(txid)?,
-                    StatementEntry::new(txid, state, entry.height, entry.time.unwrap_or(now)),
-                ))
-            });
-            if let Some((transaction, mut blank)) = found {
-                if let Some(time) = self.network_times.get(&txid) {
-                    blank = StatementEntry::new(txid, blank.state, blank.height, *time);
+                if let Some(bumped) = row.request.purpose.bumped()
+                    && bumps.insert(row.txid, bumped).is_none()
+                {
+                    waiting.push(bumped);
                 }
-                let sent_sat = entry.map_or(0, |it| it.sent_sat);
-                let references = references::by_output(&transaction);
-                let movement = self.movement(wallet, txid, &transaction, sent_sat);
-                for mut row in movement.rows(&blank, self.allocation) {
+            }
+        }
+        let is_cancellation = |txid: &&Txid| {
+            std::iter::successors(Some(*txid), |it| bumps.get(*it))
+                .take(bumps.len() + 1)
+                .any(|it| cancellations.contains(it))
+        };
+        Ok(txids.iter().filter(is_cancellation).copied().collect())
+    }
+}
+
+impl StatementReader<'_> {
+    /// Returns the number of transactions that have rows.
+    pub(super) fn count_transactions(&self) -> usize {
+        self.items.chunk_by(|a, b| a.txid == b.txid).count()
+    }
+
+    /// Returns the next rows; `None` at the end.
+    pub(super) async fn next_rows(&mut self) -> Result<Option<Vec<StatementEntry>>, HotError> {
+        let step = self.done..self.items.len().min(self.done + STEP);
+        if step.is_empty() {
+            return Ok(None);
+        }
+        let items = &self.items[step.clone()];
+        let mut rows = self.rows(items).await?;
+        self.add_labels(items, &mut rows).await?;
+        for row in &rows {
+            self.closing.apply(row);
+        }
+        self.done = step.end;
+        progress::report("writing the statement", step, self.items.len());
+        Ok(Some(rows))
+    }
+
+    async fn rows(&self, items: &[Item]) -> Result<Vec<StatementEntry>, HotError> {
+        let txids = Vec::from_iter(items.iter().map(|it| it.txid));
+        let stored = self.hot.store.find_transactions(&txids).await?;
+        let cancellations = self.hot.cancellations(&txids).await?;
+        let (locked, mut all) = (self.hot.lock_recent().await?, Vec::new());
+        for item in items {
+            let of_stake = self
+                .stake
+                .transactions
+                .get(&item.txid)
+                .map(|it| &it.transaction);
+            if let Some(row) = &item.signed {
+                all.push(StatementEntry::clone(row));
+            } else if let Some(transaction) = of_stake.or(stored.get(&item.txid)) {
+                let movement = Movement {
+                    is_cancellation: cancellations.contains(&item.txid),
+                    ..self.movement(locked.wallet(), item, transaction)
+                };
+                let blank = StatementEntry::new(item.txid, item.state, item.height, item.time);
+                let (mut rows, references) = (
+                    movement.rows(&blank, self.allocation),
+                    references::by_output(transaction),
+                );
+                for row in &mut rows {
                     let reference = row.vout.and_then(|it| references.get(&(it as usize)));
                     row.reference = reference.map(ToString::to_string);
-                    rows.push(row);
                 }
+                if self.order == Order::Newest {
+                    rows.reverse();
+                }
+                all.extend(rows);
             }
         }
-        let mut others = &self.signed - &txids;
-        // A replaced child or cancellation has no payee; its change would read as a payment.
-        others.retain(|txid| {
-            wallet
-                .transaction(*txid)
-                .is_none_or(|it| wallet.has_recipient(&it))
-        });
-        (rows, others)
+        Ok(all)
+    }
+
+    /// Gives each row without a label that of its output, payee, address or transaction.
+    async fn add_labels(
+        &self,
+        items: &[Item],
+        rows: &mut [StatementEntry],
+    ) -> Result<(), HotError> {
+        let references = |row: &StatementEntry| {
+            let output = row.vout.map(|vout| format!("{}:{vout}", row.txid));
+            [output, row.address.clone(), Some(row.txid.to_string())]
+                .into_iter()
+                .flatten()
+        };
+        let mut labels = BTreeMap::new();
+        if self.has_payee_labels {
+            let payments =
+                Vec::from_iter(items.iter().filter(|it| it.sent_sat > 0).map(|it| it.txid));
+            labels = self.hot.payee_labels(&payments).await?;
+        }
+        let wanted = Vec::from_iter(rows.iter().flat_map(references));
+        labels.extend(self.hot.store.find_labels(&wanted).await?);
+        for row in rows.iter_mut().filter(|it| it.label.is_none()) {
+            row.label = references(row).find_map(|it| labels.get(&it)).cloned();
+        }
+        Ok(())
     }
 
     fn movement<'t>(
         &self,
-        wallet: &Wallet,
-        txid: Txid,
+        wallet: &RecentWallet,
+        item: &Item,
         transaction: &'t Transaction,
-        sent_sat: u64,
     ) -> Movement<'t> {
-        let accounts = (0..).zip(&transaction.output).map(|(vout, output)| {
-            if self.is_stake(output) {
+        let accounts = Vec::from_iter(transaction.output.iter().map(|output| {
+            if self.stake.is_own(output) {
                 Account::Stake
-            } else if wallet.has_output(OutPoint::new(txid, vout)) {
+            } else if item.involvement > 0 && wallet.key_of(&output.script_pubkey).is_some() {
                 Account::Balance
             } else {
                 Account::Other
             }
-        });
-        let mut movement = Movement {
+        }));
+        let inputs = transaction.input.iter();
+        let stake = Vec::from_iter(inputs.filter_map(|it| Some((it, self.stake.spent_by(it)?))));
+        let own_outputs = accounts
+            .iter()
+            .filter(|it| **it == Account::Balance)
+            .count();
+        let own_inputs = item.involvement.saturating_sub(own_outputs) + stake.len();
+        Movement {
             transaction,
-            accounts: accounts.collect(),
+            accounts,
             spent: StatementTotals {
-                balance_sat: sent_sat.cast_signed(),
-                stake_sat: 0,
+                balance_sat: item.sent_sat.cast_signed(),
+                stake_sat: stake.iter().map(|(_, spent)| sat(spent)).sum(),
             },
-            has_foreign_input: false,
-            is_slashing: false,
-            is_cancellation: std::iter::successors(Some(&txid), |it| self.bumps.get(*it))
-                .take(self.bumps.len() + 1)
-                .any(|it| self.cancellations.contains(it)),
-        };
-        for input in &transaction.input {
-            let coin = input.previous_output;
-            let output = self
-                .stake
-                .get(&coin.txid)
-                .and_then(|(it, _)| it.output.get(coin.vout as usize));
-            if let Some(stake) = output.filter(|it| self.is_stake(it)) {
-                movement.spent.stake_sat += sat(stake);
-                movement.is_slashing |= input.witness.last() == Some(SLASH_TAG);
-            } else {
-                movement.has_foreign_input |= !wallet.has_output(coin);
-            }
+            has_foreign_input: own_inputs < transaction.input.len(),
+            is_slashing: stake
+                .iter()
+                .any(|(it, _)| it.witness.last() == Some(SLASH_TAG)),
+            is_cancellation: false,
         }
-        movement
-    }
-
-    fn is_stake(&self, output: &TxOut) -> bool {
-        StakeProgram::of_script(&output.script_pubkey)
-            .is_some_and(|it| Some(it.owner) == self.owner)
     }
 }

@@ -22,7 +22,10 @@ impl HotWallet {
         contract: &Contract,
         branch: &Branch,
     ) -> Result<(), HotError> {
-        self.lock().await?.wallet().describe_own_outputs(psbt)?;
+        self.lock_about(&[])
+            .await?
+            .wallet()
+            .describe_own_outputs(psbt)?;
         let txid = psbt.unsigned_tx.compute_txid();
         Ok(self
             .store

@@ -3,18 +3,19 @@
 use std::cmp::Reverse;
 
 use synod_wallet_core::{
-    bdk_wallet::KeychainKind,
+    bdk_wallet::{KeychainKind, chain::BlockId},
     bitcoin::{OutPoint, Psbt, Transaction, TxIn, Txid, absolute::LockTime},
     keystore::Revealed,
     psbt::Overrides,
     references,
-    wallet::{BuildError, Funded, RawFunding, RawTransaction, Wallet},
+    wallet::{BuildError, Funded, RawCoin, RawFunding, RawTransaction, Wallet},
 };
 
 use crate::{
     explorer::Explorer,
     hot::{Amendment, HotError, HotWallet, Order, Paid, Plan, unsigned_txid},
     request::{Purpose, Request},
+    store::summaries::Summaries,
 };
 
 /// The most addresses of a keychain that one call reveals.
@@ -58,14 +59,31 @@ pub(in crate::hot) fn build_raw(
 }
 
 impl HotWallet {
-    /// Reads the wallet while no other operation can change it.
+    /// Reads the wallet with its whole history, while no other operation can change it.
     pub async fn read<T>(&self, read: impl FnOnce(&Wallet) -> T) -> Result<T, HotError> {
         Ok(read(self.lock().await?.wallet()))
     }
 
+    /// Returns the unspent outputs, the tip, and the length of [`Self::raw_transactions`], all of one state of the wallet.
+    pub async fn raw_coins(&self) -> Result<(Vec<RawCoin>, BlockId, u64), HotError> {
+        let locked = self.lock_about(&[]).await?;
+        let wallet = locked.wallet();
+        let count = if wallet.checkpoint_height().is_some() {
+            let unsettled = self.store.unsettled().await?;
+            let recent = wallet
+                .raw_txids()
+                .filter(|it| unsettled.contains(it))
+                .count();
+            Summaries(&self.store).count_accepted().await? + recent as u64
+        } else {
+            wallet.raw_txids().count() as u64
+        };
+        Ok((wallet.raw_coins(), wallet.tip(), count))
+    }
+
     /// Reveals addresses that were issued elsewhere, and returns how many are revealed now.
     pub async fn reveal_up_to(&self, wanted: Revealed) -> Result<Revealed, HotError> {
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_about(&[]).await?;
         let known = locked.wallet().revealed();
         for (keychain, known, wanted) in [
             (KeychainKind::External, known.external, wanted.external),
@@ -95,7 +113,7 @@ impl HotWallet {
             () = &mut deadline => return Err(HotError::Busy),
         };
         let txid = transaction.compute_txid();
-        let locked = self.lock().await?;
+        let locked = self.lock_around(&[&transaction]).await?;
         let wallet = locked.wallet();
         if let Some(coin) = coins.iter().find(|coin| !wallet.has_coin(**coin)) {
             return Err(BuildError::UnknownCoin(*coin).into());
@@ -133,7 +151,10 @@ impl HotWallet {
             () = deadline => {}
         }
         let mut paid = stored.paid;
-        if self.read(|wallet| wallet.was_accepted(txid)).await? {
+        if self
+            .read_about(&[txid], |wallet| wallet.was_accepted(txid))
+            .await?
+        {
             paid.unsent = None;
         }
         Ok(paid)
@@ -146,7 +167,7 @@ impl HotWallet {
         funding: &RawFunding,
     ) -> Result<Funded, HotError> {
         let _turn = self.turn().await?;
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_about(&[]).await?;
         let funded = locked.wallet().fund_raw(transaction, funding)?;
         locked.edit().reveal_outputs(&funded.transaction);
         self.save(&mut locked).await?;

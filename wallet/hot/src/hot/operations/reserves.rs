@@ -22,7 +22,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn reserves(&self) -> Result<Vec<Reserve>, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_about(&[]).await?;
         let wallet = locked.wallet();
         let needs_previous = self.descriptors.kind() == ScriptKind::Pkh;
         let mut named = HashSet::new();
@@ -59,7 +59,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn candidates(&self, coins: Vec<TaprootCoin>) -> Result<Vec<Candidate>, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_recent().await?;
         let candidate = |coin: TaprootCoin| {
             let own = locked.wallet().key_of(&coin.script());
             let own = own.map(|(position, _)| position);

@@ -1,5 +1,6 @@
 //! Stake of a hot or watch-only wallet: finding it, and making transactions that move it.
 
+mod earnings;
 mod find;
 
 use synod_wallet_core::{psbt::Overrides, wallet::StakePlan};

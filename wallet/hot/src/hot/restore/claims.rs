@@ -64,7 +64,7 @@ impl HotWallet {
                 restore.is_declared,
             )
             .await?;
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_request(request, &[]).await?;
         let payer = suspect(&spends, &wanted, fee_from_amount).map(|it| it.txid);
         let outcome = self.find_earlier(locked.wallet(), request).await;
         let earlier = match outcome.map_err(|error| with_payer(error, payer))? {
@@ -143,7 +143,7 @@ impl HotWallet {
         let lost = self
             .lost_spends(common_script(&wanted, true), named.is_some())
             .await?;
-        let mut locked = self.lock().await?;
+        let mut locked = self.lock_request(&stored, &[]).await?;
         let attempts = self.attempts_of(locked.wallet(), &stored).await?;
         let mut spends = Vec::new();
         for spend in self.standby_spends(&attempts, lost).await? {

@@ -31,7 +31,7 @@ impl HotWallet {
         if is_dry_run && signed.or(unknown).is_some() {
             return Ok(());
         }
-        let locked = self.lock().await?;
+        let locked = self.lock_request(request, &[]).await?;
         let outcome = self.find_earlier(locked.wallet(), request).await;
         drop(locked);
         let reason = match outcome {
@@ -78,7 +78,7 @@ impl HotWallet {
             ..request.clone()
         };
         if !is_dry_run {
-            let mut locked = self.lock().await?;
+            let mut locked = self.lock_recent().await?;
             self.claim_spend(&mut locked, &claiming, spend, false)
                 .await?;
         }

@@ -33,7 +33,9 @@ impl Payouts<'_> {
     pub async fn begin_reconciliation(self) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
         self.hot.store.begin_reconciliation().await?;
-        Box::pin(self.hot.record_returned_payments()).await
+        Box::pin(self.hot.record_returned_payments()).await?;
+        // Otherwise the first repeated request would do this, while other payments wait for their turn.
+        Ok(self.hot.store.index_scripts().await?)
     }
 
     /// Finds the paid payouts and the sweeps of a restored queue, and starts it. The caller has synced the wallet, and the
@@ -167,7 +169,8 @@ impl Payouts<'_> {
                 self.hot.keep_blocking(&differing).await?;
                 return Ok(false);
             };
-            let mut locked = self.hot.lock().await?;
+            let txids = Vec::from_iter(attempts.iter().map(|it| it.txid).chain([spend.txid]));
+            let mut locked = self.hot.lock_about(&txids).await?;
             // Correctness: the claim unblocks the payout, so its attempts are abandoned first. Otherwise they would be sent after
             // a crash.
             self.hot
@@ -208,7 +211,8 @@ impl Payouts<'_> {
                 .map(|it| &it.transaction)
                 .all(|it| wallet.is_displaced(it) || wallet.obstacle(it).is_some())
         };
-        if attempts.is_empty() || hot.read(are_excluded).await? {
+        let txids = Vec::from_iter(attempts.iter().map(|it| it.txid));
+        if attempts.is_empty() || hot.read_about(&txids, are_excluded).await? {
             return Ok(lost);
         }
         let unexplained = hot.store.find_candidates(Some(&script), false).await?;

@@ -3,7 +3,7 @@
 //! The rule is the same whether a sync finds a transaction or the wallet sends it for another signer: a spend is unexplained
 //! unless this copy has built or funded it.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid},
@@ -16,8 +16,11 @@ use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, LockedWallet, sending::payment_id::unsigned_txid},
     request::Purpose,
-    store::NewSpend,
+    store::{NewSpend, summaries::Summaries},
 };
+
+/// The transactions that are examined at a time.
+const STEP: u32 = 500;
 
 /// # Errors
 /// When the database fails.
@@ -75,20 +78,60 @@ impl HotWallet {
     /// Records the payments to change addresses as possible spends, when the wallet is declared restored. Its earlier syncs took
     /// them for incoming payments.
     pub(in crate::hot) async fn record_returned_payments(&self) -> Result<(), HotError> {
-        let mut locked = self.lock().await?;
-        let returned = locked.wallet().returned_payments();
-        let spends = self.select_spends(locked.wallet(), returned).await?;
-        if !spends.is_empty() {
-            locked.committed(Some(self.store.save_spends(None, &spends).await?));
+        let mut from = i64::MAX;
+        loop {
+            let listed = self.store.payment_list(from, STEP).await?;
+            let Some(last) = listed.last() else {
+                return Ok(());
+            };
+            from = last.position - 1;
+            let txids = self
+                .possibly_returned(&Vec::from_iter(listed.iter().map(|it| it.txid)))
+                .await?;
+            if txids.is_empty() {
+                continue;
+            }
+            let mut locked = self.lock_about(&txids).await?;
+            let mut returned = locked.wallet().returned_payments();
+            returned.retain(|it| txids.contains(&it.compute_txid()));
+            let spends = self.select_spends(locked.wallet(), returned).await?;
+            if !spends.is_empty() {
+                locked.committed(Some(self.store.save_spends(None, &spends).await?));
+            }
         }
-        Ok(())
+    }
+
+    /// Returns those of some transactions that pay a change address, unless they are settled and spend the wallet's coins.
+    async fn possibly_returned(&self, txids: &[Txid]) -> Result<Vec<Txid>, HotError> {
+        let mut candidates = BTreeSet::from_iter(txids.iter().copied());
+        for spend in Summaries(&self.store)
+            .find(txids)
+            .await?
+            .iter()
+            .filter(|it| it.sent_sat > 0)
+        {
+            candidates.remove(&spend.txid);
+        }
+        let mut found = self
+            .store
+            .find_transactions(&Vec::from_iter(candidates))
+            .await?;
+        self.read_recent(|wallet| {
+            found.retain(|_, it| {
+                it.output
+                    .iter()
+                    .any(|it| wallet.is_change(&it.script_pubkey))
+            });
+        })
+        .await?;
+        Ok(found.into_keys().collect())
     }
 
     /// Records those of the owner's stake transactions, each given with its height, that no sync finds. For example, the
     /// unbonding of a whole output pays its fee from the stake, and so touches none of the wallet's addresses.
     pub(in crate::hot) async fn record_stake_spends(
         &self,
-        found: Vec<(Transaction, Option<u32>)>,
+        mut found: Vec<(Transaction, Option<u32>)>,
     ) -> Result<(), HotError> {
         if found.is_empty() || self.is_watch_only() {
             return Ok(());
@@ -96,11 +139,12 @@ impl HotWallet {
         let Some(watched_from) = self.store.restore().await?.watched_from else {
             return Ok(());
         };
-        let (mut locked, mut spends) = (self.lock().await?, Vec::new());
+        found.retain(|(_, height)| height.is_none_or(|it| it > watched_from));
+        let transactions = Vec::from_iter(found.iter().map(|(it, _)| it));
+        let (mut locked, mut spends) = (self.lock_around(&transactions).await?, Vec::new());
         for (transaction, height) in found {
             let spend = new_spend(locked.wallet(), &transaction, height);
-            if height.is_none_or(|it| it > watched_from)
-                && locked.wallet().is_unseen(&transaction)
+            if locked.wallet().is_unseen(&transaction)
                 && self.newest_row(spend.unsigned_txid).await?.is_none()
             {
                 locked.edit().insert_unseen(transaction, self.now().machine);

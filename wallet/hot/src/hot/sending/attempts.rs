@@ -185,7 +185,7 @@ impl HotWallet {
         self.syncer()
             .sync_scripts(explorer, SyncScope::Incremental)
             .await?;
-        let locked = self.lock().await?;
+        let locked = self.lock_request(request, &[]).await?;
         match self.find_earlier(locked.wallet(), request).await {
             Ok(RequestOutcome::Paid(paid)) => Ok(Some(*paid)),
             Ok(RequestOutcome::Unpaid(_)) | Err(HotError::RequestFailed(_)) => Ok(None),
@@ -198,7 +198,7 @@ impl HotWallet {
         &self,
         transaction: &Transaction,
     ) -> Result<Option<Paid>, HotError> {
-        let locked = self.lock().await?;
+        let locked = self.lock_around(&[transaction]).await?;
         let (wallet, txid) = (locked.wallet(), transaction.compute_txid());
         let signed = wallet
             .transaction(txid)

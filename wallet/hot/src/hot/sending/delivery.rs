@@ -490,7 +490,7 @@ impl Deliveries<'_> {
         let not_found = || HotError::NotFound(format!("unsent payment {txid}"));
         let (transaction, was_unsent) = self
             .hot
-            .read(|wallet| {
+            .read_about(&[txid], |wallet| {
                 let transaction = wallet.transaction(txid)?;
                 let may_be_evicted = explorer.is_some()
                     && wallet.is_unconfirmed(txid)
@@ -504,7 +504,7 @@ impl Deliveries<'_> {
             Some(explorer) => explorer.status(txid).await?.is_some(),
             None => false,
         };
-        let mut locked = self.hot.lock().await?;
+        let mut locked = self.hot.lock_about(&[txid]).await?;
         let wallet = locked.wallet();
         if !was_unsent && (is_known || !wallet.is_unconfirmed(txid)) {
             return Err(not_found());

@@ -67,7 +67,7 @@ impl Deliveries<'_> {
         transaction: &Transaction,
     ) -> Result<(), HotError> {
         let winner = self.foreign_conflict(explorer, transaction).await?;
-        let mut locked = self.hot.lock().await?;
+        let mut locked = self.hot.lock_about(&[payment.txid]).await?;
         let current = self.hot.store.find_payment(payment.id).await?;
         if current.is_none_or(|row| row.state != PaymentState::Broadcast) {
             return Ok(());

@@ -100,7 +100,7 @@ impl HotWallet {
             .find_listed(txid)
             .await?
             .and_then(|listed| listed.draft);
-        self.read(|wallet| {
+        self.read_about(&[txid], |wallet| {
             wallet.transaction(txid).or(draft).filter(|it| {
                 has_ended(wallet, it)
                     && wallet.spends_own_coins(it)
@@ -153,7 +153,7 @@ impl HotWallet {
             _ => None,
         };
         let is_surplus = request.amendment == Amendment::Bump && {
-            let locked = self.lock().await?;
+            let locked = self.lock_about(&[request.txid]).await?;
             self.is_surplus(locked.wallet(), request.txid).await?
         };
         Ok(AmendmentBasis {
@@ -190,8 +190,14 @@ impl HotWallet {
         let (mut package, mut seen) = (Package::new(), BTreeSet::from([txid]));
         let mut waiting = vec![txid];
         while let Some(next) = waiting.pop() {
+            // Speed: most parents still have a coin, so they need not be recalled.
+            if !self.read_recent(|it| it.may_be_unconfirmed(next)).await? {
+                continue;
+            }
             let (is_confirmed, known) = self
-                .read(|wallet| (wallet.is_in_block(next), wallet.cost(next)))
+                .read_about(&[next], |wallet| {
+                    (wallet.is_in_block(next), wallet.cost(next))
+                })
                 .await?;
             let cost = match (known, explorer) {
                 _ if is_confirmed => continue,
@@ -211,7 +217,10 @@ impl HotWallet {
                 return Err(BuildError::Other(message).into());
             }
         }
-        self.lock().await?.in_memory().add_foreign_costs(&package);
+        self.lock_recent()
+            .await?
+            .in_memory()
+            .add_foreign_costs(&package);
         Ok(package)
     }
 }

@@ -11,7 +11,7 @@ use super::amend::{AmendRequest, AmendmentBasis, build_amendment};
 use crate::{
     explorer::Explorer,
     hot::{
-        Extent, RecordOrder,
+        RecordOrder,
         operations::raw::build_raw,
         payouts::{Limits, build_batch, build_sweep},
     },
@@ -107,18 +107,6 @@ impl Plan {
             Self::Raw(transaction, funding) => build_raw(wallet, transaction, funding, retried),
         }
     }
-
-    /// Returns whether a first attempt can be built without the settled history.
-    fn needs_only_coins(&self) -> bool {
-        matches!(
-            self,
-            Self::Payment(_)
-                | Self::Batch { .. }
-                | Self::Surplus(..)
-                | Self::Consolidation(..)
-                | Self::Record { .. }
-        )
-    }
 }
 
 impl Order {
@@ -177,15 +165,9 @@ impl Order {
         matches!(&self.plan, Plan::Payment(payment) if payment.funding.fee_from_amount)
     }
 
-    /// Returns the history that is needed unless the request id has earlier attempts.
-    pub(super) fn extent(&self) -> Extent {
-        let is_first_attempt =
-            self.exposed.is_empty() && self.request.purpose.continued().is_none();
-        if is_first_attempt && self.plan.needs_only_coins() {
-            Extent::Recent
-        } else {
-            Extent::Complete
-        }
+    /// Returns the earlier attempts that its request does not lead to.
+    pub(super) fn exposed_txids(&self) -> Vec<Txid> {
+        self.exposed.iter().map(Transaction::compute_txid).collect()
     }
 
     /// Returns the unconfirmed chains of its transaction that are worth looking up, because others may have filled them.

@@ -11,7 +11,7 @@ use super::replay::batch_response;
 use crate::{
     explorer::{Explorer, ExplorerError},
     hot::{
-        HotError, HotWallet, LockedWallet, Order, PaymentFilter, Prepared, Ready,
+        HotError, HotWallet, LockedWallet, Order, Prepared, Ready,
         sending::{
             attempts::RequestOutcome,
             delivery::{StoredPayment, is_unobstructed},
@@ -90,11 +90,7 @@ impl HotWallet {
     }
 
     async fn find_paid(&self, request: &Request) -> Result<Option<Paid>, HotError> {
-        let filter = PaymentFilter {
-            request_id: request.key.clone(),
-            ..PaymentFilter::default()
-        };
-        let locked = self.lock_attempts(&filter).await?;
+        let locked = self.lock_request(request, &[]).await?;
         Ok(match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Paid(paid) => Some(*paid),
             RequestOutcome::Unpaid(_) => None,
@@ -264,8 +260,9 @@ impl HotWallet {
         {
             return Ok(paid);
         }
+        let locked = self.lock_around(&[&transaction]).await?;
         let paid = self
-            .store_signed(self.lock().await?, request, None, transaction)
+            .store_signed(locked, request, None, transaction)
             .await?;
         self.deliveries()
             .deliver_new(turn, Some(explorer), paid, deadline)

@@ -11,7 +11,7 @@ use super::ancestors::has_full_chain;
 use crate::{
     explorer::Explorer,
     hot::{
-        Extent, HotError, HotWallet, LockedWallet, Order, Paid, Turn,
+        HotError, HotWallet, LockedWallet, Order, Paid, Turn,
         restore::claims::check_unpaid,
         sending::attempts::{Attempt, RequestOutcome, newest},
     },
@@ -37,7 +37,7 @@ pub struct Preview {
     pub(super) payment_id: Option<Txid>,
     instead_of: Option<Txid>,
     preconditions: Preconditions,
-    extent: Extent,
+    exposed: Vec<Txid>,
 }
 
 /// The result of preparing a payment order.
@@ -79,8 +79,10 @@ impl HotWallet {
     /// When it cannot be built.
     pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
         let _turn = self.turn().await?;
-        self.build(&self.lock_with(order.extent()).await?, order, &[])
-            .await
+        let locked = self
+            .lock_request(&order.request, &order.exposed_txids())
+            .await?;
+        self.build(&locked, order, &[]).await
     }
 
     /// Builds and reviews an order to be signed, unless it was paid before.
@@ -126,7 +128,7 @@ impl HotWallet {
                 drop(locked);
                 is_chain_full = has_full_chain(explorer, chains, preview.review.size_vb).await;
                 // A sync may have changed the wallet while it was unlocked.
-                locked = self.lock_for_request(order.extent(), request).await?;
+                locked = self.lock_request(request, &order.exposed_txids()).await?;
                 next = self
                     .next_attempt(&locked, order, request, &suspects)
                     .await?;
@@ -161,13 +163,13 @@ impl HotWallet {
         order: &Order,
         request: &Request,
     ) -> Result<LockedWallet<'_>, HotError> {
-        let locked = self.lock_for_request(order.extent(), request).await?;
+        let locked = self.lock_request(request, &order.exposed_txids()).await?;
         if explorer.is_none() || locked.wallet().undelivered().is_empty() {
             return Ok(locked);
         }
         drop(locked);
         self.deliveries().deliver_earlier(turn, explorer).await?;
-        self.lock_for_request(order.extent(), request).await
+        self.lock_request(request, &order.exposed_txids()).await
     }
 
     /// Finds the payment of a request, or else builds its next attempt. Fails if one of the `suspects` may have paid it.
@@ -227,7 +229,7 @@ impl HotWallet {
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
         let turn = self.turn().await?;
         let locked = self
-            .lock_for_request(preview.extent, &preview.request)
+            .lock_request(&preview.request, &preview.exposed)
             .await?;
         let RequestOutcome::Unpaid(earlier) =
             self.find_earlier(locked.wallet(), &preview.request).await?
@@ -243,22 +245,6 @@ impl HotWallet {
             locked,
             turn,
         }))
-    }
-
-    /// Takes the state lock, with the whole history if the request is stored already. The caller has the turn.
-    async fn lock_for_request(
-        &self,
-        extent: Extent,
-        request: &Request,
-    ) -> Result<LockedWallet<'_>, HotError> {
-        let locked = self.lock_with(extent).await?;
-        if locked.wallet().checkpoint_height().is_some()
-            && self.find_request(request).await?.is_some()
-        {
-            drop(locked);
-            return self.lock().await;
-        }
-        Ok(locked)
     }
 
     /// Builds the next attempt of an order, which conflicts with each earlier one that could still confirm.
@@ -351,7 +337,7 @@ impl HotWallet {
             has_exposed_attempt: earlier.iter().any(|it| it.is_exposed(wallet)),
             instead_of,
             preconditions,
-            extent: order.extent(),
+            exposed: order.exposed_txids(),
         })
     }
 }

@@ -95,7 +95,7 @@ impl HotWallet {
         txid: Txid,
     ) -> Result<Option<Rebuild>, HotError> {
         let contract = self.find_contract(txid).await?;
-        let known = self.lock().await?.wallet().transaction(txid);
+        let known = self.read_about(&[txid], |it| it.transaction(txid)).await?;
         let is_stake = known.as_ref().map(is_stake_transaction);
         if contract.is_none() && !is_stake.unwrap_or(explorer.is_some()) {
             return Ok(None);

@@ -5,13 +5,11 @@ use std::collections::BTreeMap;
 use synod_api::wallet::{FullWalletPayment, PaymentDirection, PaymentRecipient};
 use synod_wallet_core::{
     bitcoin::{Txid, hashes::Hash as _},
-    labels::{Label, LabelKind},
     payment_text::PaymentText,
 };
 
 use crate::{
     explorer::Explorer,
-    history::Selection,
     hot::{HotError, HotWallet},
     store::recipient_labels::RecipientLabel,
 };
@@ -54,42 +52,16 @@ impl HotWallet {
         Ok(payments)
     }
 
-    /// As [`Self::export_labels`], with the names of payees as the labels of their outputs.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn export_with_payees(&self) -> Result<Vec<Label>, HotError> {
-        let (mut labels, mut payees) = (
-            self.export_labels().await?,
-            Box::pin(self.payee_labels()).await?,
-        );
-        for label in labels.iter_mut().filter(|it| it.kind == LabelKind::Output) {
-            label.label = label.label.take().or(payees.remove(&label.reference));
-        }
-        labels.extend(payees.into_iter().map(|(reference, name)| Label {
-            kind: LabelKind::Output,
-            reference,
-            label: Some(name),
-            origin: None,
-            spendable: None,
-        }));
-        Ok(labels)
-    }
-
-    /// Returns the names of the payees in the history, by `TXID:VOUT`.
-    pub(in crate::hot) async fn payee_labels(&self) -> Result<BTreeMap<String, String>, HotError> {
+    /// Returns the names of the payees in some payments, by `TXID:VOUT`.
+    pub(in crate::hot) async fn payee_labels(
+        &self,
+        txids: &[Txid],
+    ) -> Result<BTreeMap<String, String>, HotError> {
         let mut labels = BTreeMap::new();
-        if !self.store.has_recipient_labels().await? {
-            return Ok(labels);
-        }
-        let history = Selection::default().read(self).await?;
-        let txids = Vec::from_iter(
-            history
-                .iter()
-                .filter(|it| it.sent_sat > 0)
-                .map(|it| it.txid),
-        );
-        for payment in self.describe_payments(&txids, None).await? {
+        for payment in self
+            .describe_payments(&self.store.possibly_named(txids).await?, None)
+            .await?
+        {
             let id = Txid::from_byte_array(payment.payment_id.to_internal());
             let mut requested = self.store.recipient_labels(id).await?;
             for (recipient, output) in payment.recipients.iter().zip(outputs(&payment)) {

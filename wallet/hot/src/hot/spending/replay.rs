@@ -18,7 +18,7 @@ impl HotWallet {
     /// Reveals a new receiving address, in one commit with its label and its idempotency key.
     ///
     /// # Errors
-    /// When there are too many labels, or the database fails.
+    /// When the database fails.
     pub async fn issue_address(
         &self,
         label: Option<&str>,

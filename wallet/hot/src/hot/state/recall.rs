@@ -1,12 +1,16 @@
 //! Reading settled transactions on demand (ADR 30).
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
+use synod_wallet_core::{
+    bitcoin::{Transaction, Txid},
+    wallet::Wallet,
+};
 
 use crate::{
     hot::{Extent, HotError, HotWallet, LockedWallet},
+    request::Request,
     store::summaries::Summaries,
 };
 
@@ -54,8 +58,66 @@ impl HotWallet {
         self.lock_about(&[txid]).await
     }
 
-    /// Reads the wallet as [`Self::lock_about`] returns it.
-    pub(in crate::hot) async fn read_about<T>(
+    /// As [`Self::lock_about`], for transactions that the wallet may not have stored: it loads their parents and conflicts.
+    pub(in crate::hot) async fn lock_around(
+        &self,
+        transactions: &[&Transaction],
+    ) -> Result<LockedWallet<'_>, HotError> {
+        let inputs = transactions.iter().flat_map(|it| &it.input);
+        let inputs = BTreeSet::from_iter(inputs.map(|it| it.previous_output));
+        let mut txids = Vec::from_iter(transactions.iter().map(|it| it.compute_txid()));
+        txids.extend(inputs.iter().map(|it| it.txid));
+        loop {
+            let locked = self.lock_about(&txids).await?;
+            // Correctness: the spenders are read under the lock, because the checkpoint can advance between two locks.
+            let mut missing = self.store.settled_spenders(&inputs).await?;
+            missing.retain(|txid| !locked.wallet().has_recalled(*txid) && !txids.contains(txid));
+            if missing.is_empty() {
+                return Ok(locked);
+            }
+            txids.extend(missing);
+        }
+    }
+
+    /// As [`Self::lock_about`], for all that the next attempt of a request depends on: its stored attempts, the transactions
+    /// that it amends or retries, the `related` ones, and the payments that spend the change of any of them.
+    ///
+    /// Correctness: a rule that misses an earlier attempt could pay twice, so the attempts are read under the lock.
+    pub(in crate::hot) async fn lock_request(
+        &self,
+        request: &Request,
+        related: &[Txid],
+    ) -> Result<LockedWallet<'_>, HotError> {
+        let mut recalled = BTreeSet::from_iter(request.purpose.named());
+        recalled.extend(related);
+        loop {
+            let locked = self
+                .lock_about(&Vec::from_iter(recalled.iter().copied()))
+                .await?;
+            let (wallet, mut needed) = (locked.wallet(), recalled.clone());
+            if wallet.checkpoint_height().is_none() {
+                return Ok(locked);
+            }
+            if let Some(key) = &request.key {
+                for row in self.store.attempts_by_key(key).await? {
+                    needed.insert(row.txid);
+                    needed.extend(row.request.purpose.named());
+                }
+            }
+            let unconfirmed = recalled.iter().filter(|it| wallet.is_unconfirmed(**it));
+            needed.extend(unconfirmed.flat_map(|it| wallet.dependent_payments(*it)));
+            if needed == recalled {
+                return Ok(locked);
+            }
+            recalled = needed;
+        }
+    }
+
+    /// Reads the wallet as [`Self::lock_about`] returns it: other settled transactions may be missing.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn read_about<T>(
         &self,
         txids: &[Txid],
         read: impl FnOnce(&Wallet) -> T,

@@ -116,7 +116,7 @@ pub(super) fn sign(
     let context = Context {
         descriptors: Some(&descriptors),
         signed: &records,
-        revealed,
+        revealed: revealed.max_each(chain_state.revealed),
     };
     let reviews = psbt::review_batch(psbts, context, chain_state);
     let warnings: BTreeMap<_, _> = reviews

@@ -3,7 +3,7 @@
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::Psbt,
-    keystore::Keystore,
+    keystore::{Keystore, Revealed},
     psbt::{self, ApprovedPsbt, ChainState, Context, Overrides, PsbtError, Review, Signed},
 };
 
@@ -67,19 +67,23 @@ pub fn sign(
     approval: Approval,
 ) -> Result<(Signed, Vec<String>), Failure> {
     let mut keystore = session.keystore()?;
-    sign_with(&mut keystore, psbt, |review| {
-        approval.approve(session, review)
-    })
+    sign_with(
+        &mut keystore,
+        psbt,
+        approval.chain_state.revealed,
+        |review| approval.approve(session, review),
+    )
 }
 
 /// Signs a PSBT with the keys of an open keystore, where `approve` lets its review pass, and remembers that; returns
-/// the warnings too.
+/// the warnings too. `revealed` is from the wallet's database, since the keystore knows only the PSBTs that it has signed.
 ///
 /// # Errors
 /// When `approve` refuses, or the keystore cannot be written.
 pub fn sign_with(
     keystore: &mut Keystore,
     psbt: Psbt,
+    revealed: Revealed,
     approve: impl FnOnce(Review) -> Result<Approved, Failure>,
 ) -> Result<(Signed, Vec<String>), Failure> {
     let descriptors = keystore.descriptors()?;
@@ -87,7 +91,7 @@ pub fn sign_with(
     let context = Context {
         descriptors: Some(&descriptors),
         signed: payload.signed(),
-        revealed: payload.revealed(),
+        revealed: payload.revealed().max_each(revealed),
     };
     let (permitted, warnings) = approve(psbt::review(psbt, context))?;
     let (record, revealed) = (permitted.record().clone(), permitted.revealed());

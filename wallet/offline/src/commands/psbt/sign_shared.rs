@@ -31,9 +31,13 @@ pub(super) fn run(
     let mut unlocked = shared
         .without_signed(psbt)
         .unlock(session, missing.max(1))?;
-    let (signed, mut warnings) = sign_shared(shared, psbt, &mut unlocked, |review| {
-        approval.approve(session, review)
-    })?;
+    let (signed, mut warnings) = sign_shared(
+        shared,
+        psbt,
+        &mut unlocked,
+        approval.chain_state.revealed,
+        |review| approval.approve(session, review),
+    )?;
     let missing = missing_signatures(&signed.psbt, shared);
     let is_complete = psbt::finalize(signed.psbt.clone()).is_ok();
     let (name, signers) = (shared.public.name.as_str(), unlocked.names.join(", "));
@@ -60,6 +64,7 @@ pub fn sign_shared(
     shared: &SharedWallet,
     psbt: &Psbt,
     unlocked: &mut Unlocked,
+    revealed: Revealed,
     approve: impl FnOnce(Review) -> Result<Approved, Failure>,
 ) -> Result<(Signed, Vec<String>), Failure> {
     let records = unlocked
@@ -67,7 +72,7 @@ pub fn sign_shared(
         .iter()
         .flat_map(|it| it.payload().signed());
     let records: Vec<SignedRecord> = records.cloned().collect();
-    let (permitted, warnings) = approve(review(psbt, shared, &records))?;
+    let (permitted, warnings) = approve(review(psbt, shared, &records, revealed))?;
     let record = permitted.record().clone();
     let signed = unlocked.keys.sign(permitted)?;
     for keystore in &mut unlocked.keystores {
@@ -80,16 +85,21 @@ pub fn sign_shared(
 
 /// Returns how many signatures a PSBT of a shared wallet still needs.
 pub fn missing_signatures(psbt: &Psbt, shared: &SharedWallet) -> usize {
-    let missing = review(psbt, shared, &[]).missing_signatures();
+    let missing = review(psbt, shared, &[], Revealed::default()).missing_signatures();
     missing.unwrap_or(0)
 }
 
 /// Reviews a PSBT for the shared wallet, whose descriptors identify its change.
-fn review(psbt: &Psbt, shared: &SharedWallet, signed: &[SignedRecord]) -> Review {
+fn review(
+    psbt: &Psbt,
+    shared: &SharedWallet,
+    signed: &[SignedRecord],
+    revealed: Revealed,
+) -> Review {
     let context = Context {
         descriptors: Some(&shared.public.descriptors),
         signed,
-        revealed: Revealed::default(),
+        revealed,
     };
     psbt::review(psbt.clone(), context)
 }

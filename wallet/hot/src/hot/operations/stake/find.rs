@@ -97,12 +97,8 @@ impl HotWallet {
     ) -> Result<Stake, HotError> {
         let height = explorer.height().await?;
         let allocation = self.allocation(Some(explorer)).await?;
-        let locked = self.lock().await?;
-        let start = locked.wallet().stake_scripts(owner);
-        let earned_sat = locked
-            .wallet()
-            .earned_sat(|height| allocation.vouts(height));
-        drop(locked);
+        let start = self.read_recent(|it| it.stake_scripts(owner)).await?;
+        let earned_sat = self.earned_sat(allocation).await?;
         let (stake, found) = look_up(explorer, owner, start).await?;
         Box::pin(self.record_stake_spends(spends(&found, owner))).await?;
         Ok(Stake {

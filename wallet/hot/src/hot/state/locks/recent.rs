@@ -12,7 +12,7 @@ use synod_wallet_core::{
     stake::StakeOwner,
     wallet::{
         Balance, BuildError, CoinView, Consolidation, Funds, HistoryEntry, IndexedAddress,
-        Location, Merge, NewScripts, Observation, Sibling, SurplusTerms, Wallet,
+        Location, Merge, NewScripts, Observation, Package, Sibling, SurplusTerms, Wallet,
     },
 };
 
@@ -45,6 +45,8 @@ impl RecentWallet {
     // Addresses and scripts.
     forward! {
         fn addresses(self: &Self) -> Vec<IndexedAddress>;
+        fn address(self: &Self, index: u32) -> Option<IndexedAddress>;
+        fn unused_addresses(self: &Self) -> impl Iterator<Item = IndexedAddress>;
         fn revealed(self: &Self) -> Revealed;
         fn address_gap(self: &Self) -> usize;
         fn is_own(self: &Self, address: &Address) -> bool;
@@ -73,6 +75,7 @@ impl RecentWallet {
         fn surplus(self: &Self, terms: SurplusTerms) -> Result<Option<(Vec<OutPoint>, Amount)>, BuildError>;
         fn plan_consolidation(self: &Self, wanted: &Consolidation) -> Result<Vec<Merge>, BuildError>;
         fn size_with_child(self: &Self, payment: &Transaction) -> Result<u64, BuildError>;
+        fn locked_coins(self: &Self) -> Vec<OutPoint>;
         fn set_frozen(self: &mut Self, coins: Vec<OutPoint>);
     }
 
@@ -84,6 +87,7 @@ impl RecentWallet {
         fn is_unconfirmed(self: &Self, txid: Txid) -> bool;
         fn is_undelivered(self: &Self, txid: Txid) -> bool;
         fn is_unsent(self: &Self, txid: Txid) -> bool;
+        fn add_foreign_costs(self: &mut Self, costs: &Package);
         fn set_refusal(self: &mut Self, txid: Txid, reason: &str);
     }
 
@@ -105,11 +109,6 @@ impl RecentWallet {
     /// Returns `false` only for a transaction that is known to be in a block.
     pub(crate) fn may_be_unconfirmed(&self, txid: Txid) -> bool {
         !self.0.is_in_block(txid)
-    }
-
-    /// Returns the wallet's addresses that a transaction pays, if that [`Self::is_loaded`].
-    pub(crate) fn paid_addresses(&self, txid: Txid) -> Option<impl Iterator<Item = Address>> {
-        self.is_loaded(txid).then(|| self.0.paid_addresses(txid))
     }
 
     /// Returns the unconfirmed transactions that spend the wallet's coins, parents first.

@@ -1,0 +1,64 @@
+//! Indexing a long history from its oldest transaction on, so that its first events can be read before the rest exist.
+
+use std::collections::HashMap;
+
+use futures_util::future::BoxFuture;
+
+use super::{AccountIndex, STEP, Update, settled_mark};
+use crate::{
+    hot::{Accounts, HotError, RecentWallet},
+    progress,
+    store::summaries::Summaries,
+};
+
+impl AccountIndex {
+    /// If many settled transactions are not indexed, records the events of the oldest ones and returns `true`.
+    ///
+    /// # Errors
+    /// When the database or a request to the explorer fails.
+    pub fn reduce_backlog<'a>(
+        &'a mut self,
+        accounts: Accounts<'a>,
+    ) -> BoxFuture<'a, Result<bool, HotError>> {
+        Box::pin(async move {
+            let (hot, store) = (accounts.hot, accounts.store());
+            if self.compared == Some((hot.revision().await?, accounts.final_height)) {
+                return Ok(false);
+            }
+            let Some(step) = store.backlog_step(STEP).await? else {
+                return Ok(false);
+            };
+            // The stored marks are about to change.
+            *self = Self::default();
+            let undelivered = hot.read_recent(RecentWallet::undelivered).await?;
+            let mut update = Update {
+                accounts,
+                marks: HashMap::new(),
+                undelivered: undelivered.iter().map(|it| it.compute_txid()).collect(),
+            };
+            let txids = Vec::from_iter(step.transactions.iter().map(|(txid, _)| *txid));
+            let (settled, tip) = (
+                Summaries(&hot.store).find(&txids).await?,
+                hot.height().await?,
+            );
+            let marks: HashMap<_, _> = settled
+                .iter()
+                .map(|it| (it.txid, settled_mark(accounts, tip, it)))
+                .collect();
+            update.load_marks(txids).await?;
+            let changed = Vec::from_iter(step.transactions.iter().filter_map(
+                |&(txid, has_new_payment)| {
+                    let mark = *marks.get(&txid)?;
+                    (has_new_payment || update.marks.get(&txid) != Some(&mark))
+                        .then_some((txid, mark))
+                },
+            ));
+            update.open(&changed).await?;
+            // Speed: older entries wait for the update that follows the backlog. Some stay open, and each step would repeat them.
+            update.revise_open(step.last_entry, false).await?;
+            store.advance_backlog(&step).await?;
+            progress::report("indexing the accounts", step.positions, step.end);
+            Ok(true)
+        })
+    }
+}
