@@ -238,6 +238,9 @@ sweep large-backup 'the backup of a wallet with many customers, restored over RE
 sweep huge-backup 'time and memory of a backup above 1 GiB, by the CLI and over REST' \
     'wallet/*backup services/wallet/*backup crates/support/keyfile' \
     'SYNOD_BACKUP_MIB=$(scaled 1100) acceptance test_backup_files.py -s -k any_size'
+sweep old-wallet 'every route and command on a wallet with 100,000 payments, deposits and addresses, against one with 1,000' \
+    'wallet/hot/src/store wallet/hot/src/hot/state wallet/hot/src/hot/listing migrations/wallet/ testing/acceptance/tests/old_wallet/' \
+    'SYNOD_OLD_WALLET=$(scaled 100000 1000) acceptance test_old_wallet.py -k young -s'
 sweep stake-operations 'every stake operation by CLI, curl and cold key' \
     'wallet/*stak services/wallet/*stake' \
     'SYNOD_STAKE_ALL_WAYS=1 acceptance test_stake_lifecycle.py -k "not one_review"'

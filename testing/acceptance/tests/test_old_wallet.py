@@ -1,0 +1,74 @@
+"""What a wallet's routes and commands cost does not grow with its history.
+
+CI counts the rows that each request reads on a small wallet. With SYNOD_OLD_WALLET, the number of payments, deposits and addresses, every
+route and command also runs on such a wallet and on one with 1,000. Both are kept in target/old-wallets, beside the tables of their costs.
+"""
+
+import contextlib
+import os
+import sys
+
+import pytest
+
+from network import ROOT
+from old_wallet.commands import run_commands
+from old_wallet.history import kept
+from old_wallet.report import table
+from old_wallet.routes import run_routes
+from old_wallet.run import Run
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="costs are read from /proc")
+
+SMALL, YOUNG, OLD = 800, 1_000, int(os.environ.get("SYNOD_OLD_WALLET", "0"))
+KEPT = ROOT / "target" / "old-wallets"
+# SQLite takes at least this many steps for a row that it examines and does not return.
+STEPS_PER_ROW = 5
+FIRST_EVENTS = "GET /account-events, first read"
+
+
+def costs(history, folder, recipes, is_counting=False):
+    folder.mkdir()
+    with contextlib.closing(Run(history, folder, is_counting)) as run:
+        recipes(run)
+    return run.costs
+
+
+def outcomes(measured):
+    return {title: (it.status, it.warnings) for title, it in measured.items()}
+
+
+@pytest.fixture(scope="module")
+def counted(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("small")
+    return costs(kept(folder, SMALL), folder / "run", run_routes, is_counting=True)
+
+
+def test_no_request_reads_a_row_for_each_payment(counted):
+    # A payment and its deposit are two transactions.
+    growing = {title: it for title, it in counted.items() if it.rows >= SMALL or it.steps >= 2 * SMALL * STEPS_PER_ROW}
+    assert {title: (it.rows, it.steps) for title, it in growing.items() if not it.is_whole and title != FIRST_EVENTS} == {}
+    # The counts notice a request that does.
+    assert counted["GET /history/export"].rows >= SMALL
+    assert counted["GET /history/export"].steps >= 2 * SMALL * STEPS_PER_ROW
+
+
+def test_the_first_page_of_account_events_indexes_only_a_part_of_the_history(counted):
+    assert counted[FIRST_EVENTS].rows < counted["GET /deposits, first read"].rows / 2
+
+
+@pytest.mark.parametrize(
+    "title",
+    ["GET /deposits, first read", "GET /history/statement", "GET /history/export", "GET /payments, first by address", "POST /rescan"],
+)
+def test_what_reads_the_whole_history_logs_its_progress(counted, title):
+    assert "progress" in counted[title].log
+
+
+@pytest.mark.skipif(not OLD, reason="SYNOD_OLD_WALLET is not set")
+@pytest.mark.parametrize(("name", "recipes"), [("routes", run_routes), ("commands", run_commands)])
+def test_an_old_wallet_does_what_a_young_one_does(tmp_path, name, recipes):
+    young, old = (costs(kept(KEPT, size), tmp_path / folder, recipes) for size, folder in ((YOUNG, "young"), (OLD, "old")))
+    report = table(young, old)
+    (KEPT / f"{name}-{OLD}.md").write_text(report)
+    print(report)
+    assert outcomes(old) == outcomes(young)
