@@ -148,8 +148,13 @@ impl Notation {
         Ok(())
     }
 
-    /// Reads an amount; `column` is the unit that the file gives it.
-    pub(super) fn parse(self, cell: &str, column: Option<Unit>) -> Result<u64, String> {
+    /// Reads an amount; `column` is the unit that the file gives it, and `sign` its currency sign.
+    pub(super) fn parse(
+        self,
+        cell: &str,
+        column: Option<Unit>,
+        sign: Option<char>,
+    ) -> Result<u64, String> {
         if cell.is_empty() {
             return Err("the amount is missing".to_owned());
         }
@@ -164,7 +169,7 @@ impl Notation {
         let number = expanded.as_deref().unwrap_or(number);
         let readings = (normalize(number, '.', ','), normalize(number, ',', '.'));
         let has_separator = number.contains(['.', ',']);
-        let (unit, has_sign) = (own.or(column), cell.contains(is_ticker_sign));
+        let unit = own.or(column);
         let number = match readings {
             (None, None) => {
                 return Err(format!(
@@ -181,9 +186,9 @@ impl Notation {
             // One separator before three digits: only whole satoshis and decimal bitcoin in the file's notation are accepted.
             (Some(point), Some(comma)) => match self.decimal {
                 // No currency with a sign has three decimals, and those whose sign comes first group thousands with commas.
-                Some('.') if has_sign && !cell.contains('€') && number.contains(',') => point,
+                Some('.') if sign.is_some_and(|it| it != '€') && number.contains(',') => point,
                 Some(decimal)
-                    if !has_sign && number.contains(decimal) == (unit == Some(Unit::Btc)) =>
+                    if sign.is_none() && number.contains(decimal) == (unit == Some(Unit::Btc)) =>
                 {
                     if decimal == '.' {
                         point

@@ -3,7 +3,7 @@
 use synod_payment_text::Ticker;
 
 use super::{
-    Content, LineError, NAME_COLUMNS, ParseAddress, Payee, Row,
+    Content, LineError, ParseAddress, Payee, Row,
     amount::{self, Notation, Unit, is_number},
     has_address,
     units::{self, Encoding},
@@ -12,6 +12,11 @@ use super::{
 };
 
 const LABEL_TITLES: [&str; 5] = ["label", "memo", "note", "description", "name"];
+
+pub(super) fn naming_advice() -> String {
+    let unit = Ticker::typed_unit();
+    format!("name the columns in a header row: address, amount_sat or amount_{unit}, label")
+}
 
 /// Returns whether a cell in a column of units leaves a number in satoshis.
 fn is_neutral(cell: &str) -> bool {
@@ -49,7 +54,7 @@ impl Columns {
             [column] => Ok(column),
             [] => Err((
                 header.line,
-                format!("no column holds the {what}; {NAME_COLUMNS}"),
+                format!("no column holds the {what}; {}", naming_advice()),
             )),
             [first, second, ..] => Err((
                 header.line,
@@ -224,15 +229,20 @@ impl Columns {
         self.check_shape(row)?;
         let unit = self.unit(row)?;
         notation.check_split(&row.cells, self.amount, unit)?;
-        let sat = notation.parse(row.cell(self.amount), unit)?;
+        let sat = notation.parse(row.cell(self.amount), unit, self.sign(row))?;
         let has_unit = unit.is_some() || amount::has_unit(row.cell(self.amount));
         self.check_other_amounts(row, has_unit)?;
         if !has_unit {
             self.check_default_unit(row)?;
         }
         if sat < dust {
+            let cure = Ticker::current().filter(|_| !has_unit).map(|ticker| {
+                let unit = Ticker::typed_unit();
+                format!(": write {sat}{unit} for {sat} {ticker}, or name the column amount_{unit}")
+            });
             return Err(format!(
-                "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis"
+                "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis{}",
+                cure.unwrap_or_default()
             ));
         }
         Ok(Payee {
@@ -267,6 +277,19 @@ impl Columns {
         }
     }
 
+    /// Returns the currency sign that a row's amount has in its cell, its title or the unit column.
+    fn sign(&self, row: &Row) -> Option<char> {
+        let unit = self.currency.map_or("", |at| row.cell(at));
+        let texts = [row.cell(self.amount), self.title(self.amount), unit];
+        let mut characters = texts.into_iter().flat_map(str::chars);
+        characters.find(|it| vocabulary::is_ticker_sign(*it))
+    }
+
+    /// Returns whether a cell could be a row's amount. Beside an amount without a sign, one with a sign is a note or a conversion.
+    fn is_rival(&self, row: &Row, cell: &str) -> bool {
+        is_number(cell) && (self.sign(row).is_some() || !cell.contains(vocabulary::is_ticker_sign))
+    }
+
     /// Refuses to read a number without a unit as satoshis if the file suggests another unit.
     fn check_default_unit(&self, row: &Row) -> Result<(), String> {
         let number = row.cell(self.amount);
@@ -298,7 +321,7 @@ impl Columns {
         for (at, (title, cell)) in titles.iter().zip(&row.cells).enumerate() {
             if at != self.amount
                 && is_number(cell.trim_matches(['$', '€', '£', '¥', ' ']))
-                && ((!has_unit && amount::has_unit(cell))
+                && ((!has_unit && amount::has_unit(cell) && self.is_rival(row, cell))
                     || vocabulary::competes(&words(title), &words(chosen), has_unit))
             {
                 return Err(format!(
@@ -312,7 +335,11 @@ impl Columns {
 
     /// Refuses a row in which an unquoted comma may have split the amount, or another cell may be the amount.
     fn check_shape(&self, row: &Row) -> Result<(), String> {
-        let numbers = row.cells.iter().filter(|cell| is_number(cell)).count();
+        let numbers = row
+            .cells
+            .iter()
+            .filter(|cell| self.is_rival(row, cell))
+            .count();
         // An unquoted delimiter moves the amount to the right, also if the row ends with empty cells.
         let surplus = row.width.saturating_sub(self.width);
         let is_shifted = (1..=surplus).any(|shift| is_number(row.cell(self.amount + shift)));
@@ -320,7 +347,7 @@ impl Columns {
             Some(width) if row.cells.len() > width || is_shifted => {
                 Err("the row has more cells than the header; put values that contain the delimiter in quotes".to_owned())
             }
-            None if numbers > 1 => Err(format!("several cells could hold the amount; quote it, or {NAME_COLUMNS}")),
+            None if numbers > 1 => Err(format!("several cells could hold the amount; quote it, or {}", naming_advice())),
             _ => Ok(()),
         }
     }

@@ -18,8 +18,6 @@ use self::{
 /// The largest file, in bytes.
 pub const MAX_FILE_BYTES: usize = 4 << 20;
 const DELIMITERS: [u8; 4] = *b",;\t|";
-const NAME_COLUMNS: &str =
-    "name the columns in a header row: address, amount_sat or amount_btc, label";
 
 /// A line number, and what is wrong there.
 pub type LineError = (u64, String);
@@ -161,7 +159,10 @@ fn table<'r>(
         None => {
             // Titles have one cell. Anything wider is a header with a unit that is not understood, or a damaged payee.
             if let Some(row) = before.iter().find(|row| row.cells.len() > 1) {
-                return Err((row.line, format!("this row has no address; {NAME_COLUMNS}")));
+                return Err((
+                    row.line,
+                    format!("this row has no address; {}", columns::naming_advice()),
+                ));
             }
             let first = data
                 .first()

@@ -23,6 +23,7 @@ fn a_sign_is_the_unit_only_under_its_ticker() {
         ("EUR", "address;VAT (€);Amount (€)\n@;19;119", 11_900),
         ("USD", "address,Amount ($)\n@,1250.40", 125_040),
         ("USD", "@,\"$1,250.40\"", 125_040),
+        ("USD", "address,Amount ($)\n@,\"1,250\"", 125_000),
         ("GBP", "@,£9.50", 950),
         ("JPY", "@,\"¥1,250\"", 125_000),
         ("CNY", "@,￥1250", 125_000),
@@ -42,6 +43,9 @@ fn a_sign_makes_no_doubtful_amount_payable() {
     for (ticker, text) in [
         ("EUR", "@,1.250 €"),
         ("EUR", "@,\"1,250 €\""),
+        ("EUR", "address,Amount (€)\n@,1.250"),
+        ("EUR", "address,amount,currency\n@,1.250,€"),
+        ("EUR", "@;12 €;13 €"),
         ("EUR", "@,-5 €"),
         ("EUR", "address,amount_sat\n@,5000 €"),
         ("EUR", "address,amount,label\n@,1.250,40 €"),
