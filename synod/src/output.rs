@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
 use serde_json::Value;
+use synod_wallet_core::amount::in_coins;
 
 use crate::failure::{Exit, Failure};
 
@@ -99,6 +100,9 @@ fn print_text(outcome: &Result<CommandOutput, Failure>) -> io::Result<()> {
     }
     match outcome {
         Ok(_) => Ok(()),
+        Err(failure) if io::stderr().is_terminal() => {
+            writeln!(io::stderr(), "synod: {}", in_coins(&failure.to_string()))
+        }
         Err(failure) => writeln!(io::stderr(), "synod: {failure}"),
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use synod_api::AmountSat;
 use synod_api::control::ScenarioStep;
-use synod_api::payment_text::{BareNumber, parse_amount};
+use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
 
 /// Steps, and the network that they are for.
 #[derive(Debug, Deserialize)]
@@ -42,6 +42,17 @@ impl Scenario {
         check_steps(&scenario.steps)?;
         scenario.funds()?;
         Ok(scenario)
+    }
+
+    /// Returns a warning for each amount without a unit, on a network with this ticker.
+    pub(super) fn unit_warnings(&self, ticker: Option<Ticker>) -> Vec<String> {
+        let warnings = self.wallets.iter().filter_map(|(name, amount)| {
+            let (warning, unit) = (unit_warning(amount)?, Ticker::typed_unit());
+            Some(format!(
+                "the wallet {name}: {warning}; a scenario file has btc in place of {unit}"
+            ))
+        });
+        Ticker::with(ticker, || warnings.collect())
     }
 
     /// Returns each wallet with its satoshis.

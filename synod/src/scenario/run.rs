@@ -21,11 +21,14 @@ const CONTROL_COMMANDS: [&str; 14] = [
 /// Their options that select another network.
 const OTHER_NETWORK_OPTIONS: [&str; 3] = ["--data", "--explorer", "--remote"];
 
-/// Starts the network, and runs the steps until one fails.
+/// Starts the network, and runs the steps until one fails. Returns their results, and warnings about the file.
 ///
 /// # Errors
 /// The network does not start, or does not stop cleanly.
-pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepReport>, Failure> {
+pub(super) async fn run(
+    scenario: &Scenario,
+    is_told: bool,
+) -> Result<(Vec<StepReport>, Vec<String>), Failure> {
     let program = std::env::current_exe().map_err(anyhow::Error::from)?;
     let options = words(&scenario.network.options).unwrap_or_default();
     let builder = Network::builder().program(&program);
@@ -43,8 +46,9 @@ pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepRe
         is_confined: false,
     };
     let results = runner.steps(&scenario.steps, known).await;
+    let warnings = scenario.unit_warnings(synod_wallet::network::ticker_of(&runner.data));
     network.stop().await.map_err(of_network)?;
-    Ok(results)
+    Ok((results, warnings))
 }
 
 /// Runs steps on a running network, and on nothing else.

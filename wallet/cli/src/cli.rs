@@ -322,12 +322,13 @@ async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failur
     );
     let outcome = Box::pin(dispatch(hot.clone(), cli.command)).await;
     let outcome = outcome.map_err(|failure| suggest_explorer(&hot, works_offline, failure));
-    let mut output = outcome.map_err(|failure| suggest_wallet(&hot, failure))?;
+    let mut output = outcome
+        .map_err(|failure| suggest_wallet(&hot, failure).with_warnings(hot.take_warnings()))?;
     if let Some(what) = what {
         output = hot.announce(output, what);
     }
-    Ok(hot
-        .with_warnings(output)
+    Ok(output
+        .warn_all(hot.take_warnings())
         .warn_all(names.iter().filter_map(|name| hot.name_clash(name))))
 }
 

@@ -124,14 +124,11 @@ impl HotSession {
         }
     }
 
-    /// Adds the warnings of [`Self::warn`] to a JSON result.
-    pub(crate) fn with_warnings(&self, output: Output) -> Output {
-        output.warn_all(
-            self.warnings
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .drain(..),
-        )
+    /// Returns the warnings of [`Self::warn`], for a JSON result.
+    pub(crate) fn take_warnings(&self) -> Vec<String> {
+        let mut warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        let taken = warnings.drain(..);
+        taken.map(|it| self.invocation.complete_text(&it)).collect()
     }
 
     /// On a terminal, adds to the txid of a payment what happened, and a link to the explorer.

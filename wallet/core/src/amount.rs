@@ -12,7 +12,7 @@ pub fn format_amount(sat: u64) -> String {
     }
 }
 
-/// Rewrites the amounts in one of the wallet's sentences, such as `5000 sat` and `0.1 BTC`, in the current [`Ticker`].
+/// Rewrites the amounts in one of the wallet's sentences, such as `5000 sat`, `294 to 546 satoshis` and `0.1 BTC`, in the current [`Ticker`].
 ///
 /// It is for terminals. The sentences themselves cannot change: scripts read them, and some are stored or come from a service.
 /// Fee rates stay, and so does an amount that begins a quotation or parenthesis.
@@ -25,7 +25,15 @@ pub fn in_coins(sentence: &str) -> String {
         let unit = word.trim_end_matches([',', ';', ':', '.', ')']);
         let (number, end) = (words.last().map_or("", String::as_str), &word[unit.len()..]);
         let rewritten = match (unit, number.parse()) {
-            ("sat", Ok(sat)) => format_btc(sat),
+            ("sat" | "satoshis", Ok(sat)) => {
+                if let [.., least, to, _] = &mut words[..]
+                    && to == "to"
+                    && let Ok(least_sat) = least.parse()
+                {
+                    *least = format_btc(least_sat);
+                }
+                format_btc(sat)
+            }
             ("BTC", _) if parse_decimal(number, 8, number).is_ok() => format!("{number} {ticker}"),
             _ => {
                 words.push(word.to_owned());
@@ -101,6 +109,10 @@ mod tests {
             (
                 "1 sat, or 0.1 BTC; 2 sat.",
                 "0.00000001 EUR, or 0.1 EUR; 0.00000002 EUR.",
+            ),
+            (
+                "from 1 to 500 satoshis, in satoshis",
+                "from 0.00000001 EUR to 0.00000500 EUR, in satoshis",
             ),
             ("2 sat/vB  or 0.1 BTC/kvB", "2 sat/vB  or 0.1 BTC/kvB"),
             (

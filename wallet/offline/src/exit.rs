@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 use synod_wallet_core::{
     ErrorKind,
-    amount::{AmountError, Ticker},
+    amount::AmountError,
     codes::CodeError,
     contract::ContractError,
     definition::DefinitionError,
@@ -114,6 +114,9 @@ pub struct Failure {
     /// Output that is printed despite the failure: `--json` data, and text for standard output.
     #[serde(skip)]
     output: Option<Box<(serde_json::Value, String)>>,
+    /// What the command had warned of, for the JSON document.
+    #[serde(skip)]
+    pub(crate) warnings: Box<[String]>,
 }
 
 impl Failure {
@@ -134,6 +137,7 @@ impl Failure {
             message: message.join("\n"),
             hint: None,
             output: None,
+            warnings: Box::default(),
         }
     }
 
@@ -141,6 +145,13 @@ impl Failure {
     #[must_use]
     pub fn with_output(mut self, data: serde_json::Value, text: impl Into<String>) -> Self {
         self.output = Some(Box::new((data, text.into())));
+        self
+    }
+
+    /// Adds warnings that are printed already, and that the JSON document repeats.
+    #[must_use]
+    pub fn with_warnings(mut self, warnings: Vec<String>) -> Self {
+        self.warnings = warnings.into();
         self
     }
 
@@ -255,10 +266,9 @@ impl From<BuildError> for Failure {
             BuildError::LaterPayments { .. } => {
                 failure.hint("--cancel-later cancels them too; pay them again afterwards")
             }
-            BuildError::Dust(_) => failure.hint(match Ticker::current() {
-                Some(ticker) => format!("the limit is 0.00000294 to 0.00000546 {ticker}, by address type; a number without a unit is in satoshis"),
-                None => "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis".to_owned(),
-            }),
+            BuildError::Dust(_) => failure.hint(
+                "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis",
+            ),
             BuildError::AmbiguousReference(_) => failure.hint(
                 "`synod-wallet(hot) payout add --payees FILE --reference-column TITLE --request-id ID` queues a file with several invoices of one payee",
             ),

@@ -186,7 +186,7 @@ fn print_json(outcome: Result<Output, Failure>) -> std::io::Result<()> {
         Ok(output) => synod_cli_output::envelope(Some(&output.data), &output.warnings, None),
         Err(failure) => {
             let data = failure.output().map(|(data, _)| data);
-            synod_cli_output::envelope(data, &[], Some(&json!(failure)))
+            synod_cli_output::envelope(data, &failure.warnings, Some(&json!(failure)))
         }
     };
     writeln!(std::io::stdout().lock(), "{envelope}")
@@ -228,10 +228,10 @@ fn print_text(outcome: Result<Output, Failure>) -> std::io::Result<()> {
             if let Some((_, text)) = failure.output() {
                 writeln!(std::io::stdout().lock(), "{}", plain(text))?;
             }
-            let message = sentence_for(&std::io::stderr(), &failure.to_string());
-            writeln!(std::io::stderr(), "error: {message}")?;
+            let shown = |text: &str| sentence_for(&std::io::stderr(), text);
+            writeln!(std::io::stderr(), "error: {}", shown(&failure.to_string()))?;
             match failure.hint_text() {
-                Some(hint) => writeln!(std::io::stderr(), "hint: {}", plain(hint)),
+                Some(hint) => writeln!(std::io::stderr(), "hint: {}", shown(&plain(hint))),
                 None => Ok(()),
             }
         }

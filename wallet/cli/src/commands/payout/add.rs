@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
+use synod_api::wallet::PayoutState;
 use synod_wallet_core::{
     labels::clean, payment_text::PaymentText, references::Reference, text::counted,
 };
@@ -119,11 +120,15 @@ async fn add_file(
             counted(payouts.len(), "row")
         )
     });
+    let rows = lines.iter().zip(&payouts);
+    let cancelled = rows.filter(|(_, it)| it.state == PayoutState::Cancelled).map(|(line, it)| {
+        format!("{file}, line {line}: payout {} is cancelled; to pay it, queue only that row under a new --request-id", it.id)
+    });
     let ids = Vec::from_iter(payouts.iter().map(|it| it.id.to_string()));
     let data = json!({"payouts": payouts, "repeated": repeated});
     Ok(Output::new(data, ids.join("\n"))
         .of_payment()
-        .warn_all(note))
+        .warn_all(note.into_iter().chain(cancelled)))
 }
 
 fn refusal(error: FileError, file: &str, lines: &[u64]) -> Failure {
