@@ -36,7 +36,7 @@ class Newcomer:
     def data(self, line):
         return json.loads(self.run(f"{line} --json"))["data"]
 
-    def on_terminal(self, line):
+    def on_terminal(self, line, code=0):
         screen, terminal = os.openpty()
         process = self.start(line, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
         os.close(terminal)
@@ -46,5 +46,5 @@ class Newcomer:
             while select.select([screen], [], [], PATIENCE_S)[0] and (part := os.read(screen, 4096)):
                 shown += part
         os.close(screen)
-        assert process.wait(PATIENCE_S) == 0, shown
+        assert process.wait(PATIENCE_S) == code, shown
         return shown.decode().replace("\r", "")

@@ -82,6 +82,50 @@ def test_a_sheet_in_euros_is_paid_in_euros(clerk):
     assert (review["data"]["sent_sat"], review["warnings"]) == (1_540_000_000, [])
 
 
+def test_a_refusal_of_an_amount_without_a_unit_names_the_cure(clerk):
+    refusal = json.loads(clerk.run(f"wallet -w bakery payout add --to {SOMEBODY}:250 --json", None))
+    assert not refusal["ok"] and ["250eur" in it for it in refusal["warnings"]] == [True]
+    clerk.write(f"{SOMEBODY},250,INV-1")
+    assert "write 250eur for 250 EUR" in clerk.error("bakery", "send --payees due.csv")["message"]
+    clerk.write(f"{SOMEBODY};250", header="address;Betrag")
+    assert "amount_sat or amount_eur" in clerk.error("bakery", "send --payees due.csv")["message"]
+
+
+def test_a_scenario_warns_of_an_amount_without_a_unit(tmp_path):
+    (tmp_path / "month.toml").write_text(f'network.options = "{EUROS}"\nwallets.mill = "1250"\n[[step]]\nrun = "status"\n')
+    [warning] = json.loads(Newcomer(tmp_path).run("scenario run month.toml --json"))["warnings"]
+    assert all(it in warning for it in ("mill", "0.00001250 EUR", "1250 EUR", "btc in place of eur"))
+
+
+def test_three_digits_after_a_separator_are_no_cents(clerk):
+    for header, cells in ("address,Amount (€)", "1.250"), ("address,amount,currency", "1.250,€"):
+        clerk.write(f"{SOMEBODY},{cells}", header=header)
+        assert "ambiguous" in clerk.wallet("bakery", "send --payees due.csv --dry-run", code=10)
+
+
+def test_a_price_in_euros_beside_satoshis_stays_a_note(clerk):
+    for header, amount in ("address;amount;price", "1250"), ("", "1250"), ("", "1250sat"):
+        clerk.write(f"{SOMEBODY};{amount};12 €", header=header)
+        assert clerk.data("wallet -w bakery send --payees due.csv --dry-run")["sent_sat"] == 1250
+
+
+def test_refusals_on_a_terminal_are_in_euros(clerk):
+    assert "0.00000001 EUR to 10.00000000 EUR" in clerk.on_terminal(f"faucet {SOMEBODY} 500eur", code=1)
+    assert "0.00000294 EUR to 0.00000546 EUR" in clerk.on_terminal(f"wallet -w bakery send {SOMEBODY} 5sat", code=5)
+    assert "294 to 546 sat" in clerk.wallet("bakery", f"send {SOMEBODY} 5sat", code=5)
+
+
+def test_a_repeated_file_names_its_cancelled_payouts(network, clerk):
+    network.wallet("strict").configure_payouts(paused=True)
+    clerk.write(f"{SOMEBODY},1eur,A", f"{SOMEBODY},1eur,B")
+    add = "payout add --payees due.csv --reference-column invoice --request-id april"
+    first, second = clerk.wallet("strict", add).split()
+    clerk.wallet("strict", f"payout cancel {second}")
+    warnings = clerk.warnings("strict", add)
+    clerk.wallet("strict", f"payout cancel {first}")
+    assert [f"line 3: payout {second} is cancelled" in it for it in warnings] == [False, True]
+
+
 def test_a_terminal_shows_euros_and_a_pipe_satoshis(network, clerk, tmp_path):
     service = network.endpoints["wallet"]
     approver = Clerk(tmp_path)
