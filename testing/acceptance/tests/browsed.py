@@ -15,6 +15,7 @@ GENESIS = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206"
 FIRST_TX = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b"
 # Outputs of one payment to each of two receivers, together more than a page lists.
 MANY = 30
+WIDE_REFERENCE = "W" * 35
 
 
 def page(path, status=200, **given):
@@ -57,14 +58,14 @@ class Busy:
         self.wide = self.send("send", *(word for it in many for word in ("--to", it)))
         network.mine(2)
         # The payment of the last block is left out of the new ones, and then pays more.
-        self.lost = self.send("send", "--to", f"{SOMEBODY}:0.01btc")
+        self.lost = self.send("send", "--to", f"{SOMEBODY}:0.01btc", "--reference", WIDE_REFERENCE)
         self.stale = network.mine(1)[0]
         folder = str(network.folder / "data")
         reorg = [program("synod"), "reorg", "--depth", "1", "--keep-mempool", "--data", folder]
         subprocess.run(reorg, check=True, capture_output=True)
         self.paid = self.send("bump", self.lost, "--fee-rate", "20")
         network.mine(1)
-        self.replaced = self.send("send", "--to", f"{OTHER}:0.02btc", "--fee-rate", "2")
+        self.replaced = self.send("send", "--to", f"{OTHER}:0.02btc", "--fee-rate", "2", "--reference", WIDE_REFERENCE)
         self.waiting = self.send("bump", self.replaced, "--fee-rate", "30")
         for amount in range(10_000, 10_040):
             network.faucet(SOMEBODY, amount)
