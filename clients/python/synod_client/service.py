@@ -51,7 +51,12 @@ class Service:
         if last_event_id is not None:
             headers["Last-Event-ID"] = last_event_id
         data = body if body is None or isinstance(body, io.BufferedReader) else (body if is_text else json.dumps(body)).encode()
-        connection.request(method, urllib.parse.urlsplit(self.url).path + path, data, headers)
+        try:
+            connection.request(method, urllib.parse.urlsplit(self.url).path + path, data, headers)
+        except (BrokenPipeError, ConnectionResetError):
+            # A service that refuses a file closes the connection early; its response says why.
+            if connection.sock is None or not isinstance(data, io.BufferedReader):
+                raise
         response = connection.getresponse()
         if response.status >= 300:
             raise _failure(response.status, response.read())
