@@ -81,6 +81,8 @@ pub struct Wallets {
     pub(crate) clock: Clock,
     /// See [`crate::Config::follows_network`].
     pub(crate) follows_network: bool,
+    /// Held while a backup collects a wallet's files, so that a rename or deletion waits for it. It is taken before `moves`.
+    backups: NameLocks,
     /// Written during a rename or a deletion, which takes the wallet out of the registry. Locked before `name_locks`.
     moves: RwLock<()>,
     /// Held while a wallet is opened, inspected, renamed or deleted. Locked before `loading` and `registry`.
@@ -108,6 +110,7 @@ impl Wallets {
             keep_open,
             clock,
             follows_network: false,
+            backups: NameLocks::default(),
             moves: RwLock::default(),
             name_locks: NameLocks::default(),
             loading: Semaphore::new(MAX_LOADING.into()),

@@ -18,6 +18,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from synod_client import ControlError, Wallet
@@ -193,8 +194,42 @@ def test_a_truncated_reordered_or_changed_file_leaves_no_wallet(network, user):
 def test_a_key_repeats_only_the_upload_of_the_same_backup(network, user):
     key = {"Idempotency-Key": "once"}
     assert [upload(network, "keyed", user.backup, **it).status for it in (key, key, {})] == [201, 201, 409]
+    assert upload(network, "keyed", user.backup[:-1], **key).json["code"] == "backup-malformed"
     another = base64.b64decode(network.wallet("keyed").backup(PASSPHRASE))
     assert upload(network, "keyed", another, **key).json["code"] == "wallet-exists"
+
+
+def test_of_two_mistakes_the_same_is_reported_as_in_earlier_releases(network, user):
+    for headers in network.headers, network.headers | {"Idempotency-Key": "new"}:
+        response = post(f"{network.wallets}/v1/wallets/faucet/restore", {"backup": "AAAA", "passphrase": "any"}, headers=headers)
+        assert (response.status, response.json["code"]) == (409, "wallet-exists")
+
+
+def test_a_wrong_password_is_reported_before_an_existing_file(user):
+    (user.folder / "mistyped").write_text("mistyped\n")
+    user.hot("backup", "-o", "backup", "--password-file", "mistyped", code=4)
+
+
+@pytest.mark.parametrize("name", ["renamed", "deleted"])
+def test_a_rename_or_deletion_waits_for_a_backup(network, user, name):
+    move = ("POST", "/rename", {"name": "other"}) if name == "renamed" else ("DELETE", "?confirmed=true")
+    assert upload(network, name, user.backup).status == 201
+    expected, wallet = pad(network.directory / f"{name}.sqlite", 36), network.wallet(name)
+    with ThreadPoolExecutor() as pool:
+        download = pool.submit(wallet.download_backup, user.folder / "moved.backup", PASSPHRASE)
+        while not (download.done() or temporary(network.directory)):
+            time.sleep(0.001)
+        wallet.call(*move)
+        download.result()
+    user.cold("restore", "moved.backup")
+    assert digest(user.folder / f"cold/{name}.sqlite") == expected
+
+
+def test_an_upload_with_a_wrong_token_is_told_so(network, tmp_path):
+    with (tmp_path / "backup").open("wb") as file:
+        file.truncate(64 * MIB)
+    with pytest.raises(ControlError, match="unauthorized"):
+        Wallet(network.endpoints["wallet"]["url"], "wrong", "shop").upload_backup(tmp_path / "backup", PASSPHRASE)
 
 
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGINT])

@@ -145,6 +145,17 @@ impl Backup {
         Ok(scratch)
     }
 
+    /// Reads the backup to its end, and keeps nothing.
+    ///
+    /// # Errors
+    /// When it is damaged.
+    pub fn verify(self) -> Result<(), Failure> {
+        self.read_files(&mut |_, contents| {
+            let read = io::copy(contents, &mut io::sink());
+            read.map(drop).map_err(|error| unreadable(&error))
+        })
+    }
+
     /// Passes each file's ending and contents to `take`, which reads them to their end. They are valid only if this succeeds.
     ///
     /// # Errors

@@ -29,6 +29,7 @@ impl Wallets {
         name: &str,
         passphrase: Zeroizing<String>,
     ) -> Result<(BackupFile, Vec<String>), WalletsError> {
+        let _copying = self.backups.lock(name).await;
         let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::Keys {
             self.open_keystore(name, passphrase.clone()).await?;
@@ -59,20 +60,23 @@ impl Wallets {
         passphrase: Zeroizing<String>,
         idempotency_key: Option<&str>,
     ) -> Result<(Arc<OpenWallet>, Vec<String>), ApiError> {
-        let sealed = blocking(move || Ok(SealedBackup::read(file)?)).await?;
+        let sealed = blocking(move || Ok(SealedBackup::read(file)?)).await;
+        // A name that cannot be used is reported before a file that is no backup.
+        if idempotency_key.is_none() || sealed.is_err() {
+            self.free_name(name).await?;
+        }
+        let sealed = sealed?;
         let keyed = match idempotency_key {
             Some(key) => Some(self.begin_restoration(name, sealed.head(), key).await?),
-            None => {
-                self.free_name(name).await?;
-                None
-            }
+            None => None,
         };
         let backup = self.open_backup(sealed, passphrase).await?;
         let mut warnings = vec![age_note(backup.created_at)];
         let token_file = keyed.as_ref().and_then(|it| it.token_file.clone());
         let is_repeat = keyed.is_some() && token_file.is_none();
         if is_repeat {
-            drop(backup);
+            // The key is bound only to the head, which a damaged copy has too.
+            blocking(move || Ok(backup.verify()?)).await?;
         } else {
             self.insert_backup(name, backup, token_file).await?;
         }

@@ -217,6 +217,7 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        let _no_backup = self.backups.lock(name).await;
         let _moving = self.moves.write().await;
         let names = self.name_locks.lock_both(name, new).await;
         let (old, _) = self.require_files(name).await?;
@@ -253,6 +254,7 @@ impl Wallets {
                 return Err(WalletsError::Unconfirmed(lost));
             }
         }
+        let _no_backup = self.backups.lock(name).await;
         let _moving = self.moves.write().await;
         let _name = self.name_locks.lock(name).await;
         let mut registry = self.registry.lock().await;

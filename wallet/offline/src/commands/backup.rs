@@ -86,11 +86,10 @@ impl<'a> PendingBackup<'a> {
     /// # Errors
     /// When the file exists or cannot be written, or the password is missing or wrong.
     pub fn begin(session: &'a Session, args: &'a BackupArgs) -> Result<Self, Failure> {
-        let public = session.public_wallet()?;
+        let password = password(session, &session.public_wallet()?)?;
         if !args.force && args.output.symlink_metadata().is_ok() {
             return Err(unwritable(&args.output, &ErrorKind::AlreadyExists.into()));
         }
-        let password = password(session, &public)?;
         let id = u64::from_le_bytes(random_bytes().map_err(KeystoreError::from)?);
         let file = AtomicFile::create(&args.output, &format!(".{id:016x}.tmp"), Mode::Private);
         Ok(Self {
