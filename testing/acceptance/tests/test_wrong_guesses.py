@@ -56,6 +56,9 @@ def error_of(user, line):
     ("WALLET", "POST /v1/wallets/alice/send", "GET or POST /v1/wallets/{name}/payments"),
     ("WALLET", "POST /v1/wallets/alice/stake/vote", "POST /v1/wallets/{name}/stake/delegate"),
     ("WALLET", "POST /v1/wallets/alice/bump", "POST /v1/wallets/{name}/payments/{txid}/bump"),
+    ("WALLET", "POST /v1/wallets/alice/Cancel", "POST /v1/wallets/{name}/payments/{txid}/cancel"),
+    ("EXPLORER", "POST /v1/send", "POST /api/tx"),
+    ("EXPLORER", "GET /v1/block/1", "GET /v1/blocks/{block}"),
     ("WALLET", "GET /v1/wallet/alice/balance", "GET /v1/wallets/{name}/balance"),
     ("WALLET", "GET /wallets", "GET or POST /v1/wallets"),
     ("EXPLORER", "GET /v1/addresses", "GET /v1/addresses/{address}"),
@@ -71,6 +74,7 @@ def test_an_unknown_route_names_the_nearest_first(user, service, guess, meant):
 def test_a_path_without_a_near_route_gets_other_advice(user):
     explorer = user.urls["SYNOD_URL_EXPLORER"]
     assert get(f"{explorer}/v1/xyzzy").json["hint"] == "See /docs for the routes of this service."
+    assert "nearest" not in get(f"{explorer}/other/v1/xyzzy").json["hint"]
     assert "synod-explorer export" in get(f"{explorer}/richlist").json["hint"]
     assert get(user.urls["SYNOD_URL_NODE"] + re.search(r"node's GET (\S+)", get(f"{explorer}/v1/supply").json["hint"])[1]).status == 200
     assert get(f"{explorer}/api/adress").text == 'endpoint does not exist "/api/adress"'

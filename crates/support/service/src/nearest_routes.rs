@@ -23,6 +23,7 @@ pub(crate) fn describe(document: &OpenApi, path: &str, words: RouteWords) -> Opt
     let paths = &document.paths.paths;
     let routes = paths.keys().map(String::as_str);
     let routes = Vec::from_iter(routes.filter(|it| !it.starts_with(PEER_PREFIX)));
+    let path = &path.to_ascii_lowercase();
     let named = nearest(&routes, path, words).into_iter().map(|route| {
         let mut shown = route.to_owned();
         for (word, parameter) in words.iter().filter(|it| it.1.starts_with('{')) {
@@ -40,13 +41,13 @@ fn nearest<'a>(routes: &[&'a str], path: &str, words: RouteWords) -> Vec<&'a str
     if path.len() > MAX_PATH_BYTES {
         return Vec::new();
     }
-    let path = path.to_ascii_lowercase();
-    let guess = segments(&path);
+    let guess = segments(path);
     let known = routes.iter().map(|route| shared_prefix(&guess, route));
     // A path that is the start of a route has no unknown part, so its last segment takes that role.
     let known = known.max().unwrap_or(0).min(guess.len().saturating_sub(1));
     let resembles = |segment: &str, among: &[&str]| {
-        let is_fixed = !segment.starts_with('{');
+        // Almost every route has the version, so it says nothing about the one that was meant.
+        let is_fixed = !segment.starts_with('{') && segment != "v1";
         among.iter().any(|&word| {
             words.iter().any(|it| it.0 == word && it.1 == segment)
                 || (is_fixed && strsim::jaro_winkler(word, segment) > SIMILAR)
@@ -58,7 +59,12 @@ fn nearest<'a>(routes: &[&'a str], path: &str, words: RouteWords) -> Vec<&'a str
             let similar = route_segments.iter().filter(|it| resembles(it, among));
             similar.count()
         };
-        let rank = || (Reverse(count(&guess)), route_segments.len(), route);
+        let rank = || {
+            let is_elsewhere = route_segments.first() != guess.first();
+            let length = route_segments.len();
+            let shape = (is_elsewhere, length.abs_diff(guess.len()), length);
+            (Reverse(count(&guess)), shape, route)
+        };
         (count(&guess[known..]) > 0).then(rank)
     }));
     ranked.sort_unstable();
