@@ -61,7 +61,7 @@ pub async fn run() -> Result<ExitCode> {
         }
         Command::Import { node, file, json } => import(node, &file, json).await?,
         Command::Export { node, file } => {
-            let blocks = tools::export::run(node.load_to_write().await?, &file).await?;
+            let blocks = tools::export::run(node.load_to_read().await?, &file).await?;
             eprintln!("{blocks} blocks written");
         }
         Command::Verify {
@@ -303,7 +303,7 @@ async fn recover(node: NodeArgs, changes: &Changes, file: &Path) -> Result<()> {
 
 async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
     let level = tools::verify::Level::new(level).context("--level must be 1 to 4")?;
-    let report = tools::verify::run(&node.load_to_write().await?, level, blocks).await?;
+    let report = tools::verify::run(&node.load_to_read().await?, level, blocks).await?;
     outln!("{report}");
     Ok(match report.is_sound() {
         true => ExitCode::SUCCESS,
@@ -324,7 +324,7 @@ async fn check_payment(node: NodeArgs, options: &tools::check_payment::Options) 
 async fn snapshot(command: SnapshotCommand) -> Result<()> {
     match command {
         SnapshotCommand::Write { node, file } => {
-            let header = tools::snapshot::write(&node.load_to_write().await?, &file).await?;
+            let header = tools::snapshot::write(&node.load_to_read().await?, &file).await?;
             eprintln!("{} coins at height {}", header.coins, header.height);
             // What a chain spec needs to trust it.
             outln!("{}", header.to_trust().to_toml().trim_end());

@@ -57,6 +57,10 @@ impl NetworkFiles {
     }
 
     fn open_with(path: &Path, is_ephemeral: bool, memory: &Path) -> Result<Self> {
+        // Without a lock file no network has run here, as in a directory that a container has mounted.
+        if path.join(LOCK_FILE).exists() {
+            synod_service::atomic_file::data_directory::check_user(path)?;
+        }
         let is_created = !path.exists();
         let named = DataDir::open(path).map_err(|error| match error {
             DataDirError::InUse(_) => {

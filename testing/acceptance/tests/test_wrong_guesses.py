@@ -234,7 +234,10 @@ def test_a_clock_that_cannot_go_back_names_the_steps(tmp_path):
         assert "delete the file `clock`" in error_of(user, "time reset")["hint"]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create the files of another user")
+as_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can create the files of another user")
+
+
+@as_root
 def test_root_leaves_no_file_in_a_services_directory(tmp_path):
     user = Newcomer(tmp_path)
     (tmp_path / "pass").chmod(0o600)
@@ -242,19 +245,22 @@ def test_root_leaves_no_file_in_a_services_directory(tmp_path):
     founding = f"--engine raft --member {key} --payout {SOMEBODY}"
     user.run(f"synod-node create-network --data node {founding} network.toml")
     user.run("synod-node export --data node blocks.dat")
+    user.run("synod-node backup --data node restored")
     user.run(f"synod-validator key new --data validator {chain} --passphrase-file pass")
     user.run("synod-wallet --dir wallets create shop --password-file pass")
     for name in "empty", "explorer":
         (tmp_path / name).mkdir()
-    directories = [tmp_path / name for name in ("node", "validator", "wallets", "empty", "explorer")]
+    directories = [tmp_path / name for name in ("node", "restored", "validator", "wallets", "empty", "explorer")]
     subprocess.run(["chown", "-R", "65534:65534", *directories], check=True)
 
     listen = f"--listen 127.0.0.1:{free_port()}"
     for line in [
         *(f"synod-node {it} --data node" for it in (
-            "compact", "verify", "import blocks.dat", "export more.dat", "repair node", "snapshot write coins", "snapshot load coins",
+            "compact", "import blocks.dat", "repair node", "snapshot load coins",
             f"run --reindex {listen}", "recover --network network.toml --keep-members next.toml",
         )),
+        # These would create the lock file.
+        *(f"synod-node {it} --data restored" for it in ("verify", "export more.dat", "snapshot write coins")),
         "synod-node member --data empty",
         f"synod-node create-network --data empty {founding} other.toml",
         f"synod-explorer --reindex --data explorer {listen}",
@@ -267,3 +273,31 @@ def test_root_leaves_no_file_in_a_services_directory(tmp_path):
     for line in "synod-node backup --data node copy", "synod-validator key list --data validator", "synod-wallet --dir wallets list":
         user.run(line)
     assert [it for folder in directories for it in folder.rglob("*") if it.stat().st_uid != 65534] == []
+
+
+@pytest.fixture(scope="module")
+def foreign(tmp_path_factory):
+    """A stopped network and a wallet that belong to another user."""
+    with started(tmp_path_factory.mktemp("foreign"), "--preset regtest") as user:
+        for line in "create shop --password-file pass", "balance":
+            user.run(f"wallet --dir wallets {line}")
+    (user.folder / "copy").mkdir()
+    user.given = [user.folder / name for name in (".synod", "wallets", "copy")]
+    subprocess.run(["chown", "-R", "65534:65534", *user.given], check=True)
+    return user
+
+
+@as_root
+@pytest.mark.parametrize(("line", "code"), [
+    *((f"synod-node {it} --data .synod/nodes/1", 0) for it in ("verify", "export blocks.dat", "snapshot write coins", "backup copy")),
+    *((f"synod-wallet --dir wallets {it}", 0) for it in ("info", "export watch-only", "--offline balance", "exit-codes")),
+    ("synod-wallet --data .synod -w alice --offline history", 0),
+    ("synod-wallet-cold --dir wallets list", 0),
+    ("up --detach --data .synod", 1),
+])
+def test_root_can_read_the_files_of_another_user_but_not_run_their_network(foreign, line, code):
+    try:
+        foreign.run(line, code=code)
+    finally:
+        foreign.run("down --data .synod", code=None)
+    assert [it for folder in foreign.given for it in folder.rglob("*") if it.lstat().st_uid != 65534] == []

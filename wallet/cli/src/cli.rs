@@ -243,13 +243,26 @@ fn session(cli: &Cli, invocation: &Invocation) -> Result<HotSession, Failure> {
     if !is_about_directory {
         hot.select_wallet()?;
     }
-    if !matches!(
-        cli.command,
-        Command::Serve(_) | Command::Treasury(_) | Command::List { .. }
-    ) {
+    if !matches!(cli.command, Command::Serve(_)) && !only_reads(&cli.command) {
         hot.session.home.check_user()?;
     }
     Ok(hot)
+}
+
+/// Returns whether a command creates no file among the wallets, except by [`HotSession::open`].
+fn only_reads(command: &Command) -> bool {
+    match command {
+        Command::Export(command) => !matches!(command, ExportCommand::Key(_)),
+        Command::Treasury(_)
+        | Command::List { .. }
+        | Command::Info(_)
+        | Command::Balance(_)
+        | Command::History(_)
+        | Command::Stake(stake::StakeCommand::Validators)
+        | Command::Completions(_)
+        | Command::ExitCodes => true,
+        _ => false,
+    }
 }
 
 /// Suggests a wallet of the network when the user has none. It is never selected by default, since it could then pay by accident.

@@ -180,6 +180,13 @@ impl HotSession {
         birthday: u32,
     ) -> Result<HotWallet, Failure> {
         let (directory, name) = (self.session.home.dir(), name.as_str());
+        // Otherwise a database may be created: the first, or that of another network.
+        let has_database = directory.join(format!(".{name}.sqlite.lock")).exists()
+            && synod_wallet_hot::store::Store::path(directory, name).exists()
+            && (self.is_network_wallet() || (self.offline && self.local.identity.is_none()));
+        if !has_database {
+            self.session.home.check_user()?;
+        }
         let source = NetworkSource {
             explorer: &self.explorer,
             is_offline: self.offline,

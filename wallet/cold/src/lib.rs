@@ -97,7 +97,14 @@ pub fn run() -> ExitCode {
 
 fn execute(cli: Cli) -> Result<Output, Failure> {
     let session = cli.common.session()?;
-    session.home.check_user()?;
+    let only_reads = match &cli.command {
+        Command::Export(command) => !matches!(command, export::ExportCommand::Key(_)),
+        Command::List | Command::Info(_) | Command::Completions(_) | Command::ExitCodes => true,
+        _ => false,
+    };
+    if !only_reads {
+        session.home.check_user()?;
+    }
     match cli.command {
         Command::Create(args) => create::run(&session, &args),
         Command::List => wallets::list(&session, &[]),

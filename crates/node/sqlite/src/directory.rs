@@ -1,6 +1,7 @@
 //! The data directory and its lock.
 
 use std::fs::TryLockError;
+use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use synod_atomic_file::private::{self, DirectoryLock, LOCK_FILE};
@@ -35,6 +36,35 @@ pub(crate) struct DataDirectory {
 pub(crate) fn is_database(directory: &Path) -> bool {
     let file = directory.join(DATABASE_FILE).metadata();
     file.is_ok_and(|it| !it.is_file() || it.len() > 0)
+}
+
+/// Returns whether a store was closed in this directory, so that opening it leaves no new file.
+#[must_use]
+pub fn was_closed(directory: &Path) -> bool {
+    let has = |name: &str| directory.join(name).exists();
+    // A read-only connection leaves an empty log.
+    let log = directory.join(format!("{DATABASE_FILE}-wal")).metadata();
+    has(LOCK_FILE) && has(mark::FILE) && !log.is_ok_and(|it| it.len() > 0)
+}
+
+/// Creates a missing file of a backup. One that root creates goes to the directory's owner, whose node can then open it.
+///
+/// Security: the owner is set by descriptor and only on a new file, so a link cannot redirect it.
+pub(crate) fn create_for_owner(directory: &Path, name: &str) -> std::io::Result<()> {
+    let mut options = private::options();
+    let created = options.write(true).create_new(true);
+    let file = match created.open(directory.join(name)) {
+        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => return Ok(()),
+        file => file?,
+    };
+    let owner = directory.metadata()?;
+    if file.metadata()?.uid() == 0
+        && owner.uid() != 0
+        && let Err(error) = fchown(&file, Some(owner.uid()), Some(owner.gid()))
+    {
+        tracing::warn!(%error, name, "only root can open this file of the backup");
+    }
+    Ok(())
 }
 
 impl DataDirectory {

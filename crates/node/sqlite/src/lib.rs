@@ -60,7 +60,7 @@ pub use changes::{StoreChanges, TransactionLocation, TransactionsFlush};
 pub use coin_reader::CoinReader;
 pub use compaction::CompactError;
 pub use damage::Damage;
-pub use directory::{DATABASE_FILE, STORE_FILES};
+pub use directory::{DATABASE_FILE, STORE_FILES, was_closed};
 pub use error::{OpenError, StoreError};
 pub use identity::Identity;
 pub use maintenance::{CheckpointReport, Maintenance, SizeReport};

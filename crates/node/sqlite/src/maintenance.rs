@@ -8,7 +8,7 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, SqliteConnection};
 use synod_atomic_file::private;
 
-use crate::directory::{DATABASE_FILE, DataDirectory};
+use crate::directory::{DATABASE_FILE, DataDirectory, create_for_owner};
 use crate::error::StoreError;
 use crate::mark::MarkFile;
 use crate::row::Columns;
@@ -222,6 +222,7 @@ pub(crate) async fn copy(
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));
     }
+    create_for_owner(directory, DATABASE_FILE)?;
     let file = private::open_or_create(&path)?;
     let name = path
         .to_str()
@@ -258,6 +259,7 @@ async fn adopt_copy(directory: &Path) -> Result<(), StoreError> {
     let mut connection = options.connect().await?;
     let state = ChainState::load(&mut connection).await?;
     connection.close().await?;
+    create_for_owner(directory, crate::mark::FILE)?;
     MarkFile::create(directory, &state.mark())?;
     Ok(())
 }

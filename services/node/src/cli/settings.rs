@@ -29,6 +29,15 @@ impl NodeArgs {
         Ok(config)
     }
 
+    /// As [`Self::load`], for a tool that creates files in the data directory only to recover from a crash or a restore.
+    pub(super) async fn load_to_read(self) -> Result<NodeConfig> {
+        let config = self.load().await?;
+        if !synod_sqlite::was_closed(&config.data) {
+            check_user(&config.data)?;
+        }
+        Ok(config)
+    }
+
     /// Loads the configuration and where each setting comes from.
     pub(super) fn load_with_origins(self, mut flags: Table) -> Result<(NodeConfig, Origins)> {
         let file = self.config.clone();

@@ -1,6 +1,7 @@
 //! `synod-node verify`: checks the database against its checksums, and the last blocks against the consensus rules.
 
 use anyhow::{Context, Result};
+use synod_service::atomic_file::data_directory::check_user;
 use synod_sqlite::{Options, Store, VerifyLevel, VerifyReport};
 
 use super::check_database_exists;
@@ -45,7 +46,12 @@ pub async fn run(config: &NodeConfig, level: Level, blocks: u32) -> Result<Verif
         .verify_level(level.of_store(), |step| tracing::info!(step, "checking"))
         .await?;
     if level.of_store() >= VerifyLevel::Blocks {
-        damage::save_list(&config.data, &report.damaged_blocks);
+        match check_user(&config.data) {
+            Err(error) if !report.damaged_blocks.is_empty() => {
+                tracing::warn!(%error, "the list of damaged blocks was not saved");
+            }
+            _ => damage::save_list(&config.data, &report.damaged_blocks),
+        }
     }
     store.close().await?;
     if level < Level::REPLAY || !report.is_sound() {
