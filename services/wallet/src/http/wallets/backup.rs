@@ -15,9 +15,9 @@ use synod_service::{ApiError, Json, Path};
 use synod_wallet_core::bitcoin::base64::{Engine as _, engine::general_purpose::STANDARD};
 use zeroize::Zeroizing;
 
-use super::transfer::download;
 use crate::{
     AppState,
+    download::pieces,
     problems::{UnlockProblem, WalletProblem},
 };
 
@@ -56,7 +56,7 @@ pub(crate) async fn backup(
     };
     let length = (before.len() + after.len()) as u64 + file.size_bytes.div_ceil(3) * 4;
     let text = |text: String| stream::iter([Ok(text.into_bytes())]);
-    let encoded = download(file, |piece| STANDARD.encode(piece).into_bytes());
+    let encoded = pieces(file, |piece| STANDARD.encode(piece).into_bytes());
     let body = Body::from_stream(text(before).chain(encoded).chain(text(after)));
     let response = Response::builder()
         .header(CONTENT_TYPE, "application/json")
@@ -99,6 +99,6 @@ pub(crate) async fn backup_file(
     for warning in warnings {
         response = response.header(BACKUP_WARNING_HEADER, warning);
     }
-    let body = Body::from_stream(download(file, identity));
+    let body = Body::from_stream(pieces(file, identity));
     response.body(body).map_err(ApiError::internal)
 }

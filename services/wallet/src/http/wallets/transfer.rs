@@ -1,4 +1,4 @@
-//! Connects HTTP bodies to the blocking readers of backups, a piece at a time.
+//! Connects the body of a request to the blocking reader of backups, a piece at a time.
 
 use std::{
     io::{self, ErrorKind, Read},
@@ -6,30 +6,11 @@ use std::{
 };
 
 use axum::body::{Body, BodyDataStream, Bytes};
-use futures_util::{Stream, StreamExt as _, stream};
-use synod_wallet_offline::backup::BackupFile;
-use tokio::{runtime::Handle, task::spawn_blocking, time::timeout};
+use futures_util::StreamExt as _;
+use tokio::{runtime::Handle, time::timeout};
 
-/// The size of each piece of a download but the last, in bytes. It is a multiple of 3, so pieces in Base64 can be joined.
-const PIECE_BYTES: usize = 3 * 128 * 1024;
 /// How long an upload may stall.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Returns the pieces of a file, each passed through `encode`. An error ends the connection before `Content-Length` is reached.
-pub(super) fn download(
-    file: BackupFile,
-    encode: fn(Vec<u8>) -> Vec<u8>,
-) -> impl Stream<Item = io::Result<Vec<u8>>> {
-    stream::try_unfold(file, move |mut file| async move {
-        let read = spawn_blocking(move || {
-            let mut piece = Vec::with_capacity(PIECE_BYTES);
-            let count = (&mut file).take(PIECE_BYTES as u64).read_to_end(&mut piece);
-            count.map(|count| (count > 0).then(|| (encode(piece), file)))
-        });
-        let piece = read.await?;
-        piece.inspect_err(|error| tracing::error!(%error, "a backup could not be read"))
-    })
-}
 
 /// A request's body, for a thread of the blocking pool.
 pub(super) struct Upload {
