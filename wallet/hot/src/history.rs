@@ -40,7 +40,9 @@ pub struct Selection {
 impl Selection {
     pub(crate) fn period(&self) -> RangeInclusive<u64> {
         let since = self.since.as_ref().map_or(0, |time| *time.start());
-        since..=self.until.as_ref().map_or(u64::MAX, |time| *time.end())
+        let until = self.until.as_ref().map_or(u64::MAX, |time| *time.end());
+        // The opening totals of a period that ends before it begins are those at its end.
+        since.min(until.saturating_add(1))..=until
     }
 }
 

@@ -6,10 +6,14 @@ use serde_json::json;
 use synod_harness::until_some;
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
-    bitcoin::{OutPoint, TxOut},
+    bitcoin::{Amount, FeeRate, OutPoint, Sequence, Transaction, TxIn, TxOut},
     labels::{LabelFile, LabelFileError, MAX_FILE_LABELS},
     message::{MAX_RESERVES, Reserve, sign_reserves},
-    psbt::KeychainPosition,
+    psbt::{KeychainPosition, Overrides},
+};
+use synod_wallet_hot::{
+    history::Selection,
+    hot::{AccountIndex, Accounts, AmendRequest, Amendment},
 };
 
 use crate::{
@@ -77,6 +81,131 @@ async fn a_key_whose_payment_has_settled_is_not_paid_again() {
         .unwrap();
     assert_eq!((repeated.txid, repeated.is_repeat), (paid.txid, true));
     assert!(checkpoint(&wallet).await.is_some());
+}
+
+#[tokio::test]
+async fn a_joint_payment_is_bumped_if_the_wallet_has_the_parents_of_its_inputs() {
+    for has_parent in [true, false] {
+        let test = TestWallet::new(&[900_000]).await;
+        let (signer, rent) = (keys(1), request("rent", Some(50_000)));
+        let paid = test.wallet.pay(&signer, Some(&test.explorer), &rent);
+        let paid = paid.await.unwrap();
+        let ours = OutPoint::new(test.mock.fund(&own(1), &[100_000]), 0);
+        let theirs = if has_parent {
+            OutPoint::new(paid.txid, 0)
+        } else {
+            OutPoint::new(test.mock.fund(&foreign(2), &[50_000]), 0)
+        };
+        // Without its change, nothing keeps the first payment in memory.
+        test.sync().await;
+        let mut sweep = request("sweep", Some(10_000));
+        sweep.funding.from = vec![OutPoint::new(paid.txid, 1)];
+        test.wallet
+            .pay(&signer, Some(&test.explorer), &sweep)
+            .await
+            .unwrap();
+        settle(&test.mock, &own(2));
+        let input = |previous_output| TxIn {
+            previous_output,
+            sequence: Sequence::ENABLE_RBF_NO_LOCKTIME,
+            ..TxIn::default()
+        };
+        let joint = Transaction {
+            input: vec![input(ours), input(theirs)],
+            output: vec![TxOut {
+                value: Amount::from_sat(149_000),
+                script_pubkey: foreign(3).script_pubkey(),
+            }],
+            ..paid.transaction
+        };
+        let txid = test.mock.chain().accept(joint).unwrap();
+        test.sync().await;
+        let wallet = open(test.directory.path()).await;
+        assert!(checkpoint(&wallet).await.is_some());
+        let wanted = AmendRequest {
+            amendment: Amendment::Bump,
+            txid,
+            fee_rate: Some(FeeRate::from_sat_per_kwu(2500)),
+            cancels_later: false,
+            fee_from_amount: false,
+            overrides: Overrides::default(),
+        };
+        let order = wallet.amendment(Some(&test.explorer), &wanted).await;
+        let built = wallet.preview_order(&order.unwrap()).await;
+        if has_parent {
+            let psbt = built.unwrap().review.psbt().clone();
+            let mut inputs = psbt.unsigned_tx.input.iter();
+            let at = inputs.position(|it| it.previous_output == theirs).unwrap();
+            let spent = psbt.inputs[at].witness_utxo.as_ref().unwrap();
+            assert_eq!(spent.value.to_sat(), 50_000);
+        } else {
+            assert_eq!(built.unwrap_err().code(), "payment-invalid");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_backlog_reports_the_end_of_an_earlier_deposit_before_new_ones() {
+    let test = TestWallet::new(&[900_000]).await;
+    let taken_back = test.mock.pay(&own(1), &[50_000]);
+    let read = async |after| {
+        test.sync().await;
+        let accounts = Accounts::new(&test.wallet, &test.explorer, None);
+        let accounts = accounts.await.unwrap();
+        AccountIndex::default().update(accounts).await.unwrap();
+        accounts.events(after, 1000).await.unwrap()
+    };
+    let (after, _) = read(0).await.pop().unwrap();
+    test.mock.take_back(taken_back);
+    for _ in 0..260 {
+        test.mock.pay(&own(2), &[10_000]);
+    }
+    settle(&test.mock, &own(3));
+    let events = read(after).await;
+    assert!(checkpoint(&test.wallet).await.is_some());
+    let kinds = Vec::from_iter(events.iter().map(|(_, it)| &it.kind));
+    assert_eq!(kinds[..2], ["deposit.settled", "deposit.dropped"]);
+    assert_eq!(events.len(), 1 + 1 + 260 + 1);
+}
+
+#[tokio::test]
+async fn a_statement_that_ends_before_it_begins_has_the_totals_of_its_end() {
+    let test = TestWallet::new(&[900_000]).await;
+    let selection = Selection {
+        since: Some(u64::MAX..=u64::MAX),
+        until: Some(0..=0),
+        ..Selection::default()
+    };
+    let statement = test.wallet.statement(&selection, None).await.unwrap();
+    let totals = [statement.opening, statement.closing];
+    assert_eq!(totals.map(|it| it.balance_sat), [0, 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cursor_of_the_labels_from_an_earlier_release_continues_the_list() {
+    let running = Running::start().await;
+    running.faucet(&[900_000]).await;
+    for label in ["Ann", "Bob", "Eve"] {
+        call(&running, "addresses", Some(json!({"label": label}))).await;
+    }
+    let (_, all) = call(&running, "labels", None).await;
+    let items = all["items"].as_array().expect("labels");
+    // Up to 0.8.0 the list was paged like this.
+    let query = synod_service::page::PageQuery::default();
+    let key = |it: &&serde_json::Value| {
+        ["type", "ref"]
+            .map(|field| it[field].as_str().expect("text"))
+            .join("-")
+    };
+    let released = query.select(items, 1, key).expect("a page").next_cursor;
+    let path = format!("labels?limit=1&cursor={}", released.expect("a cursor"));
+    let (_, second) = call(&running, &path, None).await;
+    assert_eq!(second["items"], json!(items[1..2]));
+    let cursor = second["next_cursor"].as_str().expect("a cursor");
+    let (_, rest) = call(&running, &format!("labels?cursor={cursor}"), None).await;
+    assert_eq!(rest["items"], json!(items[2..]));
+    assert_eq!(call(&running, "labels?cursor=1", None).await.0, 410);
+    running.stop().await;
 }
 
 #[test]

@@ -146,6 +146,7 @@ impl Wallet {
         let parts = Parts {
             // Without any, the error names a coin and its state.
             required: self.named_coins(if coins.is_empty() { &inputs } else { &coins })?,
+            foreign: Vec::new(),
             optional: Vec::new(),
             outputs: Vec::new(),
             change: self.change_address()?.1,

@@ -5,8 +5,10 @@
 use bdk_wallet::{
     IsDust as _, LocalOutput, Utxo, WeightedUtxo,
     bitcoin::{
-        Amount, FeeRate, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Weight,
+        Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Sequence, Transaction, TxIn, TxOut, Weight,
         absolute::LockTime,
+        consensus::serialize,
+        psbt,
         secp256k1::rand::{rngs::OsRng, seq::SliceRandom as _},
         transaction::Version,
     },
@@ -27,6 +29,8 @@ use crate::{keys::ScriptKind, references};
 pub(super) struct Parts<'w> {
     /// Coins that it spends, in this order.
     pub(super) required: Vec<&'w Coin>,
+    /// The coins of others that a replacement keeps.
+    pub(super) foreign: Vec<WeightedUtxo>,
     /// Coins that it may spend.
     pub(super) optional: Vec<&'w Coin>,
     pub(super) outputs: Vec<TxOut>,
@@ -89,10 +93,15 @@ impl Wallet {
         let timelock = timelock.condition().csv;
         transaction
             .input
-            .extend(selection.selected.iter().map(|coin| TxIn {
-                previous_output: coin.outpoint(),
-                sequence: timelock.unwrap_or(Sequence::ENABLE_RBF_NO_LOCKTIME),
-                ..TxIn::default()
+            .extend(selection.selected.iter().map(|coin| {
+                TxIn {
+                    previous_output: coin.outpoint(),
+                    sequence: coin
+                        .sequence()
+                        .or(timelock)
+                        .unwrap_or(Sequence::ENABLE_RBF_NO_LOCKTIME),
+                    ..TxIn::default()
+                }
             }));
         match selection.excess {
             Excess::Change { amount, .. } => transaction.output.push(output(amount, parts.change)),
@@ -133,7 +142,7 @@ impl Wallet {
         let candidates =
             |coins: &[&Coin]| Vec::from_iter(coins.iter().map(|coin| weighted(coin, satisfaction)));
         let (required, optional) = (
-            candidates(&parts.required),
+            [candidates(&parts.required), parts.foreign.clone()].concat(),
             candidates(&in_key_order(&parts.optional)),
         );
         let (ancestry, change) = (self.ancestry(), &parts.change);
@@ -165,11 +174,11 @@ impl Wallet {
         let mut psbt = Psbt::from_unsigned_tx(transaction).map_err(invalid)?;
         for input in 0..psbt.inputs.len() {
             let outpoint = psbt.unsigned_tx.input[input].previous_output;
-            let ((keychain, index), spent) = self
-                .graph
-                .index
-                .txout(outpoint)
-                .ok_or(BuildError::UnknownCoin(outpoint))?;
+            let Some(((keychain, index), spent)) = self.graph.index.txout(outpoint) else {
+                let foreign = self.describe_foreign(outpoint);
+                psbt.inputs[input] = foreign.ok_or(BuildError::UnknownCoin(outpoint))?;
+                continue;
+            };
             if self.descriptors.kind() != ScriptKind::Pkh {
                 psbt.inputs[input].witness_utxo = Some(spent.clone());
             }
@@ -182,6 +191,29 @@ impl Wallet {
         }
         self.describe_own_outputs(&mut psbt)?;
         Ok(psbt)
+    }
+
+    /// Describes another party's input of a signed transaction for coin selection, if the wallet has its parent.
+    pub(super) fn weighted_foreign(&self, input: &TxIn) -> Option<WeightedUtxo> {
+        let weight = serialize(&input.script_sig).len() * 4 + serialize(&input.witness).len();
+        Some(WeightedUtxo {
+            satisfaction_weight: Weight::from_wu_usize(weight),
+            utxo: Utxo::Foreign {
+                outpoint: input.previous_output,
+                sequence: input.sequence,
+                psbt_input: Box::new(self.describe_foreign(input.previous_output)?),
+            },
+        })
+    }
+
+    fn describe_foreign(&self, outpoint: OutPoint) -> Option<psbt::Input> {
+        let parent = self.transaction(outpoint.txid)?;
+        let spent = parent.output.get(outpoint.vout as usize)?.clone();
+        Some(psbt::Input {
+            witness_utxo: spent.script_pubkey.is_witness_program().then_some(spent),
+            non_witness_utxo: Some(parent),
+            ..psbt::Input::default()
+        })
     }
 }
 

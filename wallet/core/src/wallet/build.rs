@@ -484,6 +484,7 @@ impl Wallet {
     ) -> Result<Psbt, BuildError> {
         let mut parts = Parts {
             required: Vec::new(),
+            foreign: Vec::new(),
             optional: Vec::new(),
             outputs: Vec::new(),
             change: self.change_address()?.1,

@@ -184,26 +184,28 @@ impl Wallet {
         outputs: Vec<TxOut>,
         change: ScriptBuf,
     ) -> Result<Psbt, BuildError> {
-        let refused = || BuildError::NotReplaceable(replaced.compute_txid());
-        let spent: Option<Vec<Coin>> = replaced
-            .input
-            .iter()
-            .map(|it| self.spent_coin(it))
-            .collect();
-        let spent = spent
-            .filter(|_| replaced.is_explicitly_rbf())
-            .ok_or_else(refused)?;
-        let fee = self
-            .graph
-            .graph()
-            .calculate_fee(replaced)
-            .map_err(|_| refused())?;
+        if !replaced.is_explicitly_rbf() {
+            return Err(BuildError::NotReplaceable(replaced.compute_txid()));
+        }
+        let unknown = || {
+            BuildError::Other("the wallet does not know all coins that the transaction spends, so it cannot compute the fee".to_owned())
+        };
+        let (mut spent, mut foreign) = (Vec::new(), Vec::new());
+        for input in &replaced.input {
+            match self.spent_coin(input) {
+                Some(coin) => spent.push(coin),
+                None => foreign.push(self.weighted_foreign(input).ok_or_else(unknown)?),
+            }
+        }
+        let fee = self.graph.graph().calculate_fee(replaced);
+        let fee = fee.map_err(|_| unknown())?;
         let least = (fee / replaced.weight()).to_sat_per_kwu() + RELAY_SAT_PER_VB * 250;
         if rate.to_sat_per_kwu() < least {
             return Err(BuildError::FeeTooLow(least * 4));
         }
         let parts = Parts {
             required: spent.iter().collect(),
+            foreign,
             optional,
             outputs,
             change,
@@ -212,7 +214,12 @@ impl Wallet {
         let mut transaction = self.unsigned(parts, false, self.timelock_of(replaced))?;
         (transaction.version, transaction.lock_time) = (replaced.version, tip_lock(self.height()));
         // Correctness: the first input is a record's author.
-        if !is_record(replaced) {
+        if is_record(replaced) {
+            let author = replaced.input.first().map(|it| it.previous_output);
+            transaction
+                .input
+                .sort_by_key(|it| Some(it.previous_output) != author);
+        } else {
             shuffle(&mut transaction);
         }
         self.describe(transaction)

@@ -229,6 +229,7 @@ impl Wallet {
         }
         let parts = Parts {
             required: coins.to_vec(),
+            foreign: Vec::new(),
             optional: Vec::new(),
             outputs: payments,
             change: self.change_address()?.1,

@@ -116,6 +116,7 @@ impl Wallet {
         let build = |optional| {
             let parts = Parts {
                 required: named.clone(),
+                foreign: Vec::new(),
                 optional,
                 outputs: vec![
                     output(Amount::ZERO, payload.to_owned()),

@@ -10,7 +10,9 @@ use bdk_wallet::{
     chain::{BlockId, ConfirmationBlockTime, local_chain, tx_graph},
 };
 
-use crate::wallet::{Graph, Index, LOOKAHEAD, Wallet, WalletError, index_of, restore_first_seen};
+use crate::wallet::{
+    Graph, Index, LOOKAHEAD, Wallet, WalletError, ancestry::parents, index_of, restore_first_seen,
+};
 
 /// The recalled transactions and inputs that any wallet keeps. Each takes one to two kilobytes.
 const MIN_CAPACITY: usize = 5000;
@@ -47,6 +49,15 @@ impl Wallet {
     /// Returns whether the amount and the script of an output are in memory.
     pub fn knows_output(&self, output: OutPoint) -> bool {
         self.graph.graph().get_txout(output).is_some()
+    }
+
+    /// Returns the parents of a transaction that are not in memory whole.
+    pub fn missing_parents(&self, txid: Txid) -> Vec<Txid> {
+        let graph = self.graph.graph();
+        let is_missing =
+            |it: &Txid| graph.get_tx(*it).is_none() && self.settled_coins(*it).is_none();
+        let transaction = graph.get_tx(txid);
+        transaction.map_or_else(Vec::new, |it| parents(&it).filter(is_missing).collect())
     }
 
     /// Adds an excerpt. Returns `false` if that does not explain the state of its transactions, as when only a descendant

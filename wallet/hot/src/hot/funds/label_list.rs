@@ -20,7 +20,8 @@ pub struct LabelCursor {
 }
 
 impl LabelCursor {
-    fn of(label: &Label) -> Self {
+    /// Returns the place of a record.
+    pub fn of(label: &Label) -> Self {
         let kind = label
             .label
             .as_ref()

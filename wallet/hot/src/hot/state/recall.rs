@@ -80,7 +80,8 @@ impl HotWallet {
     }
 
     /// As [`Self::lock_about`], for all that the next attempt of a request depends on: its stored attempts, the transactions
-    /// that it amends or retries, the `related` ones, and the payments that spend the change of any of them.
+    /// that it amends or retries, the `related` ones, the payments that spend the change of any of them, and the parents of other
+    /// parties' inputs.
     ///
     /// Correctness: a rule that misses an earlier attempt could pay twice, so the attempts are read under the lock.
     pub(in crate::hot) async fn lock_request(
@@ -104,8 +105,10 @@ impl HotWallet {
                     needed.extend(row.request.purpose.named());
                 }
             }
-            let unconfirmed = recalled.iter().filter(|it| wallet.is_unconfirmed(**it));
-            needed.extend(unconfirmed.flat_map(|it| wallet.dependent_payments(*it)));
+            for &txid in recalled.iter().filter(|it| wallet.is_unconfirmed(**it)) {
+                needed.extend(wallet.dependent_payments(txid));
+                needed.extend(wallet.missing_parents(txid));
+            }
             if needed == recalled {
                 return Ok(locked);
             }

@@ -53,9 +53,14 @@ impl AccountIndex {
                         .then_some((txid, mark))
                 },
             ));
+            // Correctness: the changes of reported entries come first, such as the end of a deposit before its replacement.
+            // Speed: other steps leave older entries out. Some stay open, and each step would repeat them.
+            let has_reported = changed
+                .iter()
+                .any(|(txid, _)| update.marks.contains_key(txid));
+            let after = if has_reported { 0 } else { step.last_entry };
             update.open(&changed).await?;
-            // Speed: older entries wait for the update that follows the backlog. Some stay open, and each step would repeat them.
-            update.revise_open(step.last_entry, false).await?;
+            update.revise_open(after, false).await?;
             store.advance_backlog(&step).await?;
             progress::report("indexing the accounts", step.positions, step.end);
             Ok(true)
