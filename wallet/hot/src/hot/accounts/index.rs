@@ -41,6 +41,8 @@ pub struct AccountIndex {
     marks: Option<HashMap<Txid, Mark>>,
     /// The wallet's revision and final height when the marks were last compared.
     compared: Option<(i64, Option<u32>)>,
+    /// Whether the last thing that it did was a step of a backlog.
+    is_in_backlog: bool,
 }
 
 impl AccountIndex {
@@ -142,11 +144,7 @@ impl Update<'_> {
                 cursor = Some(summaries.end().await?);
             }
         }
-        for (txid, involvement, location) in wallet.involvement(locked.checkpoint_height) {
-            let stage = location.and_then(|it| accounts.stage(wallet.height(), it));
-            let involvement = count(involvement);
-            marks.insert(txid, Mark { stage, involvement });
-        }
+        marks.extend(recent_marks(accounts, wallet, locked.checkpoint_height));
         Ok((marks, cursor))
     }
 
@@ -325,6 +323,21 @@ impl Update<'_> {
         let stage = txid.and_then(|txid| self.stage(txid));
         Ok(matches!(stage, Some(Stage::Confirmed | Stage::Settled)))
     }
+}
+
+fn recent_marks(
+    accounts: Accounts<'_>,
+    wallet: &RecentWallet,
+    checkpoint: Option<u32>,
+) -> Vec<(Txid, Mark)> {
+    let marks = wallet
+        .involvement(checkpoint)
+        .map(|(txid, involvement, location)| {
+            let stage = location.and_then(|it| accounts.stage(wallet.height(), it));
+            let involvement = count(involvement);
+            (txid, Mark { stage, involvement })
+        });
+    marks.collect()
 }
 
 fn settled_mark(accounts: Accounts<'_>, tip: u32, settled: &TransactionSummary) -> Mark {

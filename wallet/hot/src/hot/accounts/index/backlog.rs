@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
 
-use super::{AccountIndex, STEP, Update, settled_mark};
+use super::{AccountIndex, STEP, Update, recent_marks, settled_mark};
 use crate::{
     hot::{Accounts, HotError, RecentWallet},
     progress,
@@ -25,6 +25,7 @@ impl AccountIndex {
             if self.compared == Some((hot.revision().await?, accounts.final_height)) {
                 return Ok(false);
             }
+            let is_first = !std::mem::take(&mut self.is_in_backlog);
             let Some(step) = store.backlog_step(STEP).await? else {
                 return Ok(false);
             };
@@ -36,6 +37,9 @@ impl AccountIndex {
                 marks: HashMap::new(),
                 undelivered: undelivered.iter().map(|it| it.compute_txid()).collect(),
             };
+            if is_first {
+                update.open_reported().await?;
+            }
             let txids = Vec::from_iter(step.transactions.iter().map(|(txid, _)| *txid));
             let (settled, tip) = (
                 Summaries(&hot.store).find(&txids).await?,
@@ -58,12 +62,33 @@ impl AccountIndex {
             let has_reported = changed
                 .iter()
                 .any(|(txid, _)| update.marks.contains_key(txid));
-            let after = if has_reported { 0 } else { step.last_entry };
+            let after = if is_first || has_reported {
+                0
+            } else {
+                step.last_entry
+            };
             update.open(&changed).await?;
             update.revise_open(after, false).await?;
             store.advance_backlog(&step).await?;
             progress::report("indexing the accounts", step.positions, step.end);
+            self.is_in_backlog = true;
             Ok(true)
         })
+    }
+}
+
+impl Update<'_> {
+    /// Opens the entries of the unsettled transactions that have changed since they were reported, such as a dropped deposit.
+    async fn open_reported(&mut self) -> Result<(), HotError> {
+        let locked = self.accounts.hot.lock_recent().await?;
+        let mut changed = recent_marks(self.accounts, locked.wallet(), locked.checkpoint_height);
+        drop(locked);
+        self.load_marks(changed.iter().map(|(txid, _)| *txid).collect())
+            .await?;
+        changed.retain(|(txid, mark)| self.marks.get(txid).is_some_and(|it| it != mark));
+        for marks in changed.chunks(STEP as usize) {
+            self.open(marks).await?;
+        }
+        Ok(())
     }
 }
