@@ -5,6 +5,7 @@ mod contract;
 mod device;
 mod output;
 mod qr;
+mod shared_indexes;
 mod show;
 mod sign;
 mod sign_shared;

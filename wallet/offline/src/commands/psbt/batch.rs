@@ -20,7 +20,7 @@ use synod_wallet_core::{
 
 use super::{
     InspectArgs, OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding,
-    render, shared, sign::check_warnings, wallet_for,
+    render, shared, shared_indexes, sign::check_warnings, wallet_for,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -113,6 +113,7 @@ pub(super) fn sign(
         .flat_map(|it| it.payload().signed())
         .cloned()
         .collect();
+    let revealed = revealed.max_each(shared_indexes::remembered(&descriptors, &records));
     let context = Context {
         descriptors: Some(&descriptors),
         signed: &records,
@@ -126,10 +127,12 @@ pub(super) fn sign(
         .collect();
     let mut signed = Vec::new();
     for approved in approve(session, args, reviews)? {
+        let record = match shared {
+            Some(_) => shared_indexes::record(&descriptors, &approved, revealed),
+            None => approved.record().clone(),
+        };
         for keystore in &mut keystores {
-            keystore
-                .payload_mut()
-                .remember_signed(approved.record().clone());
+            keystore.payload_mut().remember_signed(record.clone());
             if shared.is_none() {
                 keystore.payload_mut().raise_revealed(approved.revealed());
             }

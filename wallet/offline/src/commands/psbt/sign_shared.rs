@@ -12,7 +12,7 @@ use super::{
         Session,
         shared::{SharedWallet, Unlocked},
     },
-    SignArgs, missing_text, psbt_output,
+    SignArgs, missing_text, psbt_output, shared_indexes,
     sign::{Approval, Approved},
 };
 use crate::{
@@ -72,8 +72,10 @@ pub fn sign_shared(
         .iter()
         .flat_map(|it| it.payload().signed());
     let records: Vec<SignedRecord> = records.cloned().collect();
-    let (permitted, warnings) = approve(review(psbt, shared, &records, revealed))?;
-    let record = permitted.record().clone();
+    let descriptors = &shared.public.descriptors;
+    let known = shared_indexes::remembered(descriptors, &records);
+    let (permitted, warnings) = approve(review(psbt, shared, &records, known.max_each(revealed)))?;
+    let record = shared_indexes::record(descriptors, &permitted, known);
     let signed = unlocked.keys.sign(permitted)?;
     for keystore in &mut unlocked.keystores {
         keystore.payload_mut().remember_signed(record.clone());
