@@ -380,9 +380,7 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::List { all: true } => wallets::list(&hot.session, &hot.network_wallets()),
         Command::Info(args) => wallets::show(&hot.session, &args),
         Command::Message(command) => match &command {
-            message::MessageCommand::Sign(args) => {
-                address::with_position(&hot, &args.address, |it| message::run(it, &command)).await
-            }
+            message::MessageCommand::Sign(args) => address::sign_message(&hot, args).await,
             message::MessageCommand::Verify(_) => message::run(&hot.session, &command),
         },
         Command::Signer(command) => signer::run(&command),

@@ -1,7 +1,7 @@
 //! The output of a command, as text or as one JSON envelope.
 
 use std::{
-    io::{IsTerminal, Write},
+    io::{BufRead as _, BufReader, BufWriter, IsTerminal, Read, Write},
     process::ExitCode,
 };
 
@@ -130,6 +130,36 @@ pub fn print_warning(warning: &str) -> std::io::Result<()> {
     let mut stderr = std::io::stderr();
     let warning = sentence_for(&stderr, &plain(warning));
     writeln!(stderr, "warning: {warning}")
+}
+
+/// Prints a text file of any size as the result of a command, without its byte order mark.
+///
+/// # Errors
+/// When it cannot be read or written. A reader that went away is no failure.
+pub fn print_file(file: impl Read) -> Result<(), Failure> {
+    match print_lines(file) {
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+            let message = format!("cannot write the result: {error}");
+            Err(Failure::new(Exit::Internal, "file-io", message))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn print_lines(file: impl Read) -> std::io::Result<()> {
+    let (mut file, mut stdout) = (
+        BufReader::new(file),
+        BufWriter::new(std::io::stdout().lock()),
+    );
+    let mut first = String::new();
+    file.read_line(&mut first)?;
+    let mut line = first.trim_start_matches('\u{feff}').to_owned();
+    while !line.is_empty() {
+        stdout.write_all(plain(&line).as_bytes())?;
+        line.clear();
+        file.read_line(&mut line)?;
+    }
+    stdout.flush()
 }
 
 /// Aligns rows in columns. Scripts can split the lines at whitespace: there is no header, border or wrapping.

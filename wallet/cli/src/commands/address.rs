@@ -7,7 +7,7 @@ use synod_wallet_hot::{
     responses::{address_body, with_fields},
 };
 use synod_wallet_offline::{
-    commands::{Session, address as offline, label::shown, signer},
+    commands::{Session, address as offline, label::shown, message, signer},
     exit::Failure,
     output::{Output, table},
 };
@@ -61,8 +61,30 @@ pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Ou
     }
 }
 
+/// Runs `message sign`.
+///
+/// Speed: the database is asked before the keys are searched to the end.
+pub(crate) async fn sign_message(
+    hot: &HotSession,
+    args: &message::SignArgs,
+) -> Result<Output, Failure> {
+    let within = |limit| {
+        message::MessageCommand::Sign(message::SignArgs {
+            limit,
+            ..args.clone()
+        })
+    };
+    let near = within(args.limit.min(offline::VERIFIED));
+    match with_position(hot, &args.address, |it| message::run(it, &near)).await {
+        Err(failure) if failure.code() == "address-not-found" => {
+            message::run(&hot.session, &within(args.limit))
+        }
+        outcome => outcome,
+    }
+}
+
 /// Runs a command that searches the keys for an address. If that gives up, it runs again with the position in the database.
-pub(crate) async fn with_position(
+async fn with_position(
     hot: &HotSession,
     address: &str,
     command: impl Fn(&Session) -> Result<Output, Failure>,

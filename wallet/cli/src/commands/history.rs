@@ -27,7 +27,10 @@ use synod_wallet_hot::{
     responses::{history_entry, with_fields},
 };
 use synod_wallet_offline::{
-    commands::label::shown, exit::Failure, io::copy_output, output::Output,
+    commands::label::shown,
+    exit::Failure,
+    io::copy_output,
+    output::{Output, print_file},
 };
 
 use super::{HotSession, attempts::to_txid, failure};
@@ -112,10 +115,8 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         since: args.since.clone(),
         until: args.until.clone(),
     };
-    if let Some(path) = &args.output
-        && args.limit.is_none()
-        && !args.by_recipient
-    {
+    let is_csv = args.output.is_some() || (args.csv && !hot.as_json);
+    if is_csv && args.limit.is_none() && !args.by_recipient {
         let references = args.references();
         let format = match args.statement {
             true => ExportFormat::Statement { references },
@@ -127,7 +128,10 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
             .map_err(failure)?;
         warn_of_number(hot, export.numeric_reference.as_deref());
         let transactions = export.count;
-        return write(path, export, transactions, args.force);
+        return match &args.output {
+            Some(path) => write(path, export, transactions, args.force),
+            None => print_file(export).map(|()| Output::new((), "")),
+        };
     }
     if args.statement {
         let statement = wallet.statement(&selection, hot.network()).await;

@@ -114,11 +114,12 @@ async fn open(hot: &HotSession, name: &str) -> Option<HotWallet> {
 }
 
 /// As [`check_unpaid`], in the wallets that have created the PSBTs of some transactions. `-w` may name another wallet, such as a signer.
+/// Returns those wallets.
 pub(super) async fn check_sendable(
     hot: &HotSession,
     transactions: &[Transaction],
-) -> Result<(), Failure> {
-    let home = &hot.session.home;
+) -> Result<Vec<HotWallet>, Failure> {
+    let (home, mut opened) = (&hot.session.home, Vec::new());
     let work = Vec::from_iter(
         transactions
             .iter()
@@ -136,9 +137,10 @@ pub(super) async fn check_sendable(
             for transaction in transactions {
                 check_unpaid(hot, &wallet, transaction).await?;
             }
+            opened.push(wallet);
         }
     }
-    Ok(())
+    Ok(opened)
 }
 
 /// Fails if another copy of the wallet may have paid the request of a PSBT.

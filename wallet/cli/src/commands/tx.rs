@@ -207,13 +207,12 @@ async fn can_be_cancelled(hot: &HotSession, wallet: &HotWallet, txid: Txid) -> b
 
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {
     let transactions = read_transactions(&args.file)?;
-    super::psbt::check_sendable(hot, &transactions).await?;
-    let home = &hot.session.home;
-    let has_database = hot
-        .session
-        .public_wallet()
-        .is_ok_and(|public| Store::path(home.dir(), public.name.as_str()).exists());
-    let (mut txids, mut failures, mut wallet) = (Vec::new(), Vec::new(), None);
+    let opened = super::psbt::check_sendable(hot, &transactions).await?;
+    let (home, public) = (&hot.session.home, hot.session.public_wallet().ok());
+    let name = public.as_ref().map(|it| it.name.as_str());
+    let has_database = name.is_some_and(|it| Store::path(home.dir(), it).exists());
+    let mut wallet = opened.into_iter().find(|it| Some(it.name()) == name);
+    let (mut txids, mut failures) = (Vec::new(), Vec::new());
     for transaction in &transactions {
         // A batch can be repeated after some of it has confirmed.
         let sent = match transactions.len() {

@@ -39,6 +39,12 @@ impl Summaries<'_> {
         self.fetch(sqlx::query(query).bind(txid_list(txids))).await
     }
 
+    /// Returns those that the chain excludes, such as replaced transactions.
+    pub(crate) async fn excluded(self) -> Result<Vec<TransactionSummary>, StoreError> {
+        let query = "SELECT * FROM checkpoint_transactions INDEXED BY excluded_checkpoint_transactions WHERE location IS NOT 'block'";
+        self.fetch(sqlx::query(query)).await
+    }
+
     /// Returns the cursor that follows all of them.
     pub(crate) async fn end(self) -> Result<i64, StoreError> {
         let query =

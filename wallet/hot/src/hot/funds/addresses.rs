@@ -119,22 +119,23 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn skip_labelled_addresses(&self) -> Result<(), HotError> {
-        let mut labels = self.labels().await?;
-        labels.retain(|reference, _| LabelKind::of(reference) == LabelKind::Addr);
-        for revealed in self.addresses().await? {
-            labels.remove(&revealed.address.to_string());
+        // Speed: deriving the addresses takes longer than the rest of a command. Labels of addresses sort first.
+        let first = self.store.labels_from(("", ""), 1).await?;
+        if !first.iter().any(|it| it.kind == LabelKind::Addr) {
+            return Ok(());
         }
         let next = self.read_recent(RecentWallet::revealed).await?.external;
-        let mut count = next;
-        for index in next..next.saturating_add(LABEL_SEARCH) {
-            if labels.is_empty() {
-                break;
-            }
-            let address = self.descriptors.address_at(KeychainKind::External, index);
-            if address.is_ok_and(|it| labels.remove(&it.to_string()).is_some()) {
-                count = index + 1;
-            }
-        }
+        let addresses = Vec::from_iter((next..next.saturating_add(LABEL_SEARCH)).map_while(
+            |index| {
+                let address = self.descriptors.address_at(KeychainKind::External, index);
+                Some(address.ok()?.to_string())
+            },
+        ));
+        let labels = self.store.find_labels(&addresses).await?;
+        let labelled = (next..)
+            .zip(&addresses)
+            .filter(|(_, it)| labels.contains_key(*it));
+        let count = labelled.map(|(index, _)| index + 1).max().unwrap_or(next);
         self.skip_addresses(count).await
     }
 }

@@ -3,10 +3,11 @@
 //! A wallet whose keys were created here knows every address that it has issued, so a short lookahead suffices. Any other is a
 //! copy, which finds payments only by scanning. The limit of a full scan stays in effect for later syncs.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
 use serde::Serialize;
 use synod_wallet_core::{
+    bdk_wallet::KeychainKind,
     psbt::RECOVERY_GAP,
     wallet::{LOOKAHEAD, Wallet},
 };
@@ -16,12 +17,15 @@ use utoipa::ToSchema;
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet},
+    store::summaries::Summaries,
 };
 
 /// The default gap limit with a plain Esplora server, where each address costs a request.
 pub const PLAIN_GAP: u32 = 50;
 /// How long an export waits to learn which kind of server the explorer is.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The transactions that are read at a time.
+const STEP: usize = 500;
 
 /// Where a scan stopped. Payments to later addresses are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -82,7 +86,6 @@ impl HotWallet {
         if self.read_recent(|it| it.revealed().external).await? <= PLAIN_GAP {
             return Ok(None);
         }
-        let needed = self.read(Wallet::needed_gap_limit).await?;
         let mut default = RECOVERY_GAP;
         // An export also works without an explorer.
         if let Some(explorer) = explorer
@@ -90,7 +93,34 @@ impl HotWallet {
         {
             default = PLAIN_GAP;
         }
+        // Speed: the exact number needs the whole history.
+        if self.longest_possible_gap().await? < default as usize {
+            return Ok(None);
+        }
+        let needed = self.read(Wallet::needed_gap_limit).await?;
         Ok((needed > default).then_some(needed))
+    }
+
+    /// Returns the most receiving addresses in a row that may lack a confirmed payment: those that are unused, or are paid by a
+    /// transaction that is in no block.
+    async fn longest_possible_gap(&self) -> Result<usize, HotError> {
+        let locked = self.lock_recent().await?;
+        let wallet = locked.wallet();
+        let mut txids = Vec::from_iter(self.store.unsettled().await?);
+        txids.retain(|txid| wallet.may_be_unconfirmed(*txid));
+        let excluded = Summaries(&self.store).excluded().await?;
+        txids.extend(excluded.iter().map(|it| it.txid));
+        let mut indices = BTreeSet::from_iter(wallet.unused_addresses().map(|it| it.index));
+        for part in txids.chunks(STEP) {
+            let transactions = self.store.find_transactions(part).await?;
+            let outputs = transactions.values().flat_map(|it| &it.output);
+            let keys = outputs.filter_map(|it| wallet.key_of(&it.script_pubkey));
+            let receiving = keys.filter(|(key, _)| key.keychain == KeychainKind::External);
+            indices.extend(receiving.map(|(key, _)| key.index));
+        }
+        let indices = Vec::from_iter(indices);
+        let gaps = indices.chunk_by(|index, next| index + 1 == *next);
+        Ok(gaps.map(<[u32]>::len).max().unwrap_or(0))
     }
 
     pub(in crate::hot) fn gap_limit(&self) -> u32 {
