@@ -62,7 +62,7 @@ class Api:
         self.name, self.url, self.headers = name, endpoint["url"], bearer(endpoint.get("token", "none"))
         self.document = get(f"{self.url}/openapi.json").json
         self.operations = operations(self.document)
-        self.examples, self.faults = {}, []
+        self.examples, self.faults, self.timeout = {}, [], PATIENCE_S
 
     def __call__(self, name, body=None, /, **parameters):
         status, value = self.send(name, body, **parameters)
@@ -88,7 +88,7 @@ class Api:
         url = f"{self.url}{operation['path'].format(**values)}?{urllib.parse.urlencode(query, doseq=True)}"
         sent = self.example(name) if body is None else body
         assert body or not isinstance(sent, dict) or "url" not in sent, f"{name} must not connect to the URL of its example"
-        response = request(operation["method"].upper(), url, sent, headers)
+        response = request(operation["method"].upper(), url, sent, headers, self.timeout)
         kind = response.headers.get("Content-Type", "").split(";")[0]
         value = response.json if kind.endswith("json") else response.body if kind == BYTES else response.text
         self.faults += [f"{self.name} {name} {response.status}: {it}" for it in self.check(operation, response.status, kind, value)]

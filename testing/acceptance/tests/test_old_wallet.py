@@ -6,15 +6,20 @@ route and command also runs on such a wallet and on one with 1,000. Both are kep
 
 import contextlib
 import os
+import pty
+import select
+import subprocess
 import sys
+import termios
+from pathlib import Path
 
 import pytest
 
-from network import ROOT
+from network import PATIENCE_S, ROOT, program, wait_for
 from old_wallet.commands import run_commands
 from old_wallet.history import kept
 from old_wallet.report import table
-from old_wallet.routes import run_routes
+from old_wallet.routes import payment, run_routes
 from old_wallet.run import Run
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="costs are read from /proc")
@@ -38,9 +43,19 @@ def outcomes(measured):
 
 
 @pytest.fixture(scope="module")
-def counted(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("small")
-    return costs(kept(folder, SMALL), folder / "run", run_routes, is_counting=True)
+def small(tmp_path_factory):
+    return kept(tmp_path_factory.mktemp("small"), SMALL)
+
+
+@pytest.fixture(scope="module")
+def counted(small):
+    return costs(small, small.parent / "run", run_routes, is_counting=True)
+
+
+@pytest.fixture
+def run(small, tmp_path):
+    with contextlib.closing(Run(small, tmp_path)) as opened:
+        yield opened
 
 
 def test_no_request_reads_a_row_for_each_payment(counted):
@@ -62,6 +77,50 @@ def test_the_first_page_of_account_events_indexes_only_a_part_of_the_history(cou
 )
 def test_what_reads_the_whole_history_logs_its_progress(counted, title):
     assert "progress" in counted[title].log
+
+
+def test_the_scan_after_a_restore_logs_its_progress(counted):
+    assert "scanning addresses" in counted["POST /restore/file"].log
+
+
+def is_writing_to_stderr(pid):
+    """Returns whether a thread waits in a system call on file descriptor 2."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return any(it.read_text().split()[1:2] == ["0x2"] for it in Path(f"/proc/{pid}/task").glob("*/syscall"))
+
+
+@pytest.mark.skipif(not Path("/proc/self/syscall").exists(), reason="the kernel does not show system calls")
+@pytest.mark.parametrize("options", [[], ["--statement"]])
+def test_a_payment_succeeds_in_the_middle_of_an_export(run, options):
+    """A suspended terminal holds the export at its first report of progress."""
+    run.start()
+    screen, terminal = pty.openpty()
+    termios.tcflow(terminal, termios.TCOOFF)
+    line = [program("synod-wallet"), "history", "--csv", *options]
+    before = run.person.hot(*line[1:])
+    with (
+        open(run.folder / "export.csv", "w") as file,
+        subprocess.Popen(line, stdout=file, stderr=terminal, env=run.person.environment) as export,
+    ):
+        try:
+            wait_for("the first report", lambda: export.poll() is not None or is_writing_to_stderr(export.pid))
+            assert run.prepare("createPayment", payment())["state"] == "pending"
+            assert export.poll() is None
+        finally:
+            termios.tcflow(terminal, termios.TCOON)
+    assert export.returncode == 0
+    assert select.select([screen], [], [], PATIENCE_S)[0] and f" of {2 * SMALL + 1}" in os.read(screen, 4096).decode()
+    assert (run.folder / "export.csv").read_text() == before
+    os.close(screen)
+    os.close(terminal)
+
+
+def test_a_printed_export_has_no_byte_order_mark(run):
+    run.person.hot("label", "set", run.person.json("history")[0]["txid"], "Miete für März")
+    run.person.hot("history", "--csv", "--output", "history.csv")
+    printed = run.person.hot("history", "--csv")
+    assert "Miete für März" in printed
+    assert "\ufeff" + printed == (run.folder / "history.csv").read_text()
 
 
 @pytest.mark.skipif(not OLD, reason="SYNOD_OLD_WALLET is not set")

@@ -1,15 +1,22 @@
 """A wallet just past each limit that it reaches with age (docs/old-wallets.md). What would take long to reach is written into its files."""
 
 import contextlib
+import http.server
 import json
+import shutil
 import sqlite3
 import sys
+import threading
 
 import pytest
+from embit import script, transaction
+from embit.descriptor import Descriptor
+from embit.psbt import PSBT, DerivationPath
 
 from api_scenario import RECIPIENT
+from network import SOMEBODY, request, wait_for
 from old_wallet.history import NAME, Keychain, address_of, kept, script_of
-from old_wallet.routes import payment
+from old_wallet.routes import payment, validators
 from old_wallet.run import Run
 
 # Enough for a checkpoint.
@@ -117,3 +124,127 @@ def test_the_10_001st_spend_of_a_contract_replaces_the_oldest_record(run):
     sql(run, "INSERT INTO contract_transactions SELECT i, randomblob(32), '', '' FROM n", 10_000)
     run.person.hot("contract", "spend", "contract.json", "--to", RECIPIENT, "--yes")
     assert sql(run, "SELECT min(id), max(id) FROM contract_transactions") == [(2, 10_001)]
+
+
+@contextlib.contextmanager
+def repeating_explorer(run, count):
+    """Yields an explorer at which a script with transactions has `count` of them."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            sent = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
+            headers = {name: self.headers[name] for name in ("Content-Type", "Accept") if name in self.headers}
+            answer = request(self.command, run.network.api + self.path, sent, headers)
+            body = answer.body
+            if self.path.endswith("/txs"):
+                body = json.dumps([it | {"vin": [], "vout": []} for it in answer.json[:1]] * count).encode()
+            self.send_response(answer.status)
+            self.send_header("Content-Type", answer.headers.get("Content-Type", "text/plain"))
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_GET = do_POST = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def test_a_contract_or_stake_with_10_001_transactions_is_refused(run):
+    compile_contract(run)
+    run.network.faucet(run.person.json("contract", "address", "contract.json")["address"], 100_000)
+    run.person.hot("stake", "delegate", "10btc", "--delegate", validators(run)[0], "--yes")
+    run.mine()
+    with repeating_explorer(run, 10_001) as explorer:
+        for command in ["contract", "status", "contract.json"], ["stake", "status"]:
+            assert "more than 10000 transactions" in run.person.hot(*command, "--explorer", explorer, "--json", code=10)
+
+
+def test_a_webhook_logs_1000_messages_and_holds_back_the_10_001st(run):
+    run.start()
+    # The service itself is the receiver, and refuses each message.
+    webhook = {"id": run.prepare("addWalletWebhook", {"url": f"{run.api.url}/receiver"})["id"]}
+    run.stop()
+    columns = "webhook_id, sequence, id, created_at, body"
+    sql(run, f"INSERT INTO webhook_messages ({columns}) SELECT id, i, 'old-' || i, unixepoch(), '{{}}' FROM webhooks, n", 11_000)
+    sql(run, "UPDATE webhooks SET finished = 1000, queued = 11000")
+    run.start()
+    txid = run.prepare("createPayment", payment())["txid"]
+    run.prepare("getBalance")
+    assert sql(run, "SELECT max(sequence) FROM webhook_messages") == [(11_000,)]
+    run.prepare("skipWalletWebhookDelivery", sequence=1001, **webhook)
+    # An attempt to send the next message deletes one more.
+    assert sql(run, "SELECT min(sequence) FROM webhook_messages") in ([(2,)], [(3,)])
+    wait_for("the held message", lambda: sql(run, f"SELECT sequence FROM webhook_messages WHERE instr(body, '{txid}')"))
+
+
+def test_a_cold_wallet_finds_a_late_address_with_a_higher_limit(run):
+    (run.folder / "cold").mkdir(0o700)
+    shutil.copy(run.folder / "hot" / f"{NAME}.wallet", run.folder / "cold")
+    for index, command, text in (1000, ["address", "verify"], []), (10_000, ["message", "sign"], ["Hello"]):
+        line = [*command, address_of(script_of(Keychain(0).key(index))), *text, "--json"]
+        assert "address-not-found" in run.person.cold(*line, code=3)
+        run.person.cold(*line, "--limit", str(index + 1))
+
+
+def shared_psbt(descriptors, change_index):
+    """Returns a PSBT that spends a coin at a shared wallet's first address, with change at an index."""
+    spent, change = (Descriptor.from_string(text.split("#")[0]) for text in descriptors)
+    spent, change = spent.derive(0), change.derive(change_index)
+    previous = transaction.Transaction(
+        vin=[transaction.TransactionInput(change_index.to_bytes(32, "big"), 0)],
+        vout=[transaction.TransactionOutput(1_000_000, spent.script_pubkey())],
+    )
+    outputs = [(100_000 + change_index, script.address_to_scriptpubkey(SOMEBODY)), (899_000 - change_index, change.script_pubkey())]
+    psbt = PSBT(
+        transaction.Transaction(
+            vin=[transaction.TransactionInput(previous.txid(), 0)], vout=[transaction.TransactionOutput(*it) for it in outputs]
+        )
+    )
+    psbt.inputs[0].non_witness_utxo = previous
+    for scope, derived in (psbt.inputs[0], spent), (psbt.outputs[1], change):
+        scope.witness_script = derived.witness_script()
+        for key in derived.keys:
+            scope.bip32_derivations[key.get_public_key()] = DerivationPath(key.origin.fingerprint, key.origin.derivation)
+    return psbt.to_string()
+
+
+def test_an_offline_signer_follows_the_change_of_a_shared_wallet_past_index_10_000(run):
+    cold = run.person.cold
+    del run.person.environment["SYNOD_WALLET"]
+    cold("create", "me")
+    keys = ["--key", cold("-w", "me", "export", "key").strip(), "--key", run.person.hot("-w", NAME, "export", "key").strip()]
+    wallets = {name: json.loads(cold("create", name, "--multisig", needed, *keys, "--json"))["data"] for name, needed in ("a2", "b1")}
+
+    def sign(name, *change_indexes, code=0):
+        psbts = [shared_psbt([wallets[name]["external"], wallets[name]["internal"]], it) for it in change_indexes]
+        (run.folder / "unsigned.psbt").write_text("\n".join(psbts))
+        return cold("-w", name, "psbt", "sign", "unsigned.psbt", "--yes", "--json", code=code)
+
+    assert "--allow-unverified-change" in sign("a", 10_000, code=5)
+    sign("a", 9_999)
+    assert json.loads(sign("a", 10_000))["warnings"] == []
+    sign("a", 19_998, 19_999)
+    assert "--allow-unverified-change" in sign("a", 30_000, code=5)
+    sign("a", 29_999)
+    # Another wallet of the same signers starts from its own first address.
+    assert "--allow-unverified-change" in sign("b", 10_000, code=5)
+
+
+def test_an_export_warns_of_a_gap_that_only_an_unconfirmed_payment_bridges(run):
+    def warnings():
+        return json.loads(run.person.hot("export", "descriptors", "--json"))["warnings"]
+
+    middle = run.person.json("address", "new", "--min-index", str(SIZE + 300))["address"]
+    assert warnings() == []
+    run.person.hot("address", "new", "--min-index", str(SIZE + 501))
+    run.network.faucet(middle, 100_000)
+    wait_for("the payment", lambda: run.person.json("history")[0]["confirmations"] == 0)
+    assert "--gap-limit 501" in str(warnings())
+    run.mine()
+    run.person.hot("sync")
+    assert warnings() == []

@@ -93,6 +93,10 @@ def payouts(run: Run) -> None:
     run.command("payout show", second)
     for name in "payout list", "payout queue":
         run.command(name)
+    (run.folder / "payees.csv").write_text(f"address,amount,invoice\n{RECIPIENT},52000sat,A-1\n{RECIPIENT},53000sat,A-2\n")
+    for case in "file", "file, repeated":
+        run.command("payout add", "--payees", "payees.csv", "--reference-column", "invoice", "--request-id", "month", case=case)
+    run.person.hot("payout", "flush", "--yes")
     run.mine()
 
 

@@ -117,6 +117,9 @@ def payouts(run: Run) -> None:
 def other_wallets(run: Run) -> None:
     created = run.call("createWallet", {"name": "other", "passphrase": PASSPHRASE})
     run.prepare("createWallet", {"name": "watching", **{key: it for key, it in created.items() if key.endswith("_descriptor")}})
+    # Their first syncs would otherwise run in the background, and count for another request.
+    for name in "other", "watching":
+        run.prepare("getBalance", name=name)
     run.call("setSurplusSweep", {"to": "watching", "above_sat": 1000 * COIN})
     run.call("removeSurplusSweep")
 
@@ -211,6 +214,8 @@ def whole_history(run: Run) -> None:
     run.call("exportHistory", whole=True)
     run.call("exportHistory", case="statement", whole=True, statement=True)
     run.call("exportLabels", whole=True)
+    run.call("uploadWalletBackup", run.call("downloadWalletBackup", whole=True), whole=True, name="uploaded")
+    run.prepare("deleteWallet", name="uploaded")
     backup = run.call("backUpWallet", whole=True)["backup"]
     run.call("restoreWallet", {"backup": backup, "passphrase": PASSPHRASE}, whole=True, name="copy")
     # A wallet is opened again under its new name.

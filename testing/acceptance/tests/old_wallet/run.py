@@ -20,6 +20,8 @@ from .history import NAME, NETWORK_OPTIONS, PASSPHRASE, Service
 
 # With this filter, the service logs the rows that each query returns, and the steps that SQLite takes.
 COUNTING_LOG = "info,sqlx::query=debug,sqlite_steps=trace"
+# How long the service lets a request read the whole history.
+LONGEST_REQUEST_S = 3600
 
 
 @dataclass
@@ -77,6 +79,7 @@ class Run:
         options = ["--log", self.log_filter, "--unlock", f"{NAME}={self.folder / 'password'}"]
         self.service = Service(self.folder, self.network.api, *options)
         self.api = Api("wallet", {"url": self.service.url, "token": self.service.token})
+        self.api.timeout = LONGEST_REQUEST_S
         self.pid = self.service.process.child.pid
         self.api("getBalance", name=NAME)
         opening = Cost("serve", is_whole=True, cpu_s=cpu_s(self.pid), peak_mb=proc(self.pid, "status", "VmRSS") / 1024)
