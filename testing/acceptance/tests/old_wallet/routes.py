@@ -204,6 +204,8 @@ def restore(run: Run) -> None:
     run.call("createPayout", case="restored", key="payout")
     run.call("configurePayouts", {}, case="reconciled", reconciled=True)
     run.prepare("createAddress", {"min_index": 0})
+    # The queue would otherwise pay in the middle of a later request.
+    run.prepare("flushPayouts")
     run.mine()
 
 
