@@ -132,7 +132,8 @@ async fn acknowledged_transactions_packages_and_priorities_survive_a_kill() {
 async fn payments_submitted_during_periodic_mempool_saves_survive_a_kill() {
     let data = tempfile::tempdir().expect("a folder");
     let node = start_saving_every(1, data.path());
-    let coins = node.mature_coins(300).await;
+    // Regtest halves the subsidy at block 150. These last for three seconds of payments.
+    let coins = node.mature_coins(149).await;
     let path = data.path().join(FILE);
     let saved_at = || fs::metadata(&path).and_then(|it| it.modified()).ok();
     let mut savings = 0;
@@ -145,7 +146,7 @@ async fn payments_submitted_during_periodic_mempool_saves_survive_a_kill() {
         count += 1;
         savings += u32::from(saved_at() != last);
         last = saved_at();
-        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
     for coin in &coins[count..count + 5] {
         let payment = spend(&[*coin], &[SUBSIDY - 1000]);
