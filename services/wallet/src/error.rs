@@ -23,7 +23,7 @@ pub use self::{
     wallet::of_hot,
 };
 use super::WalletsError;
-use crate::problems::{CreateProblem, UnlockProblem};
+use crate::problems::{NameProblem, UnlockProblem};
 
 /// How a wallet of several signers pays.
 const SHARED_PAYMENT: &str = "A multisig wallet pays with a PSBT: POST /v1/wallets/{name}/psbts creates it, .../psbts/sign signs it with each signer's wallet, /v1/psbts/combine combines the copies, and /v1/psbts/finalize sends it.";
@@ -46,7 +46,7 @@ impl From<WalletsError> for ApiError {
             }
             WalletsError::NameTaken(_)
             | WalletsError::Keystore(KeystoreError::File(PrivateFileError::Exists(_))) => {
-                CreateProblem::Exists.error("A wallet with this name already exists.")
+                NameProblem::Exists.error("A wallet with this name already exists.")
             }
             WalletsError::Keystore(error) => Refusal::new(error.kind(), error.code(), &error).into(),
             WalletsError::Mnemonic(error) => Self::internal(error),

@@ -25,10 +25,14 @@ synod_service::problems! {
         Invalid = 422 => "bad-webhook",
     }
 
-    /// Why no wallet is made.
-    CreateProblem {
+    /// Why a wallet cannot have a name.
+    NameProblem {
         /// A wallet with this name already exists
         Exists = 409 => "wallet-exists",
+    }
+
+    /// Why no wallet is made.
+    CreateProblem {
         /// The fields do not determine the kind of wallet, or contradict each other
         UnclearKind = 422 => "wallet-kind",
         /// The address type is unknown

@@ -12,7 +12,7 @@ use synod_wallet_core::keys::ScriptKind;
 use super::DEFAULT_LIMIT;
 use crate::{
     AppState,
-    problems::{CreateProblem, WalletProblem},
+    problems::{CreateProblem, NameProblem, WalletProblem},
 };
 
 /// List test wallets
@@ -57,6 +57,7 @@ pub(super) async fn list(
     responses(
         (status = 201, description = "The new wallet.", body = TestWallet),
         WalletProblem,
+        NameProblem,
         CreateProblem,
     ),
 )]

@@ -22,7 +22,7 @@ use crate::{
     bodies::{idempotency_key, wallet_body},
     error::of_failure,
     idempotency::key_taken,
-    problems::{CreateProblem, WalletProblem},
+    problems::{CreateProblem, NameProblem, WalletProblem},
 };
 
 /// Create a wallet
@@ -43,6 +43,7 @@ use crate::{
     responses(
         (status = 201, description = "The new wallet.", body = NewWalletBody),
         WalletProblem,
+        NameProblem,
         CreateProblem,
     ),
 )]

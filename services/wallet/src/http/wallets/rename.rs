@@ -4,7 +4,11 @@ use axum::extract::State;
 use synod_api::wallet::{RenameWallet, WalletBody};
 use synod_service::{ApiError, Json, Path};
 
-use crate::{AppState, bodies::wallet_body, problems::WalletProblem};
+use crate::{
+    AppState,
+    bodies::wallet_body,
+    problems::{NameProblem, WalletProblem},
+};
 
 /// Rename a wallet
 ///
@@ -20,6 +24,7 @@ use crate::{AppState, bodies::wallet_body, problems::WalletProblem};
     responses(
         (status = 200, description = "The wallet under its new name.", body = WalletBody),
         WalletProblem,
+        NameProblem,
     ),
 )]
 pub(crate) async fn rename(

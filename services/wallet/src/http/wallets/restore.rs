@@ -18,7 +18,7 @@ use super::transfer::Upload;
 use crate::{
     AppState,
     bodies::{idempotency_key, wallet_body},
-    problems::{BackupProblem, WalletProblem},
+    problems::{BackupProblem, NameProblem, WalletProblem},
 };
 
 /// Restore a wallet from a backup
@@ -40,6 +40,7 @@ use crate::{
     responses(
         (status = 201, description = "The restored wallet.", body = NewWalletBody),
         WalletProblem,
+        NameProblem,
         BackupProblem,
     ),
 )]
@@ -76,6 +77,7 @@ pub(crate) async fn restore(
     responses(
         (status = 201, description = "The restored wallet.", body = NewWalletBody),
         WalletProblem,
+        NameProblem,
         BackupProblem,
     ),
 )]
