@@ -62,13 +62,14 @@ class Wallet extends WebhookService {
    * @param {unknown} [body]
    * @param {string} [idempotencyKey]
    * @param {string} [lastEventId]
+   * @param {Record<string, string>} [otherHeaders]
    * @returns {Promise<import('node:http').IncomingMessage>}
    */
-  async send(method, path, body, idempotencyKey, lastEventId) {
+  async send(method, path, body, idempotencyKey, lastEventId, otherHeaders) {
     if (typeof path !== 'string' || !/^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/i.test(method)) {
       throw new TypeError('send() sends an HTTP request; to send coins, use pay(address, amountSat)');
     }
-    return super.send(method, path, body, idempotencyKey, lastEventId);
+    return super.send(method, path, body, idempotencyKey, lastEventId, otherHeaders);
   }
 
   /**
