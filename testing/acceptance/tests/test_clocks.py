@@ -62,7 +62,9 @@ def test_shown_times_follow_a_jump_and_a_webhook_is_signed_with_the_machines_tim
             [row] = [it for it in shop.call("GET", "/history/statement")["rows"] if it["txid"] == txid]
             shown = [entry["time"], row["time"], shop.call("GET", f"/transactions/{txid}")["time"]]
             network.mine()
-            for message in inbox.next(), explorer_inbox.next():
+            for box in inbox, explorer_inbox:
+                # The wallet can notice the punctual payment only after its webhook was added.
+                message = next(it for it in iter(box.next, None) if txid in json.dumps(json.loads(it.body)))
                 assert before <= int(message.headers["webhook-timestamp"]) <= time.time()
                 shown.append(calendar.timegm(time.strptime(json.loads(message.body)["timestamp"], "%Y-%m-%dT%H:%M:%SZ")))
         shown += [shop.deposits(late)[0]["first_seen_at"], shop.account_events()[-1]["created_at"]]

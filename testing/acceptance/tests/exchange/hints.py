@@ -20,6 +20,7 @@ ACTIONS = {
     "queue smaller payouts": "split_payout",
     "queue another amount": "split_payout",
     "queue the others again": "requeue_payout",
+    "Cancel the payouts of a batch and queue them again": "requeue_payout",
 }
 
 

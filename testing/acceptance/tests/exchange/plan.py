@@ -104,6 +104,7 @@ OMITTED_ROUTES = {
         "POST ~/stake/bond", "POST ~/stake/renew", "POST ~/stake/withdraw",
     ],
     "spends coins that the wallet's balance does not include": ["POST ~/contracts/spend", "POST ~/sweep"],
+    "moves the same file as the route in Base64; test_backup_files.py has both": ["POST ~/backup/file", "POST ~/restore/file"],
     "is a record write with another payload": ["POST ~/stores", "POST ~/stores/{store}/writers"],
     "is only for the test wallets behind JSON-RPC, from which test_exchange.py pays": [
         "POST /v1/test-wallets", "POST /v1/test-wallets/load", "POST /v1/test-wallets/unload", "POST /v1/test-wallets/{name}/journal",
