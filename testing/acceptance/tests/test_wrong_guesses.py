@@ -301,3 +301,21 @@ def test_root_can_read_the_files_of_another_user_but_not_run_their_network(forei
     finally:
         foreign.run("down --data .synod", code=None)
     assert [it for folder in foreign.given for it in folder.rglob("*") if it.lstat().st_uid != 65534] == []
+
+
+@as_root
+@pytest.mark.parametrize("name", ["tip.mark", "node.sqlite"])
+@pytest.mark.parametrize("left", ["link", "dangling link", "empty file"])
+def test_a_backup_by_root_replaces_what_it_finds_in_the_target(foreign, tmp_path, name, left):
+    target, outside = tmp_path / "target", tmp_path / "outside"
+    target.mkdir()
+    os.chown(target, 65534, 65534)
+    if left == "empty file":
+        (target / name).touch()
+    else:
+        (target / name).symlink_to(outside)
+    if left == "link":
+        outside.touch()
+    foreign.run(f"synod-node backup --data .synod/nodes/1 {target}")
+    assert outside.read_bytes() == b"" if left == "link" else not outside.exists()
+    assert {it.name: it.lstat().st_uid for it in target.iterdir()} == {"tip.mark": 65534, "node.sqlite": 65534}

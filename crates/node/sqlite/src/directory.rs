@@ -1,13 +1,13 @@
 //! The data directory and its lock.
 
-use std::fs::TryLockError;
+use std::fs::{File, TryLockError};
 use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use synod_atomic_file::private::{self, DirectoryLock, LOCK_FILE};
 
 use crate::error::OpenError;
-use crate::rebuild::{REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY};
+use crate::rebuild::{REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, remove};
 use crate::{mark, replaced};
 
 /// The database's file name in the data directory.
@@ -47,16 +47,13 @@ pub fn was_closed(directory: &Path) -> bool {
     has(LOCK_FILE) && has(mark::FILE) && !log.is_ok_and(|it| it.len() > 0)
 }
 
-/// Creates a missing file of a backup. One that root creates goes to the directory's owner, whose node can then open it.
+/// Creates a file of a backup, in place of any of that name. One that root creates goes to the directory's owner, whose node can then open it.
 ///
-/// Security: the owner is set by descriptor and only on a new file, so a link cannot redirect it.
-pub(crate) fn create_for_owner(directory: &Path, name: &str) -> std::io::Result<()> {
-    let mut options = private::options();
-    let created = options.write(true).create_new(true);
-    let file = match created.open(directory.join(name)) {
-        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => return Ok(()),
-        file => file?,
-    };
+/// Security: a link is removed and not followed, and the owner is set by descriptor.
+pub(crate) fn create_for_owner(directory: &Path, name: &str) -> std::io::Result<File> {
+    let path = directory.join(name);
+    remove(&path)?;
+    let file = private::options().write(true).create_new(true).open(path)?;
     let owner = directory.metadata()?;
     if file.metadata()?.uid() == 0
         && owner.uid() != 0
@@ -64,7 +61,7 @@ pub(crate) fn create_for_owner(directory: &Path, name: &str) -> std::io::Result<
     {
         tracing::warn!(%error, name, "only root can open this file of the backup");
     }
-    Ok(())
+    Ok(file)
 }
 
 impl DataDirectory {

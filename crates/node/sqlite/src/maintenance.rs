@@ -222,8 +222,7 @@ pub(crate) async fn copy(
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));
     }
-    create_for_owner(directory, DATABASE_FILE)?;
-    let file = private::open_or_create(&path)?;
+    let file = create_for_owner(directory, DATABASE_FILE)?;
     let name = path
         .to_str()
         .ok_or_else(|| StoreError::Inconsistent("the path of a backup is not UTF-8".to_owned()))?;
@@ -259,7 +258,7 @@ async fn adopt_copy(directory: &Path) -> Result<(), StoreError> {
     let mut connection = options.connect().await?;
     let state = ChainState::load(&mut connection).await?;
     connection.close().await?;
-    create_for_owner(directory, crate::mark::FILE)?;
-    MarkFile::create(directory, &state.mark())?;
+    let file = create_for_owner(directory, crate::mark::FILE)?;
+    MarkFile::initialize(file, directory, &state.mark())?;
     Ok(())
 }

@@ -123,8 +123,12 @@ impl MarkFile {
 
     /// Creates or overwrites the file, and syncs it and its directory.
     pub(crate) fn create(directory: &Path, mark: &Mark) -> io::Result<Self> {
-        let path = directory.join(FILE);
-        let file = private::open_or_create(&path)?;
+        let file = private::open_or_create(&directory.join(FILE))?;
+        Self::initialize(file, directory, mark)
+    }
+
+    /// As [`Self::create`], for a file that is already open.
+    pub(crate) fn initialize(file: File, directory: &Path, mark: &Mark) -> io::Result<Self> {
         let mut created = Self { file, next_slot: 0 };
         created.write(mark)?;
         created.write(mark)?;

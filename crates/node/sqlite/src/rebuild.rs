@@ -288,7 +288,8 @@ fn install_steps(target: &Path, built: &Path) -> std::io::Result<()> {
     std::fs::remove_dir_all(built)
 }
 
-fn remove(path: &Path) -> std::io::Result<()> {
+/// Removes a file if it exists.
+pub(crate) fn remove(path: &Path) -> std::io::Result<()> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
