@@ -39,13 +39,16 @@ class Service {
       ...(this.#token && { authorization: `Bearer ${this.#token}` }),
       ...(idempotencyKey !== undefined && { 'idempotency-key': idempotencyKey }),
       ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
+      // A service that refuses a file closes the connection, and a failed write would hide its response.
+      ...(body instanceof Readable && { expect: '100-continue' }),
       ...otherHeaders,
     };
     const { request } = this.url.startsWith('https:') ? https : http;
     const response = await new Promise((resolve, reject) => {
       const outgoing = request(this.url + path, { method, headers, agent: false }, resolve).on('error', reject);
       if (body instanceof Readable) {
-        body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
+        body.on('error', (error) => outgoing.destroy(error));
+        outgoing.once('continue', () => body.pipe(outgoing));
       } else {
         outgoing.end(isText ? body : toJson(body));
       }

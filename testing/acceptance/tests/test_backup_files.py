@@ -316,3 +316,17 @@ def test_the_javascript_client_uploads_and_downloads(network, user):
     done = subprocess.run(["node", "-e", script, *arguments], cwd=user.folder, capture_output=True, text=True, timeout=PATIENCE_S)
     assert (done.returncode, done.stdout.split()) == (0, ["ENOENT", "bad-password"]), done.stderr
     assert user.json("restore", "script.backup")["name"] == "script"
+
+
+@pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
+def test_a_javascript_upload_with_a_wrong_token_is_told_so(network, tmp_path):
+    with (tmp_path / "backup").open("wb") as file:
+        file.truncate(64 * MIB)
+    # A client that sends at once races with the refusal, so one attempt could pass by chance.
+    script = """
+        const wallet = new (require(process.argv[1]).Wallet)(process.argv[2], 'wrong', 'shop');
+        for (let i = 0; i < 20; i++) wallet.uploadBackup('backup', 'any').catch((error) => console.log(error.code));
+    """
+    arguments = [ROOT / "clients/js/src/wallet.js", network.endpoints["wallet"]["url"]]
+    done = subprocess.run(["node", "-e", script, *arguments], cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.stdout.split() == ["unauthorized"] * 20, done.stderr
