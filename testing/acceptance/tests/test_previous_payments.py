@@ -37,6 +37,8 @@ OTHER_NETWORK = "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4"
 # Times, and what depends on the order of outputs, the lock time or the length of a signature.
 RANDOM_FIELDS = {"created_at", "requested_at", "expires_at", "vout", "index", "lock_time", "locks", "psbt", "receipt"}
 RANDOM_FIELDS |= {"held_until", "weight", "vsize", "size_vb", "fee_rate_sat_vb"}
+# The words of 0.8.0, and those that have replaced them.
+REWORDED = {"Wait for the next block, or spend": "Wait for the next block. A payment, but no stake operation, can also spend"}
 HASH = re.compile(r"\b([0-9a-f]{64})(?::(\d+))?")
 NAME = re.compile(r"<(tx|coin) [^>]+>")
 
@@ -80,6 +82,8 @@ class Side:
             return sorted(map(self.comparable, value), key=json.dumps)
         if not isinstance(value, str):
             return value
+        for old, new in REWORDED.items():
+            value = value.replace(old, new)
         # A text lists coins in the order of their txids.
         names = iter(sorted(self.names.get(it[0], it[0]) for it in HASH.finditer(value)))
         return HASH.sub(lambda _: next(names), value)
@@ -102,6 +106,9 @@ class Side:
         # Of several unusable coins, the error names the one with the lowest txid.
         if code in ("coin-unknown", "coin-held") and json.dumps(wanted).count("<coin") > 1:
             status, code, response = -1, "coin-unknown or coin-held", None
+        # 0.8.0 does not say why it refuses the transaction.
+        if code == "not-found" and "?paid_by=" in arguments[0]:
+            response = None
         stored = self.stored()
         return {"status": status, "code": code, "response": self.comparable(response), "stored": stored}
 
