@@ -11,6 +11,7 @@ import time
 import pytest
 from api_client import mismatches, operations
 from network import PATIENCE_S, SOMEBODY, Network, bearer, get, post, program, request, wait_for
+from synod_client import ControlError, Wallet
 from two_machines import mapped
 
 FIRST, SECOND = "1" * 32, "2" * 32
@@ -225,3 +226,13 @@ def test_a_given_token_replaces_the_previous_one_also_in_snapshots_and_listen_ho
 def test_a_wrong_option_is_refused_with_its_cause(tmp_path, options, variables, code, cause):
     error = synod(f"up --test --until-input-ends {options}", tmp_path, code, **variables)
     assert cause in error and "secret" not in error
+
+
+@pytest.mark.parametrize("size", [450_000, 64 << 20])
+def test_a_refusal_arrives_although_the_service_has_not_read_the_body(network, tmp_path, size):
+    with (tmp_path / "backup").open("wb") as file:
+        file.truncate(size)
+    # The refusal races with the body, so one attempt could pass by chance.
+    for _ in range(10):
+        with pytest.raises(ControlError, match="unauthorized"):
+            Wallet(f"{network.endpoints['shared_url']}/services/wallet", "wrong", "new").upload_backup(tmp_path / "backup", "any")

@@ -13,9 +13,13 @@ use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use synod_service::ApiError;
 use synod_service::sub_path::prefix_own_paths;
+use tokio::io::{self, DuplexStream};
 use tokio::net::TcpStream;
+use tokio::net::tcp::OwnedWriteHalf;
 
 use super::routes::Route;
+
+const BUFFER_BYTES: usize = 64 * 1024;
 
 /// Forwards the request of a caller.
 ///
@@ -88,15 +92,31 @@ fn remove_hop_headers(headers: &mut HeaderMap) {
 async fn send(request: Request, url: &str) -> anyhow::Result<Response> {
     let stream = TcpStream::connect(url.trim_start_matches("http://")).await?;
     stream.set_nodelay(true)?;
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    let (reader, writer) = stream.into_split();
+    let stream = TokioIo::new(io::join(reader, without_write_errors(writer)));
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     tokio::spawn(connection.with_upgrades());
     Ok(sender.send_request(request).await?.map(Body::new))
+}
+
+/// Returns a writer that discards what the service no longer accepts.
+///
+/// A service that refuses a request closes the connection without reading the body. hyper would report the failed write
+/// instead of the response.
+fn without_write_errors(mut service: OwnedWriteHalf) -> DuplexStream {
+    let (writer, mut written) = io::duplex(BUFFER_BYTES);
+    tokio::spawn(async move {
+        match io::copy(&mut written, &mut service).await {
+            Err(_) => io::copy(&mut written, &mut io::sink()).await,
+            copied => copied,
+        }
+    });
+    writer
 }
 
 /// Joins the two sides of a WebSocket until one closes.
 async fn join(caller: OnUpgrade, service: OnUpgrade) -> anyhow::Result<()> {
     let (caller, service) = tokio::try_join!(caller, service)?;
-    tokio::io::copy_bidirectional(&mut TokioIo::new(caller), &mut TokioIo::new(service)).await?;
+    io::copy_bidirectional(&mut TokioIo::new(caller), &mut TokioIo::new(service)).await?;
     Ok(())
 }
