@@ -40,6 +40,9 @@ pub(super) fn write(
 ) -> Result<PathBuf> {
     let sources = metadata::root().join("packaging");
     write_units(&sources.join("systemd"), root)?;
+    // Debian's zsh looks for site-functions only below /usr/local.
+    let zsh = root.join("usr/share/zsh");
+    fs::rename(zsh.join("site-functions"), zsh.join("vendor-completions"))?;
     let conffiles = copy_settings(&sources.join("etc"), root)?;
     let description = control_file(root, release, architecture)?;
     let mut control = Archive::new(Vec::new(), release);

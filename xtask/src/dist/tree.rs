@@ -23,7 +23,7 @@ License: MIT or Apache-2.0
  that the programs are linked with in third-party-licences.txt.
 ";
 
-/// Fills `root` with programs, man pages, completions, alert rules and licences.
+/// Fills `root` with programs, man pages, completions, alert rules, the changelog and licences.
 pub(super) fn build(root: &Path, programs: &Path) -> Result<()> {
     copy_programs(programs, &root.join("bin"))?;
     let share = root.join("share");
@@ -33,7 +33,7 @@ pub(super) fn build(root: &Path, programs: &Path) -> Result<()> {
     fs::create_dir_all(share.join("synod"))?;
     let alerts = metadata::root().join("docker/prometheus/alerts.yml");
     fs::copy(alerts, share.join("synod/alerts.yml")).context("alerts.yml")?;
-    write_licences(&share.join("doc/synod"))
+    write_documents(&share.join("doc/synod"))
 }
 
 /// Copies the programs without debug information; names of functions stay for backtraces.
@@ -63,9 +63,9 @@ fn compress_pages(pages: &Path) -> Result<()> {
     Ok(())
 }
 
-fn write_licences(directory: &Path) -> Result<()> {
+fn write_documents(directory: &Path) -> Result<()> {
     fs::create_dir_all(directory)?;
-    for name in ["LICENSE-APACHE", "LICENSE-MIT"] {
+    for name in ["CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT"] {
         fs::copy(metadata::root().join(name), directory.join(name)).context(name)?;
     }
     fs::write(directory.join("copyright"), COPYRIGHT)?;

@@ -80,7 +80,12 @@ fn archive_and_package_hold_programs_pages_completions_and_licences() {
             assert!(files.contains(&path), "{path}");
         }
     }
-    for name in ["copyright", "LICENSE-MIT", "third-party-licences.txt"] {
+    for name in [
+        "CHANGELOG.md",
+        "copyright",
+        "LICENSE-MIT",
+        "third-party-licences.txt",
+    ] {
         assert!(files.contains(&format!("share/doc/synod/{name}")), "{name}");
     }
     let name = format!("synod-only-{}-{}", release.version, release.target);
@@ -101,7 +106,8 @@ fn archive_and_package_hold_programs_pages_completions_and_licences() {
             .map(|it| it.trim_start_matches('/').to_owned())
             .filter(|it| !it.starts_with("lib"))
             .collect();
-        assert_eq!(same_files, files);
+        let for_debian = |it: &String| it.replace("zsh/site-functions", "zsh/vendor-completions");
+        assert_eq!(same_files, files.iter().map(for_debian).collect());
         check_with_dpkg(package, out.path());
     }
     check_sums(out.path(), made.len() - 1);
