@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use synod_sqlite::ReadOnlyStore;
 
 use crate::app::identity_of;
@@ -19,7 +19,9 @@ use crate::damage;
 /// is damaged, and is kept because the rest of it may be needed.
 pub async fn run(config: &NodeConfig, to: &Path, verifies: bool) -> Result<()> {
     let spec = config.spec()?;
-    synod_sqlite::backup(&config.data, &identity_of(&spec), to).await?;
+    synod_sqlite::backup(&config.data, &identity_of(&spec), to)
+        .await
+        .with_context(|| format!("cannot back up into {}", to.display()))?;
     if !verifies && damage::load_list(&config.data).is_empty() {
         return Ok(());
     }
