@@ -149,7 +149,9 @@ fn try_network<E: Engine + Clone>(
             if !is_sampled(run.network.founding.seed, &case, percent) {
                 continue;
             }
-            let is_lenient = rules.hands_over_blindly();
+            // No term of `pos` delays a change of the stake, so a key that withholds can come to have a third of it.
+            let is_lenient =
+                rules.hands_over_blindly() || (!rules.has_jail() && silent == Silent::Withholds);
             let Some((run, end)) = Case::play(run.clone(), &voters, silent, fault, is_lenient)
             else {
                 continue;
