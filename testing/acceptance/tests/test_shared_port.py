@@ -5,8 +5,10 @@ import json
 import os
 import re
 import shlex
+import socket
 import subprocess
 import time
+from urllib.parse import urlsplit
 
 import pytest
 from api_client import mismatches, operations
@@ -236,3 +238,18 @@ def test_a_refusal_arrives_although_the_service_has_not_read_the_body(network, t
     for _ in range(10):
         with pytest.raises(ControlError, match="unauthorized"):
             Wallet(f"{network.endpoints['shared_url']}/services/wallet", "wrong", "new").upload_backup(tmp_path / "backup", "any")
+
+
+@pytest.mark.parametrize("body", [b"", b"{}"])
+@pytest.mark.parametrize("has_token", [False, True])
+def test_a_caller_is_asked_for_its_body_only_if_the_service_reads_it(network, has_token, body):
+    port = urlsplit(network.endpoints["shared_url"])
+    token = network.endpoints["wallet"]["token"] if has_token else "wrong"
+    lines = ["POST /services/wallet/v1/wallets/shop/addresses HTTP/1.1", f"Host: {port.netloc}", f"Authorization: Bearer {token}"]
+    lines += ["Content-Type: application/json", f"Content-Length: {len(body)}", "Expect: 100-Continue", "", ""]
+    with socket.create_connection((port.hostname, port.port), PATIENCE_S) as caller, caller.makefile("rb") as response:
+        caller.sendall("\r\n".join(lines).encode())
+        if has_token and body:
+            assert response.readline() + response.readline() == b"HTTP/1.1 100 Continue\r\n\r\n"
+            caller.sendall(body)
+        assert response.readline().split()[1] == (b"201" if has_token else b"401")

@@ -5,10 +5,11 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Version, header};
 use axum::response::Response;
+use futures_util::FutureExt as _;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use synod_service::ApiError;
@@ -16,6 +17,7 @@ use synod_service::sub_path::prefix_own_paths;
 use tokio::io::{self, DuplexStream};
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
+use tokio_util::sync::CancellationToken;
 
 use super::routes::Route;
 
@@ -58,7 +60,6 @@ fn prepare(request: &mut Request, caller: IpAddr, route: &Route) -> Result<(), A
     if !headers.contains_key(header::UPGRADE) {
         remove_hop_headers(headers);
     }
-    headers.remove(header::EXPECT);
     // Security: a proxy or a tunnel on this machine must not get gossip's exceptions for loopback.
     let caller = match caller.to_canonical() {
         it if it.is_loopback() => Ipv4Addr::UNSPECIFIED.into(),
@@ -96,7 +97,23 @@ async fn send(request: Request, url: &str) -> anyhow::Result<Response> {
     let stream = TokioIo::new(io::join(reader, without_write_errors(writer)));
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     tokio::spawn(connection.with_upgrades());
-    Ok(sender.send_request(request).await?.map(Body::new))
+    let response = sender.send_request(await_consent(request)).await?;
+    Ok(response.map(Body::new))
+}
+
+/// Holds back the body of a request with `Expect: 100-continue` until the service asks for it.
+///
+/// The first read tells the caller to send. After a refusal its writes would fail, which can hide the response.
+fn await_consent(mut request: Request) -> Request {
+    let expectation = request.headers().get(header::EXPECT);
+    let waits = expectation.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"100-continue"));
+    if !waits || request.body().is_end_stream() {
+        return request;
+    }
+    let consent = CancellationToken::new();
+    let given = consent.clone().cancelled_owned();
+    hyper::ext::on_informational(&mut request, move |_| consent.cancel());
+    request.map(|body| Body::from_stream(given.map(|()| body.into_data_stream()).flatten_stream()))
 }
 
 /// Returns a writer that discards what the service no longer accepts.
