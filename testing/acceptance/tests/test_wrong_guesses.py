@@ -304,7 +304,7 @@ def test_root_can_read_the_files_of_another_user_but_not_run_their_network(forei
 
 
 @as_root
-@pytest.mark.parametrize("name", ["tip.mark", "node.sqlite"])
+@pytest.mark.parametrize("name", ["tip.mark", "node.sqlite", "node.sqlite-shm", "node.sqlite-wal", "node.sqlite-journal"])
 @pytest.mark.parametrize("left", ["link", "dangling link", "empty file"])
 def test_a_backup_by_root_replaces_what_it_finds_in_the_target(foreign, tmp_path, name, left):
     target, outside = tmp_path / "target", tmp_path / "outside"
@@ -319,3 +319,14 @@ def test_a_backup_by_root_replaces_what_it_finds_in_the_target(foreign, tmp_path
     foreign.run(f"synod-node backup --data .synod/nodes/1 {target}")
     assert outside.read_bytes() == b"" if left == "link" else not outside.exists()
     assert {it.name: it.lstat().st_uid for it in target.iterdir()} == {"tip.mark": 65534, "node.sqlite": 65534}
+
+
+@as_root
+@pytest.mark.parametrize("name", ["tip.mark", "node.sqlite-shm"])
+def test_a_failed_backup_names_the_obstacle_and_can_be_repeated(foreign, tmp_path, name):
+    obstacle = tmp_path / "target" / name
+    obstacle.mkdir(parents=True)
+    line = f"synod-node backup --data .synod/nodes/1 {obstacle.parent}"
+    assert f"cannot create {obstacle}: Is a directory" in foreign.run(line, code=1)
+    obstacle.rmdir()
+    foreign.run(line)

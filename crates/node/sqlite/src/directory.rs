@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use synod_atomic_file::private::{self, DirectoryLock, LOCK_FILE};
 
-use crate::error::OpenError;
+use crate::error::{OpenError, StoreError};
 use crate::rebuild::{REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, remove};
 use crate::{mark, replaced};
 
@@ -50,10 +50,11 @@ pub fn was_closed(directory: &Path) -> bool {
 /// Creates a file of a backup, in place of any of that name. One that root creates goes to the directory's owner, whose node can then open it.
 ///
 /// Security: a link is removed and not followed, and the owner is set by descriptor.
-pub(crate) fn create_for_owner(directory: &Path, name: &str) -> std::io::Result<File> {
+pub(crate) fn create_for_owner(directory: &Path, name: &str) -> Result<File, StoreError> {
     let path = directory.join(name);
-    remove(&path)?;
-    let file = private::options().write(true).create_new(true).open(path)?;
+    let file = remove(&path)
+        .and_then(|()| private::options().write(true).create_new(true).open(&path))
+        .map_err(StoreError::creating(&path))?;
     let owner = directory.metadata()?;
     if file.metadata()?.uid() == 0
         && owner.uid() != 0

@@ -39,6 +39,9 @@ pub enum StoreError {
     /// A copy would have to overwrite this file.
     #[error("{} exists already or is being written; choose another directory", .0.display())]
     Exists(PathBuf),
+    /// A directory or file of a copy cannot be created.
+    #[error("cannot create {}: {}", .0.display(), .1)]
+    Create(PathBuf, std::io::Error),
     /// Anything else that SQLite reports.
     #[error("the database failed: {0}")]
     Failed(String),
@@ -53,7 +56,7 @@ impl StoreError {
             Self::Busy(_) => "store-busy",
             Self::OutOfResources(_) => "store-starved",
             Self::Corrupt { .. } => "store-corrupt",
-            Self::Io(_) => "store-io",
+            Self::Io(_) | Self::Create(..) => "store-io",
             Self::Inconsistent(_) => "store-inconsistent",
             Self::Exists(_) => "store-exists",
             Self::Failed(_) => "store-failed",
@@ -75,6 +78,14 @@ impl StoreError {
         match self {
             Self::Corrupt { table, key, .. } if *table == crate::blocks::TABLE => key.parse().ok(),
             _ => None,
+        }
+    }
+
+    /// Returns a conversion that names the path which could not be created.
+    pub(crate) fn creating(path: &Path) -> impl Fn(std::io::Error) -> Self {
+        |error| match error.kind() {
+            std::io::ErrorKind::StorageFull => Self::DiskFull,
+            _ => Self::Create(path.to_owned(), error),
         }
     }
 

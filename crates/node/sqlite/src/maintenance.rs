@@ -11,8 +11,10 @@ use synod_atomic_file::private;
 use crate::directory::{DATABASE_FILE, DataDirectory, create_for_owner};
 use crate::error::StoreError;
 use crate::mark::MarkFile;
+use crate::rebuild::remove;
 use crate::row::Columns;
 use crate::state::ChainState;
+use crate::unfinished::AUXILIARY_SUFFIXES;
 use crate::verify;
 use crate::verify_report::{VerifyLevel, VerifyReport};
 
@@ -212,9 +214,9 @@ pub(crate) async fn copy(
     connection: &mut SqliteConnection,
     directory: &Path,
 ) -> Result<(), StoreError> {
-    private::create_directory(directory)?;
+    private::create_directory(directory).map_err(StoreError::creating(directory))?;
     // Correctness: a failed copy deletes the file, which must not be that of another backup.
-    let lock = File::open(directory)?;
+    let lock = File::open(directory).map_err(StoreError::creating(directory))?;
     if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) {
         return Err(StoreError::Exists(directory.join(DATABASE_FILE)));
     }
@@ -222,21 +224,23 @@ pub(crate) async fn copy(
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));
     }
-    let file = create_for_owner(directory, DATABASE_FILE)?;
+    // Those of an earlier database could keep the owner's node from opening this one.
+    for suffix in AUXILIARY_SUFFIXES {
+        let leftover = directory.join(format!("{DATABASE_FILE}{suffix}"));
+        remove(&leftover).map_err(StoreError::creating(&leftover))?;
+    }
     let name = path
         .to_str()
         .ok_or_else(|| StoreError::Inconsistent("the path of a backup is not UTF-8".to_owned()))?;
-    let copied = sqlx::query("VACUUM INTO ?")
-        .bind(name.to_owned())
-        .execute(connection)
-        .await;
-    if let Err(error) = copied {
-        // An incomplete copy is removed.
-        let _ = std::fs::remove_file(&path);
-        return Err(error.into());
-    }
-    file.sync_all()?;
-    adopt_copy(directory).await
+    let file = create_for_owner(directory, DATABASE_FILE)?;
+    let copied = async {
+        let vacuum = sqlx::query("VACUUM INTO ?").bind(name.to_owned());
+        vacuum.execute(connection).await?;
+        file.sync_all()?;
+        adopt_copy(directory).await
+    };
+    // An incomplete copy is removed, so that the backup can be repeated.
+    copied.await.inspect_err(|_| drop(remove(&path)))
 }
 
 /// Returns the length of a file, 0 when it is not there.

@@ -15,7 +15,7 @@ use crate::mark::MarkFile;
 /// The size of an atomic disk write, in bytes.
 const SECTOR: usize = 512;
 /// The suffixes of SQLite's auxiliary files.
-const AUXILIARY_SUFFIXES: [&str; 3] = ["-journal", "-wal", "-shm"];
+pub(crate) const AUXILIARY_SUFFIXES: [&str; 3] = ["-journal", "-wal", "-shm"];
 
 /// Removes what an interrupted creation left.
 ///
