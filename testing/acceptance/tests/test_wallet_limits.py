@@ -61,8 +61,12 @@ def test_an_address_beyond_index_10_000_is_verified_and_signs(run):
     address = run.prepare("createAddress", {"min_index": following + 10_000})["address"]
     assert address == address_of(script_of(Keychain(0).key(following + 10_000)))
     run.prepare("signMessage", {"address": address, "message": "Hello"})
-    run.prepare("signPsbt", {"psbt": run.prepare("createPsbt", payment(address))["psbt"]})
+    psbt = run.prepare("createPsbt", payment(address))["psbt"]
+    run.prepare("signPsbt", {"psbt": psbt})
+    batch = [psbt, run.prepare("createPsbt", payment(address))["psbt"]]
     run.stop()
+    (run.folder / "batch.psbt").write_text("\n".join(batch))
+    assert [it["sent_sat"] for it in run.person.json("psbt", "inspect", "batch.psbt")["reviews"]] == [0, 0]
     run.person.hot("address", "verify", address)
     run.person.hot("message", "sign", address, "Hello")
 
@@ -220,15 +224,21 @@ def test_an_offline_signer_follows_the_change_of_a_shared_wallet_past_index_10_0
     keys = ["--key", cold("-w", "me", "export", "key").strip(), "--key", run.person.hot("-w", NAME, "export", "key").strip()]
     wallets = {name: json.loads(cold("create", name, "--multisig", needed, *keys, "--json"))["data"] for name, needed in ("a2", "b1")}
 
-    def sign(name, *change_indexes, code=0):
+    def write(name, change_indexes):
         psbts = [shared_psbt([wallets[name]["external"], wallets[name]["internal"]], it) for it in change_indexes]
         (run.folder / "unsigned.psbt").write_text("\n".join(psbts))
+
+    def sign(name, *change_indexes, code=0):
+        write(name, change_indexes)
         return cold("-w", name, "psbt", "sign", "unsigned.psbt", "--yes", "--json", code=code)
 
     assert "--allow-unverified-change" in sign("a", 10_000, code=5)
     sign("a", 9_999)
     assert json.loads(sign("a", 10_000))["warnings"] == []
     sign("a", 19_998, 19_999)
+    for indexes, is_explained in ([0], False), ([600], True), ([20_000], True), ([0, 20_000], True):
+        write("a", indexes)
+        assert ("counts addresses from 0" in cold("-w", "a", "psbt", "inspect", "unsigned.psbt", "--json")) == is_explained
     assert "--allow-unverified-change" in sign("a", 30_000, code=5)
     sign("a", 29_999)
     # Another wallet of the same signers starts from its own first address.

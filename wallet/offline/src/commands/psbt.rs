@@ -18,7 +18,8 @@ use serde_json::json;
 use synod_wallet_core::{
     amount::Ticker,
     bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
-    psbt::{self, ChainState, Context, Overrides},
+    keystore::Revealed,
+    psbt::{self, ChainState, Context, Finding, Overrides, Review},
     stake::find_ticker,
 };
 
@@ -254,7 +255,19 @@ pub fn inspect(
     if public.is_none() {
         text.push_str("\nno wallet is selected: all inputs and outputs count as foreign");
     }
-    Ok(Output::new(data, text))
+    Ok(Output::new(data, text).warn_all(unknown_indexes(&[review], chain_state)))
+}
+
+/// Explains findings about distant addresses that signing may not have: it also knows the indexes in the keystore.
+fn unknown_indexes(reviews: &[Review], chain_state: ChainState) -> Option<String> {
+    let mut findings = reviews.iter().flat_map(|it| &it.findings);
+    let is_distant =
+        findings.any(|it| matches!(it, Finding::FarIndex(..) | Finding::BeyondScan(..)));
+    (is_distant && chain_state.revealed == Revealed::default()).then(|| {
+        "`psbt inspect` does not unlock the wallet, so it counts addresses from 0; `psbt sign` counts from the last one \
+         that it has signed for, and shows its own review before it signs"
+            .to_owned()
+    })
 }
 
 /// Reports how many signatures a shared wallet's payment still needs.

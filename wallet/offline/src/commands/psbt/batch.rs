@@ -20,7 +20,7 @@ use synod_wallet_core::{
 
 use super::{
     InspectArgs, OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding,
-    render, shared, shared_indexes, sign::check_warnings, wallet_for,
+    render, shared, shared_indexes, sign::check_warnings, unknown_indexes, wallet_for,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -71,11 +71,13 @@ pub(super) fn inspect(
     let is_complete = check_complete(&psbts, args.require_complete)?;
     let context = Context {
         descriptors: public.as_ref().map(|public| &public.descriptors),
-        ..Context::default()
+        signed: &[],
+        revealed: chain_state.revealed,
     };
     let reviews = psbt::review_batch(psbts, context, chain_state);
     let data = json!({"reviews": reviews, "is_complete": is_complete});
-    Ok(Output::new(data, render_batch(session, &reviews)))
+    let output = Output::new(data, render_batch(session, &reviews));
+    Ok(output.warn_all(unknown_indexes(&reviews, chain_state)))
 }
 
 pub(super) fn sign(
