@@ -100,8 +100,10 @@ def test_a_page_of_payouts_ends_after_20_000_that_do_not_match(run):
     run.stop()
     sql(run, "INSERT INTO requests (request, key, kind, details) SELECT 1000 + i, 'old-' || i, kind, details FROM n, "
         "(SELECT * FROM requests ORDER BY request DESC LIMIT 1)", 20_000)
+    # The amounts differ, because a payout is compared with its equals in the batch, and a real batch has at most 1,000.
     sql(run, "INSERT INTO payouts (request, address, amount_sat, created_at, stage, batch, attempt) "
-        "SELECT 1000 + i, address, amount_sat, created_at, stage, batch, attempt FROM n, (SELECT * FROM payouts LIMIT 1)", 20_000)
+        "SELECT 1000 + i, address, amount_sat + i / 1000, created_at, stage, batch, attempt FROM n, "
+        "(SELECT * FROM payouts LIMIT 1)", 20_000)
     run.start()
     first = run.prepare("listPayouts", state="failed")
     assert first["items"] == [] and first["next_cursor"]
