@@ -116,7 +116,7 @@ impl HotWallet {
         }
     }
 
-    /// Reads the wallet as [`Self::lock_about`] returns it: other settled transactions may be missing.
+    /// Reads the wallet as `lock_about` returns it: other settled transactions may be missing.
     ///
     /// # Errors
     /// When the database fails.
