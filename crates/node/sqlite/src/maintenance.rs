@@ -14,7 +14,7 @@ use crate::mark::MarkFile;
 use crate::rebuild::remove;
 use crate::row::Columns;
 use crate::state::ChainState;
-use crate::unfinished::AUXILIARY_SUFFIXES;
+use crate::unfinished::auxiliary_files;
 use crate::verify;
 use crate::verify_report::{VerifyLevel, VerifyReport};
 
@@ -224,9 +224,8 @@ pub(crate) async fn copy(
     if length(&path)? > 0 {
         return Err(StoreError::Exists(path));
     }
-    // Those of an earlier database could keep the owner's node from opening this one.
-    for suffix in AUXILIARY_SUFFIXES {
-        let leftover = directory.join(format!("{DATABASE_FILE}{suffix}"));
+    // A leftover such as root's `node.sqlite-shm` would keep the owner's node from opening the copy.
+    for leftover in auxiliary_files(&path) {
         remove(&leftover).map_err(StoreError::creating(&leftover))?;
     }
     let name = path

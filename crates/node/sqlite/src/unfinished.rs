@@ -11,11 +11,10 @@ use std::path::Path;
 use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::OpenError;
 use crate::mark::MarkFile;
+use crate::rebuild::remove;
 
 /// The size of an atomic disk write, in bytes.
 const SECTOR: usize = 512;
-/// The suffixes of SQLite's auxiliary files.
-pub(crate) const AUXILIARY_SUFFIXES: [&str; 3] = ["-journal", "-wal", "-shm"];
 
 /// Removes what an interrupted creation left.
 ///
@@ -43,8 +42,8 @@ pub(crate) fn discard(directory: &DataDirectory) -> Result<(), OpenError> {
         return Err(OpenError::LostBeginning { path, commits });
     }
     tracing::warn!(path = %path.display(), "database creation was interrupted, starting over");
-    for name in AUXILIARY_SUFFIXES {
-        remove(&beside(&path, name)).map_err(failed)?;
+    for file in auxiliary_files(&path) {
+        remove(&file).map_err(failed)?;
     }
     remove(&path).map_err(failed)?;
     File::open(directory.path())
@@ -73,9 +72,7 @@ fn beside(path: &Path, name: &str) -> std::path::PathBuf {
     file.into()
 }
 
-fn remove(path: &Path) -> io::Result<()> {
-    match std::fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
+/// Returns the paths of the files that SQLite keeps beside a database.
+pub(crate) fn auxiliary_files(database: &Path) -> [std::path::PathBuf; 3] {
+    ["-journal", "-wal", "-shm"].map(|suffix| beside(database, suffix))
 }

@@ -258,14 +258,14 @@ pub fn inspect(
     Ok(Output::new(data, text).warn_all(unknown_indexes(&[review], chain_state)))
 }
 
-/// Explains findings about distant addresses that signing may not have: it also knows the indexes in the keystore.
+/// Warns that an address may only seem far ahead, because the indexes in use are in the locked keystore.
 fn unknown_indexes(reviews: &[Review], chain_state: ChainState) -> Option<String> {
     let mut findings = reviews.iter().flat_map(|it| &it.findings);
     let is_distant =
         findings.any(|it| matches!(it, Finding::FarIndex(..) | Finding::BeyondScan(..)));
     (is_distant && chain_state.revealed == Revealed::default()).then(|| {
         "`psbt inspect` does not unlock the wallet, so it counts addresses from 0; `psbt sign` counts from the last one \
-         that it has signed for, and shows its own review before it signs"
+         that it has signed for"
             .to_owned()
     })
 }
