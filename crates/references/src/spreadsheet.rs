@@ -1,11 +1,11 @@
-//! References in CSV cells. Spreadsheets evaluate formulas and convert numbers, even in quotes; an apostrophe prevents both.
+//! References and other free text in CSV cells. Spreadsheets evaluate formulas and convert numbers, even in quotes; an apostrophe prevents both.
 
 /// The characters that start a formula; the last four are the full-width forms of the first four.
 const FORMULA: [char; 11] = [
     '=', '+', '-', '@', '\t', '\r', '\n', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}',
 ];
 
-/// Which references get an apostrophe before them.
+/// Which texts get an apostrophe before them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Marking {
     /// Those that would be formulas.
@@ -24,17 +24,17 @@ impl Marking {
         }
     }
 
-    /// Returns the contents of a cell with one reference on each line, before it is quoted.
+    /// Returns the contents of a cell with this text, before it is quoted.
     ///
     /// Security: where the list separator is a semicolon, a spreadsheet does not see the cell begin, and so ignores its quotes.
     /// A formula that follows a semicolon or begins a further line is therefore marked too.
     #[must_use]
     pub fn apply(self, text: &str) -> String {
-        let parts = text.split_inclusive([';', '\n']).enumerate();
+        let parts = text.split_inclusive([';', '\r', '\n']).enumerate();
         let marked = parts.flat_map(|(at, part)| {
             let is_marked = match at {
                 0 => self == Self::All || is_formula(part),
-                _ => is_formula(part.trim_start_matches([' ', '"', '\n'])),
+                _ => is_formula(part.trim_start_matches([' ', '"', '\r', '\n'])),
             };
             [if is_marked { "'" } else { "" }, part]
         });

@@ -1,7 +1,6 @@
 //! CSV downloads. A list declares its [`Columns`]; one that grows with the chain is read in batches by [`stream`].
 //!
-//! Security: a spreadsheet evaluates a cell that begins with `=`, `+`, `-` or `@` as a formula. Untrusted text gets an
-//! apostrophe before such a character, which marks it as text.
+//! Security: a spreadsheet evaluates a cell that begins with a sign such as `=`, so other people's text goes through [`untrusted`].
 
 use std::fmt::Display;
 use std::io;
@@ -16,6 +15,7 @@ use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::snapshot::{Snapshot, Snapshots};
 use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
+use synod_references::spreadsheet::Marking;
 use tokio::sync::Semaphore;
 
 use super::failure::PageResult;
@@ -148,11 +148,9 @@ pub(super) fn coins(sat: i64) -> String {
     text::coins(sat).replace('\u{202f}', "")
 }
 
-/// Untrusted text. Tabs, which some spreadsheets treat as separators, become spaces.
+/// Untrusted text, with an apostrophe before each formula. Tabs, which some spreadsheets treat as separators, become spaces.
 pub(super) fn untrusted(text: &str) -> String {
-    let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
-    let guard = if is_formula { "'" } else { "" };
-    format!("{guard}{}", text.replace('\t', " "))
+    Marking::Formulas.apply(text).replace('\t', " ")
 }
 
 #[cfg(test)]
@@ -174,7 +172,7 @@ mod tests {
             ],
             true,
         );
-        let expected = "name,btc\r\n'=1+1,-0.00000001\r\n\"a \"\"b\"\", c\",1234567.00000000\r\n\"a;=1\",a =1\r\n";
+        let expected = "name,btc\r\n'=1+1,-0.00000001\r\n\"a \"\"b\"\", c\",1234567.00000000\r\n\"a;'=1\",a =1\r\n";
         assert_eq!(file, expected.as_bytes());
     }
 }

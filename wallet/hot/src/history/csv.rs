@@ -113,7 +113,7 @@ fn table<const N: usize>(
     let (mut text, mut numeric_reference) = (format!("{header}{title}\r\n"), None);
     for (cells, reference) in rows {
         let mut cells = Vec::from(cells.map(Option::unwrap_or_default));
-        cells.extend(references.map(|marking| reference_cell(&reference, marking)));
+        cells.extend(references.map(|marking| marked_cell(&reference, marking)));
         text += &(cells.join(",") + "\r\n");
         if references == Some(Marking::Formulas) && is_numeric(&reference) {
             numeric_reference.get_or_insert(reference);
@@ -131,28 +131,18 @@ pub fn file(text: &str) -> Vec<u8> {
     format!("{mark}{text}").into_bytes()
 }
 
-/// Quotes free text. An apostrophe before a formula marks it as text for spreadsheets.
+/// Quotes free text, with an apostrophe before each formula.
 fn cell(text: &str) -> String {
-    if is_formula(text) {
-        quoted(&format!("'{text}"))
-    } else if text.contains([',', ';', '"', '\r', '\n', '\t', ' ']) {
-        quoted(text)
-    } else {
-        text.to_owned()
-    }
+    marked_cell(text, Marking::Formulas)
 }
 
-/// Quotes the references of a row.
-fn reference_cell(text: &str, marking: Marking) -> String {
+fn marked_cell(text: &str, marking: Marking) -> String {
     let marked = marking.apply(text);
-    match is_formula(text) {
-        true => quoted(&marked),
-        false => cell(&marked),
+    if is_formula(text) || text.contains([',', ';', '"', '\r', '\n', '\t', ' ']) {
+        format!("\"{}\"", marked.replace('"', "\"\""))
+    } else {
+        marked
     }
-}
-
-fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('"', "\"\""))
 }
 
 #[cfg(test)]
@@ -160,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_part_of_a_reference_starts_a_formula() {
+    fn no_part_of_a_text_starts_a_formula() {
         for (text, expected) in [
             ("INV-1", "INV-1"),
             ("=1", "\"'=1\""),
@@ -168,13 +158,11 @@ mod tests {
             ("a;=1;", "\"a;'=1;\""),
             ("a;\"=1", "\"a;'\"\"=1\""),
             ("a\n@b", "\"a\n'@b\""),
+            ("a\r=1", "\"a\r'=1\""),
+            ("a\r\nb", "\"a\r\nb\""),
             ("a;\nb", "\"a;\nb\""),
         ] {
-            assert_eq!(
-                reference_cell(text, Marking::Formulas),
-                expected,
-                "{text:?}"
-            );
+            assert_eq!(cell(text), expected, "{text:?}");
         }
     }
 
