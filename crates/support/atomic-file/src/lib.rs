@@ -2,7 +2,7 @@
 //! a crash sees the old file or the new one, never a part.
 //!
 //! Temporary names are fixed unless the caller chooses one, so repeated crashes leave one stale
-//! file at most. (The `tempfile` crate always picks random names.)
+//! file at most.
 //!
 //! Must never know: what the files contain, any of our crates.
 
@@ -12,6 +12,8 @@ pub mod private;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+
+use tempfile::TempPath;
 
 /// Who may read and write a new file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,13 +38,9 @@ pub fn replace(path: &Path, bytes: &[u8], mode: Mode) -> io::Result<()> {
 #[derive(Debug)]
 pub struct AtomicFile {
     file: File,
-    temporary: Temporary,
+    temporary: TempPath,
     path: PathBuf,
 }
-
-/// A temporary name, removed on drop unless it is empty.
-#[derive(Debug)]
-struct Temporary(PathBuf);
 
 impl AtomicFile {
     /// Starts to write `path` under the name `<path><suffix>`. Concurrent writers need different
@@ -64,7 +62,7 @@ impl AtomicFile {
         }
         Ok(Self {
             file: options.open(&temporary)?,
-            temporary: Temporary(temporary.into()),
+            temporary: TempPath::try_from_path(temporary)?,
             path: path.to_owned(),
         })
     }
@@ -85,9 +83,8 @@ impl AtomicFile {
     ///
     /// # Errors
     /// The rename fails.
-    pub fn commit_without_sync(mut self) -> io::Result<File> {
-        fs::rename(&self.temporary.0, &self.path)?;
-        self.temporary.0.clear();
+    pub fn commit_without_sync(self) -> io::Result<File> {
+        self.temporary.persist(&self.path)?;
         Ok(self.file)
     }
 
@@ -95,12 +92,9 @@ impl AtomicFile {
     ///
     /// # Errors
     /// [`io::ErrorKind::AlreadyExists`] if the name is taken; the disk is full or fails.
-    pub fn commit_new(mut self) -> io::Result<()> {
+    pub fn commit_new(self) -> io::Result<()> {
         self.file.sync_all()?;
-        // Correctness: a hard link fails if the name is taken, whereas a rename would replace it.
-        fs::hard_link(&self.temporary.0, &self.path)?;
-        fs::remove_file(&self.temporary.0)?;
-        self.temporary.0.clear();
+        self.temporary.persist_noclobber(&self.path)?;
         sync_parent(&self.path)
     }
 }
@@ -109,15 +103,6 @@ impl AtomicFile {
 fn sync_parent(path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
     File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
-}
-
-impl Drop for Temporary {
-    fn drop(&mut self) {
-        if !self.0.as_os_str().is_empty() {
-            // The error that led here is the one to report.
-            let _ = fs::remove_file(&self.0);
-        }
-    }
 }
 
 impl Write for AtomicFile {
