@@ -8,6 +8,8 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
 
+use synod_atomic_file::with_suffix;
+
 use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::OpenError;
 use crate::mark::MarkFile;
@@ -35,7 +37,7 @@ pub(crate) fn discard(directory: &DataDirectory) -> Result<(), OpenError> {
     let commits = marked.map_or(0, |(mark, _)| mark.commits);
     // Correctness: the log is used only after the first page is on disk, so a non-empty log means
     // that the page existed and was lost.
-    let has_log = beside(&path, "-wal")
+    let has_log = with_suffix(&path, "-wal")
         .metadata()
         .is_ok_and(|it| it.len() > 0);
     if commits > 0 || has_log {
@@ -66,13 +68,7 @@ fn lacks_first_page(path: &Path) -> io::Result<bool> {
     Ok(sector.len() == SECTOR && sector.iter().all(|byte| *byte == 0))
 }
 
-fn beside(path: &Path, name: &str) -> std::path::PathBuf {
-    let mut file = path.as_os_str().to_owned();
-    file.push(name);
-    file.into()
-}
-
 /// Returns the paths of the files that SQLite keeps beside a database.
 pub(crate) fn auxiliary_files(database: &Path) -> [std::path::PathBuf; 3] {
-    ["-journal", "-wal", "-shm"].map(|suffix| beside(database, suffix))
+    ["-journal", "-wal", "-shm"].map(|suffix| with_suffix(database, suffix))
 }

@@ -49,8 +49,7 @@ impl AtomicFile {
     /// # Errors
     /// The temporary file cannot be created.
     pub fn create(path: &Path, suffix: &str, mode: Mode) -> io::Result<Self> {
-        let mut temporary = path.as_os_str().to_owned();
-        temporary.push(suffix);
+        let temporary = with_suffix(path, suffix);
         // Security: a stale file is not reused, since it may be a link or readable by others. If it
         // cannot be removed, `create_new` reports that.
         let _ = fs::remove_file(&temporary);
@@ -97,6 +96,14 @@ impl AtomicFile {
         self.temporary.persist_noclobber(&self.path)?;
         sync_parent(&self.path)
     }
+}
+
+/// Appends text to a path's last component, as in `node.sqlite-wal`.
+#[must_use]
+pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
 }
 
 /// Makes a file's name durable; otherwise a power cut can bring the old file back.

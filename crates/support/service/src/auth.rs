@@ -12,7 +12,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use subtle::ConstantTimeEq;
 use synod_api::problem::code;
-use synod_atomic_file::Mode;
+use synod_atomic_file::{Mode, with_suffix};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::log_once::LogOnce;
@@ -266,9 +266,7 @@ pub fn bearer(headers: &HeaderMap) -> &[u8] {
 }
 
 fn shared_file(token_file: &Path) -> PathBuf {
-    let mut path = token_file.as_os_str().to_owned();
-    path.push(".shared");
-    path.into()
+    with_suffix(token_file, ".shared")
 }
 
 async fn guard(State(token): State<Token>, request: Request, next: Next) -> Response {

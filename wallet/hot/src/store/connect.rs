@@ -1,16 +1,12 @@
 //! Creates, opens and migrates a wallet's database file. The caller holds the wallet's lock file.
 
-use std::{
-    io::Write as _,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{io::Write as _, path::Path, time::Duration};
 
 use sqlx::{
     ConnectOptions as _, Connection as _, SqliteConnection,
     sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous},
 };
-use synod_service::atomic_file::{AtomicFile, Mode};
+use synod_service::atomic_file::{AtomicFile, Mode, with_suffix};
 use tokio::{
     sync::OnceCell,
     time::{Instant, sleep},
@@ -107,12 +103,6 @@ async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
         .await?;
     connection.close().await?;
     Ok(std::fs::read(temporary).map_err(sqlx::Error::Io)?)
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
 }
 
 /// A program of an earlier release that has the database open could not pay after a migration.

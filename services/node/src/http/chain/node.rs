@@ -6,6 +6,7 @@ use axum::extract::State;
 use synod_api::node::status::{ActivationHeights, NodeStatus};
 use synod_ledger::Rules;
 use synod_node_core::{BlockStatus, BlockTree};
+use synod_service::atomic_file::with_suffix;
 use synod_service::{ApiError, Json};
 
 use crate::http::error;
@@ -63,8 +64,6 @@ fn activations(rules: &Rules) -> ActivationHeights {
 }
 
 fn database_bytes(database: &Path) -> u64 {
-    let mut log = database.as_os_str().to_owned();
-    log.push("-wal");
-    let files = [database, Path::new(&log)].map(std::fs::metadata);
+    let files = [database, &with_suffix(database, "-wal")].map(std::fs::metadata);
     files.into_iter().flatten().map(|it| it.len()).sum()
 }

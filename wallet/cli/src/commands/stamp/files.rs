@@ -10,6 +10,7 @@ use std::{
 };
 
 use clap::Args;
+use synod_atomic_file::with_suffix;
 use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, sha256},
     text,
@@ -118,12 +119,6 @@ impl Document {
             _ => document,
         }
     }
-}
-
-pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut path = path.as_os_str().to_owned();
-    path.push(suffix);
-    path.into()
 }
 
 /// Returns the directory that contains a path.

@@ -7,14 +7,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use synod_atomic_file::{AtomicFile, Mode};
+use synod_atomic_file::{AtomicFile, Mode, with_suffix};
 use synod_wallet_core::{
     stamp::{MAX_RECEIPT_BYTES, Receipt},
     text::counted,
 };
 use synod_wallet_offline::exit::{Exit, Failure};
 
-use super::files::{self, Document, io_failure, with_suffix};
+use super::files::{self, Document, io_failure};
 
 /// The most old receipts of one file.
 const MAX_OLD_RECEIPTS: usize = 10_000;
