@@ -100,9 +100,7 @@ impl KeystoreError {
         use PrivateFileError as File;
         match self {
             Self::File(File::NotFound(_)) => ErrorKind::FileMissing,
-            Self::File(File::Io { .. } | File::NoRandomness(_)) | Self::Kdf(KdfError::Failed) => {
-                ErrorKind::Internal
-            }
+            Self::File(File::Io { .. }) | Self::Kdf(KdfError::Failed) => ErrorKind::Internal,
             Self::File(File::Exists(_) | File::NotRegular(_) | File::Permissions(_))
             | Self::Full(_) => ErrorKind::Refused,
             Self::BadPassword | Self::EmptyPassword => ErrorKind::Locked,
@@ -125,7 +123,6 @@ fn file_code(error: &PrivateFileError) -> &'static str {
         PrivateFileError::NotRegular(_) => "keystore-not-regular",
         PrivateFileError::Permissions(_) => "keystore-permissions",
         PrivateFileError::TooLarge(_) => "keystore-too-large",
-        PrivateFileError::NoRandomness(_) => MnemonicError::NoEntropy.code(),
     }
 }
 

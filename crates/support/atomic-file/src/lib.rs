@@ -1,8 +1,8 @@
 //! Atomic file writes: the content goes into a temporary file that is then renamed, so a reader or
 //! a crash sees the old file or the new one, never a part.
 //!
-//! Temporary names are fixed unless the caller chooses one, so repeated crashes leave one stale
-//! file at most.
+//! Temporary names are fixed unless writers may race, so repeated crashes leave one stale file at
+//! most.
 //!
 //! Must never know: what the files contain, any of our crates.
 
@@ -53,15 +53,28 @@ impl AtomicFile {
         // Security: a stale file is not reused, since it may be a link or readable by others. If it
         // cannot be removed, `create_new` reports that.
         let _ = fs::remove_file(&temporary);
-        let mut options = OpenOptions::new();
-        options.read(true).write(true).create_new(true);
-        if mode == Mode::Private {
-            #[cfg(unix)]
-            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        }
         Ok(Self {
-            file: options.open(&temporary)?,
+            file: open_new(&temporary, mode)?,
             temporary: TempPath::try_from_path(temporary)?,
+            path: path.to_owned(),
+        })
+    }
+
+    /// Writes a private file under the name `<path>.<random>.tmp`, for a path that several writers may race for.
+    ///
+    /// # Errors
+    /// The temporary file cannot be created or written.
+    pub fn private_with(path: &Path, bytes: &[u8]) -> io::Result<Self> {
+        let name = Path::new(path.file_name().unwrap_or_default());
+        let (mut file, temporary) = tempfile::Builder::new()
+            .prefix(&with_suffix(name, "."))
+            .suffix(".tmp")
+            .make_in(parent(path), |it| open_new(it, Mode::Private))?
+            .into_parts();
+        file.write_all(bytes)?;
+        Ok(Self {
+            file,
+            temporary,
             path: path.to_owned(),
         })
     }
@@ -106,10 +119,22 @@ pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     name.into()
 }
 
+fn open_new(path: &Path, mode: Mode) -> io::Result<File> {
+    let mut options = match mode {
+        Mode::Private => private::options(),
+        Mode::Default => OpenOptions::new(),
+    };
+    options.read(true).write(true).create_new(true).open(path)
+}
+
 /// Makes a file's name durable; otherwise a power cut can bring the old file back.
 fn sync_parent(path: &Path) -> io::Result<()> {
+    File::open(parent(path))?.sync_all()
+}
+
+fn parent(path: &Path) -> &Path {
     let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+    parent.unwrap_or(Path::new("."))
 }
 
 impl Write for AtomicFile {
@@ -145,6 +170,19 @@ mod tests {
         assert_eq!(fs::read(&other).expect("a file"), b"other");
         let metadata = fs::symlink_metadata(&path).expect("a file");
         assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
+    }
+
+    #[test]
+    fn the_first_commit_wins_a_race_for_a_private_file() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("a");
+        let [first, second] =
+            [b"1", b"2"].map(|it| AtomicFile::private_with(&path, it).expect("written"));
+        first.commit_new().expect("committed");
+        let refused = second.commit_new().map_err(|it| it.kind());
+        assert_eq!(refused, Err(io::ErrorKind::AlreadyExists));
+        assert_eq!(fs::read(&path).expect("a file"), b"1");
+        assert_eq!(fs::read_dir(directory.path()).expect("listed").count(), 1);
     }
 
     #[test]

@@ -2,14 +2,12 @@
 
 use std::{
     fs::{File, OpenOptions},
-    io::{self, Read, Write},
+    io::{self, Read},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
-use synod_atomic_file::{AtomicFile, Mode, private};
-
-use super::{NoRandomness, random_bytes};
+use synod_atomic_file::{AtomicFile, private};
 
 const OWNER_ONLY: u32 = 0o600;
 
@@ -31,9 +29,6 @@ pub enum PrivateFileError {
     /// Longer than the caller reads.
     #[error("{0} is too large")]
     TooLarge(PathBuf),
-    /// No name for a temporary file could be drawn.
-    #[error(transparent)]
-    NoRandomness(#[from] NoRandomness),
     /// The operating system refused.
     #[error("{path}: {source}")]
     Io {
@@ -76,7 +71,7 @@ pub fn read_private_file(path: &Path, max_bytes: u64) -> Result<Vec<u8>, Private
 /// # Errors
 /// When the file exists or the system refuses.
 pub fn create_private_file(path: &Path, bytes: &[u8]) -> Result<(), PrivateFileError> {
-    let file = write_temporary(path, bytes)?;
+    let file = AtomicFile::private_with(path, bytes).map_err(|e| open_error(path, e))?;
     file.commit_new().map_err(|e| open_error(path, e))
 }
 
@@ -85,7 +80,7 @@ pub fn create_private_file(path: &Path, bytes: &[u8]) -> Result<(), PrivateFileE
 /// # Errors
 /// When the system refuses; the old file is then still whole.
 pub fn replace_private_file(path: &Path, bytes: &[u8]) -> Result<(), PrivateFileError> {
-    let file = write_temporary(path, bytes)?;
+    let file = AtomicFile::private_with(path, bytes).map_err(|e| open_error(path, e))?;
     file.commit().map(drop).map_err(io_error(path))
 }
 
@@ -104,14 +99,6 @@ pub fn lock_private_file(path: &Path) -> Result<File, PrivateFileError> {
         .open(&lock_path)
         .map_err(|e| open_error(&lock_path, e))?;
     file.lock().map_err(io_error(&lock_path))?;
-    Ok(file)
-}
-
-fn write_temporary(path: &Path, bytes: &[u8]) -> Result<AtomicFile, PrivateFileError> {
-    let suffix = format!(".{:016x}.tmp", u64::from_le_bytes(random_bytes()?));
-    let mut file =
-        AtomicFile::create(path, &suffix, Mode::Private).map_err(|e| open_error(path, e))?;
-    file.write_all(bytes).map_err(io_error(path))?;
     Ok(file)
 }
 

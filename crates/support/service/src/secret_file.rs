@@ -1,11 +1,10 @@
 //! Files that hold one secret: created once, atomically, with mode 0600.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use synod_atomic_file::{AtomicFile, Mode, private};
+use synod_atomic_file::{AtomicFile, private};
 
 use crate::LogOnce;
 
@@ -67,7 +66,8 @@ pub fn warn_if_public(path: &Path) {
 /// # Errors
 /// The file cannot be made.
 pub fn create_secret(path: &Path, secret: &str) -> Result<bool, SecretFileError> {
-    match write_new(path, secret) {
+    let file = AtomicFile::private_with(path, format!("{secret}\n").as_bytes());
+    match file.and_then(AtomicFile::commit_new) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
         Err(error) => Err(SecretFileError::Io {
@@ -75,16 +75,6 @@ pub fn create_secret(path: &Path, secret: &str) -> Result<bool, SecretFileError>
             error,
         }),
     }
-}
-
-fn write_new(path: &Path, secret: &str) -> io::Result<()> {
-    // Several services of one process may race for the same file.
-    static WRITES: AtomicU64 = AtomicU64::new(0);
-    let number = WRITES.fetch_add(1, Ordering::Relaxed);
-    let suffix = format!(".{}.{number}.new", std::process::id());
-    let mut file = AtomicFile::create(path, &suffix, Mode::Private)?;
-    file.write_all(format!("{secret}\n").as_bytes())?;
-    file.commit_new()
 }
 
 #[cfg(test)]
