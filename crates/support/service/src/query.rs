@@ -9,6 +9,7 @@ use axum::extract::{Query, Request};
 use axum::http::{HeaderMap, HeaderValue, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 
 pub use self::dry_run::refuse_dry_run;
@@ -226,18 +227,15 @@ pub fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
 
 /// Lists the names, percent-encoded.
 fn ignored_header(ignored: &[Parameter<'_>]) -> Option<HeaderValue> {
-    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~');
     let mut names: Vec<String> = Vec::new();
     for parameter in ignored {
-        let name = parameter
-            .name
-            .bytes()
-            .take(MAX_NAME_BYTES)
-            .map(encode)
-            .collect();
+        let name = parameter.name.as_bytes();
+        let name = percent_encode(&name[..name.len().min(MAX_NAME_BYTES)], ESCAPED).to_string();
         if names.len() < MAX_IGNORED && !names.contains(&name) {
             names.push(name);
         }

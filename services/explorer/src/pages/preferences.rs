@@ -2,6 +2,7 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use synod_service::Query;
 
@@ -10,6 +11,13 @@ use super::texts::Language;
 
 /// How long a choice is remembered, in seconds: a year.
 const COOKIE_MAX_AGE_S: u32 = 31_536_000;
+/// All but the unreserved characters of RFC 3986 and the slash.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'/');
 
 /// What is to be remembered.
 #[derive(Deserialize)]
@@ -21,15 +29,7 @@ pub(crate) struct Choice {
 
 /// Writes text as a value in a query.
 pub(crate) fn encode(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    out
+    utf8_percent_encode(text, ESCAPED).to_string()
 }
 
 /// Remembers a choice in a cookie and leads back to the page.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Body, Method, Response};
 
@@ -92,11 +93,11 @@ impl WalletClient {
         passphrase: &str,
     ) -> Result<NewWalletBody, ClientError> {
         let path = ["v1", "wallets", name, "restore", "file"];
-        let encoded = Vec::from_iter(passphrase.bytes().map(|byte| format!("%{byte:02X}")));
+        let encoded = utf8_percent_encode(passphrase, NON_ALPHANUMERIC);
         let request = self.http.request(Method::POST, &path, &[]);
         let request = request
             .header(CONTENT_TYPE, OCTETS)
-            .header(BACKUP_PASSPHRASE_HEADER, encoded.concat())
+            .header(BACKUP_PASSPHRASE_HEADER, encoded.to_string())
             .body(file);
         self.http.json(request.timeout(FILE_TIMEOUT)).await
     }
