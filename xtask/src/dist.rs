@@ -160,8 +160,7 @@ fn source_time() -> Result<u64> {
 fn write_checksums(out: &Path, files: &[PathBuf]) -> Result<PathBuf> {
     let mut lines = String::new();
     for path in files {
-        let digest = Sha256::digest(fs::read(path)?);
-        let digest: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+        let digest = const_hex::encode(Sha256::digest(fs::read(path)?));
         let name = path.file_name().context("a file has a name")?;
         lines += &format!("{digest}  {}\n", name.to_string_lossy());
     }

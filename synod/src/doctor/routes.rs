@@ -3,7 +3,7 @@
 use reqwest::{Method, StatusCode, Url};
 use serde_json::Value;
 
-use super::server::{Sample, Server, bytes};
+use super::server::{Sample, Server};
 
 /// A request that clients send.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -91,7 +91,11 @@ impl Route {
         let text = || std::str::from_utf8(body).unwrap_or_default().trim();
         let json = || serde_json::from_slice::<Value>(body).map_err(|_| "no JSON".to_owned());
         let check = |is_right: bool, what: &str| is_right.then_some(()).ok_or(what.to_owned());
-        let is_hex = |length: usize| bytes(text()).is_some_and(|it| it.len() >= length);
+        // Clients refuse the prefix `0x`, which `decode` accepts.
+        let is_hex = |length: usize| {
+            const_hex::check_raw(text())
+                && const_hex::decode(text()).is_ok_and(|it| it.len() >= length)
+        };
         match self {
             Self::TipHeight | Self::TipBelowApi => {
                 check(text().parse::<u32>().is_ok(), "no height")

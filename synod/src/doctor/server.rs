@@ -184,14 +184,14 @@ impl Server {
         let (address, script) = output
             .or(unused)
             .ok_or("its first transaction pays no address")?;
-        let script = bytes(&script).ok_or("a script that is not hex")?;
+        let script = const_hex::decode(script).map_err(|_| "a script that is not hex")?;
         Ok(Sample {
             network,
             height,
             block,
             txid: text(&payments[0]["txid"]).ok_or("a payment without an id")?,
             address,
-            script_hash: hex(&sha256(&script)),
+            script_hash: const_hex::encode(sha256(&script)),
             is_paid,
         })
     }
@@ -204,16 +204,4 @@ fn cause(error: &reqwest::Error) -> String {
         cause = deeper;
     }
     cause.to_string()
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// Reads hex digits.
-pub(super) fn bytes(hex: &str) -> Option<Vec<u8>> {
-    let (pairs, rest) = hex.as_bytes().as_chunks::<2>();
-    let digit = |digit: u8| char::from(digit).to_digit(16);
-    let byte = |[high, low]: &[u8; 2]| u8::try_from(digit(*high)? * 16 + digit(*low)?).ok();
-    rest.is_empty().then(|| pairs.iter().map(byte).collect())?
 }
