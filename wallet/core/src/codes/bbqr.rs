@@ -3,14 +3,13 @@
 use std::{collections::BTreeMap, io::Read};
 
 use bdk_wallet::bitcoin::hex::FromHex;
+use data_encoding::BASE32_NOPAD;
 use flate2::{Compress, Compression, FlushCompress, Status, read::DeflateDecoder};
 
 use super::{CodeError, MAX_DOCUMENT_BYTES, MAX_PARTS, part_bytes};
 
 const START: &str = "B$";
 const HEADER: usize = 8;
-/// The letters and digits of base 32 (RFC 4648).
-const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const BASE36: &[u8; 36] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 /// Bytes in a part, by the size of its code: whole groups of base 32.
 const PART_BYTES: [usize; 3] = [165, 300, 560];
@@ -45,7 +44,7 @@ pub(super) fn write(psbt: &[u8], max_chars: usize) -> Result<Vec<String>, CodeEr
         format!(
             "{START}{encoding}P{total}{}{}",
             base36(place),
-            to_base32(part)
+            BASE32_NOPAD.encode(part)
         )
     };
     Ok(parts.iter().enumerate().map(part).collect())
@@ -88,7 +87,9 @@ pub(super) fn read(texts: &[&str]) -> Result<Vec<u8>, CodeError> {
     for data in parts.range(..total).map(|(_, data)| data) {
         let part = match encoding {
             "H" => Vec::<u8>::from_hex(data).ok(),
-            "2" | "Z" => from_base32(data),
+            "2" | "Z" => BASE32_NOPAD
+                .decode(data.trim_end_matches('=').as_bytes())
+                .ok(),
             _ => return Err(damaged("unknown BBQr encoding")),
         };
         bytes.extend(part.ok_or(damaged("invalid character"))?);
@@ -134,34 +135,4 @@ fn from_base36(text: &str) -> Option<usize> {
         return None;
     };
     Some(digit(*high)? * 36 + digit(*low)?)
-}
-
-fn to_base32(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len().div_ceil(5) * 8);
-    for group in bytes.chunks(5) {
-        let mut all = [0; 8];
-        all[3..3 + group.len()].copy_from_slice(group);
-        let bits = u64::from_be_bytes(all);
-        let letters = (group.len() * 8).div_ceil(5);
-        let letter = |at: usize| char::from(BASE32[(bits >> (35 - 5 * at)) as usize % 32]);
-        text.extend((0..letters).map(letter));
-    }
-    text
-}
-
-/// Reads base 32 without padding; bits after the last whole byte must be zero.
-fn from_base32(text: &str) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(text.len() * 5 / 8);
-    let (mut bits, mut count) = (0u32, 0);
-    for c in text.trim_end_matches('=').bytes() {
-        let value = BASE32.iter().position(|known| *known == c)?;
-        bits = bits << 5 | u32::try_from(value).ok()?;
-        count += 5;
-        if count >= 8 {
-            count -= 8;
-            bytes.push(u8::try_from(bits >> count & 0xff).ok()?);
-            bits &= (1 << count) - 1;
-        }
-    }
-    (count < 5 && bits == 0).then_some(bytes)
 }
