@@ -4,14 +4,17 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Instant;
 
-use synod_api::{ControlClient, NodeClient, WalletClient};
+use bitcoin::bip158::FilterHeader;
+use quick_cache::sync::Cache;
+use synod_api::{ControlClient, HashHex, NodeClient, WalletClient};
 use synod_service::Shutdown;
 use tokio::sync::watch;
 
-use crate::block_cache::BlockCache;
-use crate::methods::FilterHeaders;
 use crate::wallet::OpenWallets;
 use crate::{Config, FixedFeeRates, IpNet, Notifier, WalletSettings, ZmqTopic};
+
+/// The most blocks in each cache; at the limit, the least used are evicted.
+const MAX_CACHED_BLOCKS: usize = 100_000;
 
 /// The clients and settings that handlers use.
 pub(crate) struct Context {
@@ -32,9 +35,10 @@ pub(crate) struct Context {
     /// The signal that `stop` fires.
     pub(crate) on_stop: Shutdown,
     pub(crate) started: Instant,
-    pub(crate) filter_headers: FilterHeaders,
+    /// The BIP157 filter header of a block.
+    pub(crate) filter_headers: Cache<HashHex, FilterHeader>,
     /// The number of transactions up to a block.
-    pub(crate) transaction_counts: BlockCache<u64>,
+    pub(crate) transaction_counts: Cache<HashHex, u64>,
     allowed_clients: Option<Vec<IpNet>>,
 }
 
@@ -59,8 +63,8 @@ impl Context {
             subversion: config.subversion.clone(),
             on_stop: config.on_stop.as_ref().unwrap_or(shutdown).clone(),
             started: Instant::now(),
-            filter_headers: FilterHeaders::default(),
-            transaction_counts: BlockCache::default(),
+            filter_headers: Cache::new(MAX_CACHED_BLOCKS),
+            transaction_counts: Cache::new(MAX_CACHED_BLOCKS),
             allowed_clients: config.allowed_clients.clone(),
         })
     }

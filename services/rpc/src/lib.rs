@@ -10,7 +10,6 @@
 mod amount;
 mod app;
 mod auth;
-mod block_cache;
 mod call;
 mod config;
 mod context;

@@ -43,7 +43,6 @@ use self::signatures::*;
 use self::transactions::*;
 use crate::table::{Method, Param, method};
 
-pub(crate) use block_filter::FilterHeaders;
 pub(crate) use blocks::block_header;
 pub(crate) use create_transaction::unsigned_transaction;
 pub(crate) use outputs::{find_unspent, outpoint};

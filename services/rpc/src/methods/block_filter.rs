@@ -7,35 +7,30 @@ use serde_json::{Value, json};
 use synod_api::{HashHex, NodeClient};
 
 use super::blocks::FullBlock;
-use crate::block_cache::BlockCache;
 use crate::call::Call;
+use crate::context::Context;
 use crate::error::{Code, Result};
 use crate::render::hash_hex;
 
-/// Filter headers by block.
-pub(crate) type FilterHeaders = BlockCache<FilterHeader>;
-
-impl FilterHeaders {
-    /// Returns the filter header of a block, going back to a cached one or to the genesis block.
-    async fn of(&self, node: &NodeClient, mut hash: HashHex) -> Result<FilterHeader> {
-        let mut missing = Vec::new();
-        let mut header = loop {
-            if hash == HashHex::from_bytes([0; 32]) {
-                break FilterHeader::all_zeros();
-            }
-            if let Some(header) = self.get(hash) {
-                break header;
-            }
-            let (filter, parent) = filter_and_parent(node, hash).await?;
-            missing.push((hash, FilterHash::hash(&filter.content)));
-            hash = parent;
-        };
-        for (hash, filter_hash) in missing.into_iter().rev() {
-            header = filter_hash.filter_header(&header);
-            self.insert(hash, header);
+/// Returns the filter header of a block, going back to a cached one or to the genesis block.
+async fn filter_header(context: &Context, mut hash: HashHex) -> Result<FilterHeader> {
+    let mut missing = Vec::new();
+    let mut header = loop {
+        if hash == HashHex::from_bytes([0; 32]) {
+            break FilterHeader::all_zeros();
         }
-        Ok(header)
+        if let Some(header) = context.filter_headers.get(&hash) {
+            break header;
+        }
+        let (filter, parent) = filter_and_parent(&context.node, hash).await?;
+        missing.push((hash, FilterHash::hash(&filter.content)));
+        hash = parent;
+    };
+    for (hash, filter_hash) in missing.into_iter().rev() {
+        header = filter_hash.filter_header(&header);
+        context.filter_headers.insert(hash, header);
     }
+    Ok(header)
 }
 
 pub(super) async fn getblockfilter(call: Call) -> Result<Value> {
@@ -44,7 +39,7 @@ pub(super) async fn getblockfilter(call: Call) -> Result<Value> {
         return Err(Code::INVALID_ADDRESS_OR_KEY.error("Unknown filtertype"));
     }
     let (filter, parent) = filter_and_parent(&context.node, hash).await?;
-    let header = filter.filter_header(&context.filter_headers.of(&context.node, parent).await?);
+    let header = filter.filter_header(&filter_header(context, parent).await?);
     context.filter_headers.insert(hash, header);
     Ok(json!({ "filter": const_hex::encode(filter.content), "header": header.to_string() }))
 }

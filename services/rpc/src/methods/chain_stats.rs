@@ -130,7 +130,7 @@ async fn active_header(node: &NodeClient, hash: Option<HashHex>) -> Result<Heade
 async fn count_transactions(context: &Context, mut hash: HashHex) -> Result<u64> {
     let (mut total, mut missing) = (0, Vec::new());
     while hash != HashHex::from_bytes([0; 32]) {
-        if let Some(cached) = context.transaction_counts.get(hash) {
+        if let Some(cached) = context.transaction_counts.get(&hash) {
             total = cached;
             break;
         }
