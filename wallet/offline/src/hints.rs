@@ -92,11 +92,8 @@ impl Invocation {
 
 /// Quotes a word for a POSIX shell where that is needed.
 pub fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "/.:_-+=@,".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
+    let quoted = shlex::Quoter::new().allow_nul(true).quote(word);
+    quoted.expect("only a null byte is refused").into_owned()
 }
 
 /// Quotes the name of an input file. Standard input cannot be read again, so it becomes a placeholder.
@@ -115,11 +112,11 @@ mod tests {
             .with("-w", "UNSET", Some(&"a"));
         assert_eq!(
             invocation.complete_text("`synod-wallet seed`, or `synod-wallet seed -w b`; `x`"),
-            r"`synod-wallet-cold seed --dir 'Bob'\''s wallets' -w a`, or `synod-wallet-cold seed -w b --dir 'Bob'\''s wallets'`; `x`"
+            r#"`synod-wallet-cold seed --dir "Bob's wallets" -w a`, or `synod-wallet-cold seed -w b --dir "Bob's wallets"`; `x`"#
         );
         assert_eq!(
             invocation.complete_text("`synod-wallet(hot) sync` with `synod-wallet`"),
-            r"`synod-wallet sync --dir 'Bob'\''s wallets' -w a` with `synod-wallet`"
+            r#"`synod-wallet sync --dir "Bob's wallets" -w a` with `synod-wallet`"#
         );
     }
 }
