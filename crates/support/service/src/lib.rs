@@ -92,7 +92,7 @@ pub use shutdown::Shutdown;
 pub use slots::Slots;
 pub use stack::{BodyLimit, body_limit, no_such_route};
 pub use startup::wait_for_dependency;
-pub use status_line::show_status_line;
+pub use status_line::{show_status_line, status_line};
 pub use synod_atomic_file as atomic_file;
 pub use synod_cli_output::{envelope, help, outln, redact_passwords, report_failure};
 pub use synod_time::{Backoff, Quota, duration_in, parse_duration, parse_period, seconds_in};

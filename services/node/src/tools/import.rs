@@ -1,7 +1,6 @@
 //! `synod-node import`: imports blocks from Bitcoin Core's files, with full script checks.
 
 mod importer;
-mod progress;
 mod rejected;
 
 use std::path::Path;

@@ -1,9 +1,9 @@
 //! The progress of `synod mine` in a terminal.
 
-use std::io::{IsTerminal as _, Write as _, stderr};
 use std::time::Duration;
 
 use synod_api::NodeClient;
+use synod_service::status_line;
 use tokio::time::sleep;
 
 use super::MineArgs;
@@ -14,6 +14,10 @@ const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Awaits the step, and meanwhile shows by how many blocks the chain has grown.
 pub(super) async fn show_while<T>(args: &MineArgs, step: impl Future<Output = T>) -> T {
+    let status = status_line();
+    if args.blocks == 1 || status.is_hidden() {
+        return step.await;
+    }
     let Some((node, start)) = start(args).await else {
         return step.await;
     };
@@ -22,23 +26,18 @@ pub(super) async fn show_while<T>(args: &MineArgs, step: impl Future<Output = T>
             sleep(INTERVAL).await;
             if let Ok(chain) = node.chain().await {
                 let mined = chain.height.saturating_sub(start).min(args.blocks);
-                draw(&format!("{mined} of {} blocks; Ctrl-C stops", args.blocks));
+                status.set_message(format!("{mined} of {} blocks; Ctrl-C stops", args.blocks));
             }
         }
     };
-    let outcome = tokio::select! {
+    tokio::select! {
         outcome = step => outcome,
         never = show => never,
-    };
-    draw("");
-    outcome
+    }
 }
 
-/// Returns the node to watch and its height, if there is anything to show. The step itself reports failures.
+/// Returns the node to watch and its height. The step itself reports failures.
 async fn start(args: &MineArgs) -> Option<(NodeClient, u32)> {
-    if args.blocks == 1 || !stderr().is_terminal() {
-        return None;
-    }
     let mut network = RunningNetwork::find(&args.network).await.ok()?;
     let node = match &args.node {
         Some(name) => network.services.select_node(name).ok()?,
@@ -46,9 +45,4 @@ async fn start(args: &MineArgs) -> Option<(NodeClient, u32)> {
     };
     let height = node.chain().await.ok()?.height;
     Some((node, height))
-}
-
-fn draw(line: &str) {
-    // A terminal that is gone is no reason to stop.
-    let _ = write!(stderr(), "\r\x1b[2K{line}");
 }

@@ -4,12 +4,12 @@ use std::collections::{HashMap, VecDeque};
 
 use anyhow::{Result, bail};
 use bytes::Bytes;
+use indicatif::{ProgressBar, ProgressStyle};
 use synod_blockfile::BlockFiles;
 use synod_chainspec::genesis_block;
 use synod_node_core::{Accepted, BulkImport, Placement, PreparedBlock, Refusal};
 use synod_primitives::{Block, BlockHash, Header};
 
-use super::progress::Progress;
 use super::rejected::{BlockLink, RejectedBlocks};
 use crate::chain::block_preparer::{BlockPreparer, PreparedQueue};
 use crate::clock;
@@ -32,7 +32,7 @@ pub(super) struct BlockImporter<'n> {
     /// Whether blocks were skipped because too many were held.
     skipped: bool,
     done: ImportOutcome,
-    progress: Progress,
+    progress: ProgressBar,
 }
 
 /// The result of an import.
@@ -87,6 +87,8 @@ impl Counts {
 
 impl<'n> BlockImporter<'n> {
     pub(super) fn new(row: BulkImport<'n>, preparer: BlockPreparer) -> Self {
+        let style = ProgressStyle::with_template("[{bar:30}] {percent:>3} %  height {msg}");
+        let style = style.expect("a valid template").progress_chars("#.");
         Self {
             row,
             preparer,
@@ -96,7 +98,7 @@ impl<'n> BlockImporter<'n> {
             held_bytes: 0,
             skipped: false,
             done: ImportOutcome::default(),
-            progress: Progress::default(),
+            progress: ProgressBar::no_length().with_style(style),
         }
     }
 
@@ -117,12 +119,11 @@ impl<'n> BlockImporter<'n> {
         let verdicts = self.row.finish(clock::now())?;
         record_verdicts(&mut self.pending_verdicts, &mut self.done, verdicts);
         self.done.rejected.orphans = self.held.values().map(Vec::len).sum();
-        self.progress.end();
         Ok(self.done)
     }
 
     fn pass(&mut self, files: &BlockFiles) -> Result<()> {
-        let total = files.total_bytes();
+        self.progress.set_length(files.total_bytes());
         let mut blocks = files.clone().read();
         self.done.faults.clear();
         while let Some(block) = blocks.next() {
@@ -134,10 +135,10 @@ impl<'n> BlockImporter<'n> {
                     break;
                 }
             }
-            self.progress.show(blocks.position(), total, || {
-                let tree = self.row.chain().tree();
-                tree.entry(tree.tip()).record.height.0
-            });
+            let tree = self.row.chain().tree();
+            let height = tree.entry(tree.tip()).record.height.0;
+            self.progress.set_position(blocks.position());
+            self.progress.set_message(height.to_string());
         }
         while self.submit_next()? {}
         if self.done.faults.is_empty() {
