@@ -189,23 +189,18 @@ impl Protection {
     /// # Errors
     /// The key is known, there are too many, or the disk fails.
     pub async fn register(&self, key: &SealKey) -> Result<(), ProtectionError> {
-        let mut state = self.state.lock().await;
-        let state = &mut *state;
-        state.recover().await?;
-        let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
-        if rows::load_marks(&mut tx, &key.0).await?.is_some() {
-            return Err(ProtectionError::KnownKey(key.to_string()));
-        }
-        if rows::all_marks(&mut tx).await?.len() >= MAX_KEYS {
-            return Err(ProtectionError::Full(MAX_KEYS));
-        }
-        rows::save_marks(&mut tx, &key.0, &Marks::default()).await?;
-        let head = advance(&mut tx, &[b"register", &key.0]).await?;
-        // Correctness: whether or not the commit succeeds, the high-water file must be updated
-        // before the next change.
-        state.is_high_water_current = false;
-        tx.commit().await?;
-        state.write_high_water(head).await
+        self.change(async |tx| {
+            if rows::load_marks(tx, &key.0).await?.is_some() {
+                return Err(ProtectionError::KnownKey(key.to_string()));
+            }
+            if rows::all_marks(tx).await?.len() >= MAX_KEYS {
+                return Err(ProtectionError::Full(MAX_KEYS));
+            }
+            rows::save_marks(tx, &key.0, &Marks::default()).await?;
+            let head = advance(tx, &[b"register", &key.0]).await?;
+            Ok(((), Some(head)))
+        })
+        .await
     }
 
     /// Returns a key's watermarks.
@@ -240,30 +235,24 @@ impl Protection {
         seal: &SealRecord,
         sign: impl FnOnce(&Digest) -> Signature,
     ) -> Result<Signature, ProtectionError> {
-        let mut state = self.state.lock().await;
-        let state = &mut *state;
-        state.recover().await?;
-        let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
-        let marks = marks_of(&mut tx, key).await?;
-        let at_slot = rows::seal_at(&mut tx, &key.0, seal.slot, seal.round).await?;
-        if let Decision::Repeat(signature) = check_seal(&marks, at_slot.as_ref(), seal)? {
-            return Ok(signature);
-        }
-        let signature = sign(&seal.digest);
-        let mut marks = marks.after_seal(seal);
-        rows::insert_seal(&mut tx, &key.0, seal, &signature).await?;
-        let head = advance(&mut tx, &[b"seal", &key.0, &seal.digest, &signature]).await?;
-        if head.sequence.is_multiple_of(PRUNE_INTERVAL) {
-            let cut = rows::prune_seals(&mut tx, &key.0, MAX_HISTORY).await?;
-            marks.low_slot = marks.low_slot.max(cut);
-        }
-        rows::save_marks(&mut tx, &key.0, &marks).await?;
-        // Correctness: whether or not the commit succeeds, the high-water file must be updated
-        // before the next change.
-        state.is_high_water_current = false;
-        tx.commit().await?;
-        state.write_high_water(head).await?;
-        Ok(signature)
+        self.change(async |tx| {
+            let marks = marks_of(tx, key).await?;
+            let at_slot = rows::seal_at(tx, &key.0, seal.slot, seal.round).await?;
+            if let Decision::Repeat(signature) = check_seal(&marks, at_slot.as_ref(), seal)? {
+                return Ok((signature, None));
+            }
+            let signature = sign(&seal.digest);
+            let mut marks = marks.after_seal(seal);
+            rows::insert_seal(tx, &key.0, seal, &signature).await?;
+            let head = advance(tx, &[b"seal", &key.0, &seal.digest, &signature]).await?;
+            if head.sequence.is_multiple_of(PRUNE_INTERVAL) {
+                let cut = rows::prune_seals(tx, &key.0, MAX_HISTORY).await?;
+                marks.low_slot = marks.low_slot.max(cut);
+            }
+            rows::save_marks(tx, &key.0, &marks).await?;
+            Ok((signature, Some(head)))
+        })
+        .await
     }
 
     /// Signs a vote with `sign`, and returns the signature once it is synced to disk. A repeated
@@ -278,32 +267,27 @@ impl Protection {
         vote: &VoteRecord,
         sign: impl FnOnce(&Digest) -> Signature,
     ) -> Result<Signature, ProtectionError> {
-        let mut state = self.state.lock().await;
-        let state = &mut *state;
-        state.recover().await?;
-        let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
-        let marks = marks_of(&mut tx, key).await?;
-        let at_target = rows::vote_for(&mut tx, &key.0, vote.target).await?;
-        let surround = rows::find_surround_vote(&mut tx, &key.0, vote).await?;
-        if let Decision::Repeat(signature) = check_vote(&marks, at_target.as_ref(), surround, vote)?
-        {
-            return Ok(signature);
-        }
-        let signature = sign(&vote.digest);
-        let mut marks = marks.after_vote(vote);
-        rows::insert_vote(&mut tx, &key.0, vote, &signature).await?;
-        let head = advance(&mut tx, &[b"vote", &key.0, &vote.digest, &signature]).await?;
-        if head.sequence.is_multiple_of(PRUNE_INTERVAL) {
-            let cut = rows::prune_votes(&mut tx, &key.0, MAX_HISTORY).await?;
-            marks.low_target = marks.low_target.max(cut);
-        }
-        rows::save_marks(&mut tx, &key.0, &marks).await?;
-        // Correctness: whether or not the commit succeeds, the high-water file must be updated
-        // before the next change.
-        state.is_high_water_current = false;
-        tx.commit().await?;
-        state.write_high_water(head).await?;
-        Ok(signature)
+        self.change(async |tx| {
+            let marks = marks_of(tx, key).await?;
+            let at_target = rows::vote_for(tx, &key.0, vote.target).await?;
+            let surround = rows::find_surround_vote(tx, &key.0, vote).await?;
+            if let Decision::Repeat(signature) =
+                check_vote(&marks, at_target.as_ref(), surround, vote)?
+            {
+                return Ok((signature, None));
+            }
+            let signature = sign(&vote.digest);
+            let mut marks = marks.after_vote(vote);
+            rows::insert_vote(tx, &key.0, vote, &signature).await?;
+            let head = advance(tx, &[b"vote", &key.0, &vote.digest, &signature]).await?;
+            if head.sequence.is_multiple_of(PRUNE_INTERVAL) {
+                let cut = rows::prune_votes(tx, &key.0, MAX_HISTORY).await?;
+                marks.low_target = marks.low_target.max(cut);
+            }
+            rows::save_marks(tx, &key.0, &marks).await?;
+            Ok((signature, Some(head)))
+        })
+        .await
     }
 
     /// Exports the signing history and watermarks, to move the keys to another signer.
@@ -321,27 +305,21 @@ impl Protection {
     /// The export is of another chain, or holds too many keys; then nothing is changed.
     pub async fn import(&self, document: &Interchange) -> Result<ImportReport, ProtectionError> {
         let keys = interchange::minified(document, &self.chain_id)?;
-        let mut state = self.state.lock().await;
-        let state = &mut *state;
-        state.recover().await?;
-        let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
-        let mut report = ImportReport::default();
-        for (key, imported) in &keys {
-            let known = rows::load_marks(&mut tx, &key.0).await?;
-            report.count(known.as_ref(), imported);
-            let marks = known.unwrap_or_default().merged(imported);
-            rows::save_marks(&mut tx, &key.0, &marks).await?;
-        }
-        if rows::all_marks(&mut tx).await?.len() > MAX_KEYS {
-            return Err(ProtectionError::Full(MAX_KEYS));
-        }
-        let head = advance(&mut tx, &[b"import"]).await?;
-        // Correctness: whether or not the commit succeeds, the high-water file must be updated
-        // before the next change.
-        state.is_high_water_current = false;
-        tx.commit().await?;
-        state.write_high_water(head).await?;
-        Ok(report)
+        self.change(async |tx| {
+            let mut report = ImportReport::default();
+            for (key, imported) in &keys {
+                let known = rows::load_marks(tx, &key.0).await?;
+                report.count(known.as_ref(), imported);
+                let marks = known.unwrap_or_default().merged(imported);
+                rows::save_marks(tx, &key.0, &marks).await?;
+            }
+            if rows::all_marks(tx).await?.len() > MAX_KEYS {
+                return Err(ProtectionError::Full(MAX_KEYS));
+            }
+            let head = advance(tx, &[b"import"]).await?;
+            Ok((report, Some(head)))
+        })
+        .await
     }
 
     /// Closes the database. All changes are already on disk.
@@ -350,6 +328,30 @@ impl Protection {
     /// SQLite fails to close the connection.
     pub async fn close(self) -> Result<(), ProtectionError> {
         Ok(self.state.into_inner().db.close().await?)
+    }
+
+    /// Runs `apply` in a transaction, and returns its result once the database and the high-water
+    /// file both have the change on disk.
+    ///
+    /// `apply` also returns the head from [`advance`], or `None` if there is nothing to commit.
+    async fn change<T>(
+        &self,
+        apply: impl AsyncFnOnce(&mut SqliteConnection) -> Result<(T, Option<Head>), ProtectionError>,
+    ) -> Result<T, ProtectionError> {
+        let mut state = self.state.lock().await;
+        let state = &mut *state;
+        state.recover().await?;
+        let mut tx = state.db.begin_with("BEGIN IMMEDIATE").await?;
+        let (result, head) = apply(&mut tx).await?;
+        let Some(head) = head else {
+            return Ok(result);
+        };
+        // Correctness: whether or not the commit succeeds, the high-water file must be updated
+        // before the next change.
+        state.is_high_water_current = false;
+        tx.commit().await?;
+        state.write_high_water(head).await?;
+        Ok(result)
     }
 }
 
