@@ -3,18 +3,20 @@
 mod owner;
 mod validator;
 
+use axum::Json;
 use serde::Serialize;
 use synod_api::problem::code;
 use synod_explorer_index::stake::{
     CommissionChange, Delegator, DelegatorReward, IncomePeriod, MissedSlot, OwnedStake, StakeEvent,
-    ValidatorBlock, Window,
+    Staker, ValidatorBlock, Window,
 };
-use synod_service::page::PageQuery;
+use synod_service::page::{ALL, PageQuery, Paged};
 use synod_service::{ApiError, routes};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::stake::NO_STAKE;
+use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::pages::Dates;
 use crate::stake::{History, HistoryError};
@@ -65,6 +67,37 @@ async fn open(
         .await
         .map_err(HistoryError::from)?;
     Ok((history, window))
+}
+
+/// Returns a page of the income of a validator or owner.
+async fn income_of(
+    explorer: &Explorer,
+    staker: Staker,
+    query: PageQuery,
+    dates: &Dates,
+) -> Result<Json<Paged<IncomePage>>, ApiError> {
+    let mut history = History::open(explorer).await?;
+    let heights = dates
+        .heights(&mut history.snapshot)
+        .await
+        .map_err(HistoryError::from)?;
+    let found = history.snapshot.reader.income(staker, heights).await;
+    let all = found.map_err(Refusal::from)?;
+    let page = query.select(all, ALL, |period| period.height)?;
+    Ok(Json(page.into_body(|items| IncomePage { items })))
+}
+
+/// Returns a page of the stake operations of a validator or owner.
+async fn events_of(
+    explorer: &Explorer,
+    staker: Staker,
+    query: PageQuery,
+    dates: &Dates,
+) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
+    let (mut history, window) = open(explorer, &query, dates).await?;
+    let found = history.snapshot.reader.stake_events(staker, window).await;
+    let page = found.map_err(Refusal::from)?;
+    Ok(Json(page.into_body(|items| StakeEventPage { items })))
 }
 
 impl From<HistoryError> for ApiError {

@@ -4,15 +4,18 @@ use axum::Json;
 use axum::extract::State;
 use synod_api::KeyHashHex;
 use synod_explorer_index::stake::Staker;
-use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::page::{CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Path, Query};
 
-use super::{DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, StakeEventPage, open};
+use super::{
+    DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, StakeEventPage, events_of,
+    income_of, open,
+};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::http::v1::stake::StakeProblem;
 use crate::pages::{Dates, Renamed};
-use crate::stake::{History, HistoryError, OwnerReport};
+use crate::stake::{History, OwnerReport};
 
 /// Get an owner of stake
 ///
@@ -88,16 +91,7 @@ pub(crate) async fn income(
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<IncomePage>>, ApiError> {
-    let mut history = History::open(&explorer).await?;
-    let heights = dates
-        .heights(&mut history.snapshot)
-        .await
-        .map_err(HistoryError::from)?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.income(Staker::Owner(owner), heights).await;
-    let all = found.map_err(Refusal::from)?;
-    let page = query.select(all, ALL, |period| period.height)?;
-    Ok(Json(page.into_body(|items| IncomePage { items })))
+    income_of(&explorer, Staker::Owner(owner), query, &dates).await
 }
 
 /// List an owner's stake operations
@@ -114,9 +108,5 @@ pub(crate) async fn events(
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
-    let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.stake_events(Staker::Owner(owner), window).await;
-    let page = found.map_err(Refusal::from)?;
-    Ok(Json(page.into_body(|items| StakeEventPage { items })))
+    events_of(&explorer, Staker::Owner(owner), query, &dates).await
 }

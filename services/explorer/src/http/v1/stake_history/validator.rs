@@ -4,12 +4,12 @@ use axum::Json;
 use axum::extract::State;
 use synod_api::KeyHashHex;
 use synod_explorer_index::stake::Staker;
-use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
+use synod_service::page::{CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Path, Query};
 
 use super::{
     CommissionPage, DEFAULT_LIMIT, DelegatorPage, IncomePage, MissedSlotPage, StakeEventPage,
-    ValidatorBlockPage, ValidatorProblem, open,
+    ValidatorBlockPage, ValidatorProblem, events_of, income_of, open,
 };
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
@@ -89,16 +89,7 @@ pub(crate) async fn income(
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<IncomePage>>, ApiError> {
-    let mut history = History::open(&explorer).await?;
-    let heights = dates
-        .heights(&mut history.snapshot)
-        .await
-        .map_err(HistoryError::from)?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.income(Staker::Validator(validator), heights).await;
-    let all = found.map_err(Refusal::from)?;
-    let page = query.select(all, ALL, |period| period.height)?;
-    Ok(Json(page.into_body(|items| IncomePage { items })))
+    income_of(&explorer, Staker::Validator(validator), query, &dates).await
 }
 
 /// List a validator's commissions
@@ -184,11 +175,5 @@ pub(crate) async fn events(
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
-    let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader
-        .stake_events(Staker::Validator(validator), window)
-        .await;
-    let page = found.map_err(Refusal::from)?;
-    Ok(Json(page.into_body(|items| StakeEventPage { items })))
+    events_of(&explorer, Staker::Validator(validator), query, &dates).await
 }
