@@ -79,4 +79,5 @@ pub use sealed_header::{
 pub use section::{MAX_VOTE_GROUPS, MAX_VOTES_PER_SEAL, Sections, VoteGroup};
 pub use signature::{Signature, is_signature};
 pub use stake::{StakeChange, StakeCoin, StakeMismatch, StakeTable, StakeUndo};
+pub use stake_codec::{put_count, put_outpoint, read_outpoint};
 pub use vote::{Checkpoint, Vote, VoteLink};

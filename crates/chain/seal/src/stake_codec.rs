@@ -87,17 +87,24 @@ impl StakeTable {
     }
 }
 
-pub(crate) fn put_count(out: &mut Vec<u8>, count: usize) {
-    let count = u32::try_from(count).expect("memory holds fewer than 2^32 outputs");
+/// Appends a count in 4 bytes, little-endian.
+///
+/// # Panics
+/// When it is 2^32 or more.
+pub fn put_count(out: &mut Vec<u8>, count: usize) {
+    let count = u32::try_from(count).expect("memory holds fewer than 2^32 items");
     out.extend_from_slice(&count.to_le_bytes());
 }
 
-pub(crate) fn put_outpoint(out: &mut Vec<u8>, outpoint: &OutPoint) {
+/// Appends an outpoint as a transaction's input has it.
+pub fn put_outpoint(out: &mut Vec<u8>, outpoint: &OutPoint) {
     out.extend_from_slice(outpoint.txid.as_bytes());
     out.extend_from_slice(&outpoint.vout.to_le_bytes());
 }
 
-pub(crate) fn read_outpoint(reader: &mut Reader<'_>) -> Option<OutPoint> {
+/// Reads what [`put_outpoint`] wrote; `None` if the bytes end early.
+#[must_use]
+pub fn read_outpoint(reader: &mut Reader<'_>) -> Option<OutPoint> {
     let txid = Txid::from_bytes(reader.read_array().ok()?);
     Some(OutPoint::new(txid, reader.read_u32().ok()?))
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use synod_primitives::{Height, Reader};
-use synod_seal::DelegateHash;
+use synod_seal::{DelegateHash, put_count};
 
-use crate::fields::{put_count, read_delegate, read_height};
+use crate::fields::{read_delegate, read_height};
 use crate::round::{ElectedDelegate, quorum};
 
 /// The delegates that vote on a height. During a handover, a height needs a quorum of both sets.

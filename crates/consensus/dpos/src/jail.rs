@@ -22,12 +22,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use synod_primitives::{Height, Reader};
-use synod_seal::{DelegateHash, Epoch};
+use synod_seal::{DelegateHash, Epoch, put_count};
 
 pub(crate) use self::laps::LapRule;
 use self::laps::{Laps, Pace};
 use crate::electorate::Electorate;
-use crate::fields::{put_count, read_delegate, read_height};
+use crate::fields::{read_delegate, read_height};
 use crate::settings::JailRule;
 
 /// The maximum number of rounds that await finality. At the limit, the oldest is dropped uncounted.

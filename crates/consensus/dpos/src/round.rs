@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use synod_primitives::{Reader, sha256, tagged_hash};
-use synod_seal::{DelegateHash, Epoch, Slot};
+use synod_seal::{DelegateHash, Epoch, Slot, put_count};
 
-use crate::fields::{put_count, read_delegate};
+use crate::fields::read_delegate;
 use crate::settings::Settings;
 
 /// The maximum number of elected delegates.

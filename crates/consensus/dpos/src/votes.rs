@@ -18,12 +18,12 @@ use std::sync::Arc;
 
 use synod_chainspec::TermSchedule;
 use synod_primitives::{Height, Reader};
-use synod_seal::DelegateHash;
+use synod_seal::{DelegateHash, put_count};
 
 use self::height::HeightVotes;
 use self::reach::reach;
 use crate::electorate::Electorate;
-use crate::fields::{put_count, read_delegate};
+use crate::fields::read_delegate;
 use crate::settings::Settings;
 
 /// The fields of a block that determine its votes.

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_primitives::Reader;
-use synod_seal::DelegateHash;
+use synod_seal::{DelegateHash, put_count};
 
-use crate::fields::put_count;
 use crate::snapshot::Snapshot;
 
 /// The bonded amount of each validator, in satoshis.

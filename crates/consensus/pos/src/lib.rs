@@ -61,7 +61,6 @@
 mod chain;
 mod duties;
 mod electorate;
-mod fields;
 mod finality;
 mod interface;
 mod justifications;

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use synod_chainspec::{Recovery, Terms};
 use synod_primitives::{BlockHash, OutPoint, Reader, Txid, tagged_hash};
-use synod_seal::{DelegateHash, Epoch, Slot};
+use synod_seal::{DelegateHash, Epoch, Slot, read_outpoint};
 
-use crate::fields::read_outpoint;
 use crate::spec::Pos;
 use crate::state::ChainState;
 

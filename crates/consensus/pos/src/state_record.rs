@@ -18,10 +18,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use synod_engine::FinalBlock;
 use synod_primitives::{BlockHash, Reader};
-use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey, StakeTable, VoteLink};
+use synod_seal::{
+    Checkpoint, DelegateHash, Epoch, SealKey, StakeTable, VoteLink, put_count, put_outpoint,
+    read_outpoint,
+};
 
 use crate::electorate::Electorate;
-use crate::fields::{put_count, put_outpoint, read_outpoint};
 use crate::record::Finality;
 use crate::snapshot::Snapshot;
 use crate::state::ChainState;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use synod_engine::FinalBlock;
 use synod_primitives::Reader;
-use synod_seal::{Epoch, Slot, StakeTable};
+use synod_seal::{Epoch, Slot, StakeTable, put_count};
 
 use super::{ActiveChain, RevealState, RoundSchedule};
 use crate::electorate::Electorate;
-use crate::fields::{put_count, read_delegate, read_height};
+use crate::fields::{read_delegate, read_height};
 use crate::jail::Jail;
 use crate::round::Round;
 use crate::settings::Settings;

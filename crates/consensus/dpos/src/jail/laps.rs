@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::iter::repeat_n;
 
 use synod_primitives::Reader;
-use synod_seal::DelegateHash;
+use synod_seal::{DelegateHash, put_count};
 
 use crate::electorate::Electorate;
-use crate::fields::{put_count, read_delegate};
+use crate::fields::read_delegate;
 use crate::votes::Votes;
 
 /// A delegate's sealed and missed slots in the open lap, and its run of missed laps.
