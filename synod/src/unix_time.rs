@@ -3,8 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use jiff::Timestamp;
-use synod_service::parse_period;
+use synod_service::{iso_time, parse_period};
 
 /// A timestamp that fits in a block header, in Unix seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,8 +38,7 @@ impl FromStr for UnixTime {
 
 impl fmt::Display for UnixTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = Timestamp::from_second(self.0.into()).map_err(|_| fmt::Error)?;
-        write!(f, "{time}")
+        f.write_str(&iso_time(self.0.into()))
     }
 }
 

@@ -2,16 +2,11 @@
 
 use std::ops::RangeInclusive;
 
-use jiff::{SignedDuration, civil::DateTime};
-use synod_time::parse_period;
-
-const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
+use synod_time::{iso_time, parse_period};
 
 /// Formats Unix seconds as `2026-12-21T20:32:46Z`; times after the year 9999 are shown as its end.
 pub fn utc(unix: u64) -> String {
-    let seconds = SignedDuration::from_secs(unix.try_into().unwrap_or(i64::MAX));
-    let time = EPOCH.saturating_add(seconds);
-    time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
+    iso_time(unix.try_into().unwrap_or(i64::MAX))
 }
 
 /// Returns the first and last Unix second of a date that [`parse_period`] reads; earlier times than 1970 become 0.

@@ -95,7 +95,9 @@ pub use startup::wait_for_dependency;
 pub use status_line::{show_status_line, status_line};
 pub use synod_atomic_file as atomic_file;
 pub use synod_cli_output::{envelope, help, outln, redact_passwords, report_failure};
-pub use synod_time::{Backoff, Quota, duration_in, parse_duration, parse_period, seconds_in};
+pub use synod_time::{
+    Backoff, Quota, duration_in, iso_time, parse_duration, parse_period, seconds_in,
+};
 pub use trailing_slash::ignore_trailing_slash;
 
 /// The return type of a service's entry functions. It is boxed so that a program that starts the

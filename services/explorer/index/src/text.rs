@@ -1,7 +1,7 @@
 //! Formats bytes, amounts and times for display.
 
-use jiff::Timestamp;
 use synod_script::{Instructions, ScriptType};
+pub use synod_service::iso_time;
 
 /// Keeps the printable characters of bytes that may hold text.
 pub fn printable(bytes: &[u8]) -> String {
@@ -123,24 +123,9 @@ pub fn whole(value: f64) -> u64 {
     whole
 }
 
-/// Writes Unix seconds as `2026-11-21T10:00:00Z`.
-pub fn iso_time(unix: i64) -> String {
-    timestamp(unix).to_string()
-}
-
 /// Writes Unix seconds as `2026-11-21 10:00:00 UTC`.
 pub fn utc_time(unix: i64) -> String {
-    timestamp(unix).strftime("%F %T UTC").to_string()
-}
-
-/// Converts Unix seconds, clamped to the years -9999 to 9999.
-fn timestamp(unix: i64) -> Timestamp {
-    let nearest = if unix < 0 {
-        Timestamp::MIN
-    } else {
-        Timestamp::MAX
-    };
-    Timestamp::from_second(unix).unwrap_or(nearest)
+    iso_time(unix).replace('T', " ").replace('Z', " UTC")
 }
 
 /// Returns the common name of a script's type.
