@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{FaucetPaid, FaucetPayment};
-use synod_api::payment_text::{BareNumber, PaymentText, PaymentTextError, Ticker, parse_amount};
+use synod_api::payment_text::{BareNumber, PaymentText, Ticker, parse_amount};
 use synod_api::{AmountSat, ClientError, ExplorerClient, HashHex};
 use synod_explorer::ExplorerHandle;
 use synod_wallet_core::amount::format_btc;
@@ -63,17 +63,15 @@ impl FaucetArgs {
         }
     }
 
-    fn amount(&self) -> Result<Option<TypedAmount>, Failure> {
-        let parsed = self.amount.as_deref().map(TypedAmount::parse).transpose();
-        parsed.map_err(|error| usage(&error.to_string()))
+    fn amount(&self) -> Result<Option<AmountSat>, Failure> {
+        self.amount.as_deref().map(amount_with_unit).transpose()
     }
 
     /// Returns the address, the amount, and warnings about the address.
-    async fn payment(&self) -> Result<(String, TypedAmount, Vec<String>), Failure> {
+    async fn payment(&self) -> Result<(String, AmountSat, Vec<String>), Failure> {
         let payment =
             PaymentText::parse(&self.address).map_err(|error| usage(&error.to_string()))?;
-        let linked = || payment.amount.map(TypedAmount::from);
-        let typed = self.amount()?.or_else(linked).ok_or_else(|| {
+        let amount = self.amount()?.or(payment.amount).ok_or_else(|| {
             usage("no amount was given").hint(format!(
                 "give one after the address, such as 0.5{}",
                 Ticker::typed_unit()
@@ -86,14 +84,7 @@ impl FaucetArgs {
             }
             _ => Vec::new(),
         };
-        if recipient != payment.address && typed.note.is_some() {
-            return Err(usage("the amount has no unit").hint(format!(
-                "add {unit} or sat, as in `synod faucet {} 0.5{unit}`",
-                self.address,
-                unit = Ticker::typed_unit()
-            )));
-        }
-        Ok((recipient, typed, warnings))
+        Ok((recipient, amount, warnings))
     }
 }
 
@@ -101,37 +92,14 @@ fn usage(message: &str) -> Failure {
     Failure::new(Exit::Usage, "usage", message)
 }
 
-/// An amount, with a warning if it was given without a unit.
-#[derive(Clone)]
-struct TypedAmount {
-    amount: AmountSat,
-    note: Option<String>,
-}
-
-impl TypedAmount {
-    /// Reads an amount. A number without a unit is in bitcoin, for compatibility with the first release.
-    fn parse(text: &str) -> Result<Self, PaymentTextError> {
-        let amount = parse_amount(text, BareNumber::Bitcoin)?;
-        let (text, sat) = (text.trim(), amount.to_sat());
-        let has_unit = text.ends_with(|it: char| it.is_ascii_alphabetic());
+/// Reads an amount. A bare number is refused: the wallet would read it as satoshis, and other faucets as coins.
+fn amount_with_unit(text: &str) -> Result<AmountSat, Failure> {
+    if !text.contains(char::is_alphabetic) {
         let unit = Ticker::typed_unit();
-        let reading = Ticker::current().map_or("bitcoin".to_owned(), |it| {
-            format!("{text} {it}, not as {text} sat")
-        });
-        let note = format!(
-            "'{text}' has no unit and was read as {reading}: write {text}{unit} or {sat}sat"
-        );
-        Ok(Self {
-            amount,
-            note: (!has_unit).then_some(note),
-        })
+        return Err(usage(&format!("the amount '{text}' has no unit"))
+            .hint(format!("add {unit} or sat, as in 0.5{unit} or 5000sat")));
     }
-}
-
-impl From<AmountSat> for TypedAmount {
-    fn from(amount: AmountSat) -> Self {
-        Self { amount, note: None }
-    }
+    parse_amount(text, BareNumber::Bitcoin).map_err(|error| usage(&error.to_string()))
 }
 
 /// Requests a payment from the explorer's faucet; returns the transaction's id.
@@ -159,7 +127,7 @@ pub async fn run(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
 /// # Errors
 /// As [`run`].
 pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
-    let (address, typed, warnings) = args.payment().await?;
+    let (address, amount_sat, warnings) = args.payment().await?;
     let (explorer, mut network) = match &args.explorer {
         Some(root) => {
             let explorer = ExplorerClient::new(root).map_err(|error| usage(&error.to_string()))?;
@@ -181,21 +149,12 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
     }
     let request = FaucetPayment {
         address,
-        amount_sat: typed.amount,
+        amount_sat,
     };
     let paid = match &network {
-        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await,
-        None => request_coins(&explorer, &request).await,
+        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await?,
+        None => request_coins(&explorer, &request).await?,
     };
-    let paid = paid.map_err(|failure| match failure.code() {
-        "bad-amount" if typed.note.is_some() => {
-            let coin = Ticker::current().map_or("bitcoin".to_owned(), |it| it.to_string());
-            failure.hint(format!(
-                "a number without a unit is in {coin}; write satoshis as in 50000sat"
-            ))
-        }
-        _ => failure,
-    })?;
     let output = CommandOutput::new(json!(paid), paid.txid.to_string()).on_terminal(|txid| {
         let amount = format_btc(paid.amount_sat.to_sat());
         format!(
@@ -204,7 +163,7 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
             explorer.root()
         )
     });
-    let output = output.warn(typed.note).warn(warning).warn(warnings);
+    let output = output.warn(warning).warn(warnings);
     if !args.wait {
         return Ok(output);
     }
@@ -356,30 +315,19 @@ mod tests {
     use synod_api::payment_text::{BareNumber, PaymentText, parse_amount};
     use synod_wallet_core::{amount, bitcoin::Amount, payment_text};
 
-    use super::TypedAmount;
+    use super::amount_with_unit;
 
     #[test]
-    fn an_amount_without_a_unit_gets_a_hint_with_explicit_units() {
-        for (text, note) in [
-            ("0.1", Some("write 0.1btc or 10000000sat")),
-            (" 2 ", Some("write 2btc or 200000000sat")),
-            ("0.1btc", None),
-            ("0.1 BTC", None),
-            ("10000 sats", None),
-        ] {
-            let typed = TypedAmount::parse(text).expect("an amount");
-            let is_told = typed
-                .note
-                .as_deref()
-                .zip(note)
-                .is_some_and(|(told, end)| told.ends_with(end));
-            assert_eq!(
-                (is_told, typed.note.is_some()),
-                (note.is_some(), note.is_some()),
-                "{text}"
-            );
+    fn an_amount_needs_a_unit() {
+        for text in ["0.1", " 2 ", "50000", "5000000000", "0", ".5", "+1", ""] {
+            let refusal = amount_with_unit(text).expect_err(text).to_string();
+            assert!(refusal.ends_with("as in 0.5btc or 5000sat"), "{refusal}");
         }
-        assert!(TypedAmount::parse("0,1").is_err());
+        for text in ["0.1btc", "0.1 BTC", "10000000 sats"] {
+            let amount = amount_with_unit(text).expect(text);
+            assert_eq!(amount.to_sat(), 10_000_000, "{text}");
+        }
+        assert!(amount_with_unit("0,1btc").is_err());
     }
 
     /// The faucet and the wallet read payments with code of their own, since neither may depend on the other.

@@ -25,7 +25,7 @@ fn the_faucet_says_how_to_start_a_network_where_there_is_none() {
     let data = folder.path().join("none");
     let data = data.to_str().expect("text");
     let address = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
-    let output = synod(&["faucet", address, "0.5", "--data", data]);
+    let output = synod(&["faucet", address, "0.5btc", "--data", data]);
     assert!(sentence(&output).contains("start one with `synod up`"));
 }
 

@@ -79,7 +79,7 @@ def prepare(reader, section, texts):
     before = [f"synod up --data {data} --nodes 1 {kind}"]
     if any("stake bond" in text for text in texts):
         before += ["synod-wallet create staker", "synod-wallet address new"]
-        before += [f"synod faucet --data {data} ADDRESS 10 --wait"] * 2
+        before += [f"synod faucet --data {data} ADDRESS 10btc --wait"] * 2
         before += ["synod-validator key new --data DIR --node URL --passphrase-file FILE"]
     for text in before:
         code, output = reader.type(text)

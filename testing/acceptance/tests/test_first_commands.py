@@ -48,7 +48,7 @@ def test_the_new_forms_of_a_payment_need_a_unit_and_one_amount(user):
     assert user.data(f"{send} --to {SOMEBODY}:5000")["sent_sat"] == 5000
     for form in "bob", "bob:5000sat 6000sat", "--to bob --to alice 5000sat", "--to bob:5000sat alice 5000sat":
         user.run(f"{send} {form}", code=2)
-    assert "no unit" in user.run("faucet bob 1", code=1)
+    assert "no unit" in user.run("faucet bob 1", code=2)
     assert "synod wallet list" in user.run(f"{send} bobby 5000sat", code=10)
     assert "-w alice" in user.run("wallet send bob 5000sat", code=3)
 
@@ -261,7 +261,7 @@ def test_first_coins_can_be_given_in_the_ticker(tmp_path):
         user.run("down")
         user.run(f"{up} --wallet bob=2ACME")
         assert [user.data(f"balance {it}")["total_sat"] for it in ("alice", "bob")] == [20 * 10**8, 2 * 10**8]
-        assert "add acme or sat" in user.run("faucet bob 1", code=1)
+        assert "add acme or sat" in user.run("faucet bob 1", code=2)
     finally:
         user.run("down", code=None)
 

@@ -39,10 +39,11 @@ def synod(*arguments, **variables):
     )
 
 
-def test_a_refused_amount_without_a_unit_says_how_it_was_read(network):
-    refused = synod("faucet", PAYEE, "50000", "--data", network.folder / "data")
-    assert refused.returncode == 1
-    assert "a number without a unit is in bitcoin; write satoshis as in 50000sat" in refused.stderr
+@pytest.mark.parametrize("number", ["1", "0.0001", "50000"])
+def test_the_faucet_refuses_an_amount_without_a_unit(network, number):
+    refused = synod("faucet", PAYEE, number, "--data", network.folder / "data")
+    assert (refused.returncode, refused.stdout) == (2, "")
+    assert f"'{number}' has no unit; add btc or sat, as in 0.5btc or 5000sat" in refused.stderr
 
 
 def test_a_repeated_broadcast_says_that_the_payment_was_made(network, person):

@@ -103,7 +103,7 @@ def test_a_regtest_network_comes_up_with_mature_coins(tmp_path):
 
 def test_the_faucet_command_pays(devnet):
     address = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk"
-    command = [program("synod"), "faucet", address, "0.0001", "--data", str(devnet.folder / "data")]
+    command = [program("synod"), "faucet", address, "0.0001btc", "--data", str(devnet.folder / "data")]
     paid = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
     assert paid.returncode == 0, paid.stderr
     txid = paid.stdout.split()[-1]
