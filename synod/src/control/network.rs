@@ -182,7 +182,7 @@ impl Services {
     /// Returns the client of the network's control plane.
     ///
     /// # Errors
-    /// An older program runs the network.
+    /// The endpoints lack it, or its URL or token is invalid.
     pub(super) fn control(&self) -> Result<ControlClient, Failure> {
         let control = self.control_endpoint()?;
         let client = ControlClient::new(&control.url).and_then(|it| it.with_token(&control.token));
@@ -192,17 +192,13 @@ impl Services {
     /// As [`Self::control`], for its URL and token.
     pub(super) fn control_endpoint(&self) -> Result<&TokenEndpoint, Failure> {
         self.endpoints.control.as_ref().ok_or_else(|| {
-            let message = "the network was started by an older program";
-            Failure::new(Exit::Refused, "no-control", message)
-                .hint("stop it with `synod down`, and start it again")
+            let message = "the network's endpoints lack the control API";
+            Failure::new(Exit::Internal, "bad-endpoints", message)
         })
     }
 
     /// Finds out which nodes run, and which can reach each other.
     pub(super) async fn refresh_states(&mut self) -> Result<(), Failure> {
-        if self.endpoints.control.is_none() {
-            return Ok(());
-        }
         let known = self.read_states().await?;
         for (node, known) in self.all_nodes.iter_mut().zip(known.nodes) {
             (node.state, node.side) = (known.state, known.side);
@@ -219,16 +215,12 @@ impl Services {
             return Ok(nodes.list());
         }
         let control = self.control()?;
-        let known = control.nodes().await;
+        let failed = |error| Failure::of_request("cannot list the nodes", &error);
+        let known = control.nodes().await.map_err(failed)?;
         if self.all_nodes.len() > 1 {
-            // Earlier releases lack this route, and always prefer the first node.
-            self.followed = control
-                .followed_node()
-                .await
-                .ok()
-                .map(|followed| followed.node);
+            self.followed = Some(control.followed_node().await.map_err(failed)?.node);
         }
-        known.map_err(|error| Failure::of_request("cannot list the nodes", &error))
+        Ok(known)
     }
 
     /// Selects the running nodes that the command's node reaches.
@@ -304,7 +296,7 @@ impl Services {
     pub(super) async fn outside_peer(&self) -> Result<Option<String>, Failure> {
         let nodes = self.control()?.nodes().await;
         let nodes = nodes.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
-        let token = self.endpoints.control.as_ref().map_or("", |it| &it.token);
+        let token = &self.control_endpoint()?.token;
         super::peers::find_outside(&nodes.nodes, token).await
     }
 
