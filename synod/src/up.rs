@@ -70,7 +70,6 @@ pub(crate) use file::with_file;
 pub(crate) use node_control::NodeControl;
 pub(crate) use ownership::has_network;
 pub(crate) use remembered::is_manual;
-pub(crate) use screen::interface_rows;
 pub(crate) use written_options::WrittenOptions;
 
 use clock::{restore_clock, save_jumps};

@@ -1,11 +1,12 @@
 //! `synod status`: shows the services of a network, their progress and their addresses.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use clap::Args;
 use serde_json::{Value, json};
 use synod_api::control::NodeState;
-use synod_api::endpoints::NodeEndpoint;
+use synod_api::endpoints::{AllEndpoints, NodeEndpoint};
 use synod_api::miner::MinerStatus;
 use synod_api::sync::SyncRequest;
 use synod_api::validator::ValidatorStatus;
@@ -15,7 +16,6 @@ use super::network::{NamedNode, RunningNetwork, Services};
 use super::{NetworkArgs, quorum};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
-use crate::up::interface_rows;
 
 /// The code of the failure for a network whose directory was moved while it was running.
 pub(crate) const MOVED: &str = "moved";
@@ -294,4 +294,38 @@ fn to_output(network: &Services, process: Option<i32>, rows: &[Row]) -> CommandO
         }
         format!("{text}\n\nchain id {}", ends.chain_id)
     })
+}
+
+/// Returns the name, URL and purpose of each interface that has no status of its own.
+fn interface_rows(all: &AllEndpoints) -> Vec<(String, String, &'static str)> {
+    let (endpoints, compat) = (&all.services, &all.compat);
+    let rpc = compat
+        .rpc
+        .iter()
+        .map(|it| ("rpc", &it.url, "Bitcoin Core's JSON-RPC, with a password"));
+    let zmq = BTreeSet::from_iter(compat.zmq.values()).into_iter();
+    let zmq = zmq.map(|url| ("zmq", url, "Bitcoin Core's notifications"));
+    let electrum = compat
+        .electrum
+        .iter()
+        .map(|url| ("electrum", url, "the Electrum protocol"));
+    let rows = rpc.chain(zmq).chain(electrum);
+    let mut rows =
+        Vec::from_iter(rows.map(|(name, url, what)| (name.to_owned(), url.clone(), what)));
+    if let Some(url) = &endpoints.nigiri {
+        let what = "for scripts of Nigiri's: /faucet, /tx";
+        rows.push(("nigiri".to_owned(), url.clone(), what));
+    }
+    if let Some(url) = &compat.shared_url {
+        let what = "all HTTP services, for other machines";
+        rows.push(("shared".to_owned(), url.clone(), what));
+    }
+    if let Some(control) = &endpoints.control {
+        rows.push((
+            "control".to_owned(),
+            control.url.clone(),
+            "REST with a token, /docs",
+        ));
+    }
+    rows
 }

@@ -122,9 +122,6 @@ pub struct UpArgs {
     /// This is the process that `--detach` leaves running.
     #[arg(long, hide = true)]
     pub in_background: bool,
-    /// The process that started this one shows its output on a terminal.
-    #[arg(long, hide = true)]
-    pub(super) for_terminal: bool,
     /// How many nodes [default: 3, or as at the last start].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
     pub nodes: Option<u16>,

@@ -4,7 +4,7 @@
 //! network is ready. Until then Ctrl-C reaches both. Then the second one leaves the terminal.
 
 use std::fs::File;
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -22,7 +22,6 @@ pub(super) fn start(as_json: bool) -> Result<()> {
     let mut process = Command::new(std::env::current_exe()?)
         .args(std::env::args_os().skip(1))
         .arg(IN_BACKGROUND)
-        .args(io::stdout().is_terminal().then_some("--for-terminal"))
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;

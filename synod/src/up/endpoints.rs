@@ -1,6 +1,6 @@
 //! The endpoints of a network's services: as a file, and on the terminal.
 
-use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::io::{ErrorKind, Write as _};
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -84,10 +84,8 @@ pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs
         format!("{}\n", output::document(Some(&output), None))
     } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)
-    } else if args.for_terminal || std::io::stdout().is_terminal() {
-        screen::banner(endpoints, link, args) + &shared_port::directions(endpoints, args)
     } else {
-        screen::table(endpoints, link, args) + &shared_port::directions(endpoints, args)
+        screen::banner(endpoints, link, args) + &shared_port::directions(endpoints, args)
     };
     if args.listen.is_some() {
         let _ = writeln!(std::io::stderr(), "warning: {}", shared_port::WARNING);

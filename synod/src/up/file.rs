@@ -16,11 +16,10 @@ use crate::failure::{Exit, Failure};
 use crate::text_file;
 
 /// The options that control how the command runs and do not describe the network.
-const ONLY_TYPED: [&str; 7] = [
+const ONLY_TYPED: [&str; 6] = [
     "config",
     "detach",
     "in-background",
-    "for-terminal",
     "ci",
     "json",
     "until-input-ends",

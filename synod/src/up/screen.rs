@@ -1,7 +1,5 @@
 //! The summary printed when the network is ready.
 
-use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -10,7 +8,7 @@ use synod_api::payment_text::Ticker;
 use synod_chainspec::ChainSpec;
 
 use super::args::UpArgs;
-use crate::layout::{DEFAULT_DATA, ENDPOINTS_FILE};
+use crate::layout::DEFAULT_DATA;
 
 /// Prints what the nodes log about older stake rules, since the terminal shows only errors by default.
 pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
@@ -39,85 +37,7 @@ pub(super) fn warn_of_units(args: &UpArgs) {
     }
 }
 
-/// Returns the table of endpoints and what to do next. `link` authorizes a browser to operate the network.
-pub(super) fn table(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
-    let endpoints = &all.services;
-    let mut rows: Vec<(String, String, &str)> = vec![
-        (
-            "explorer".to_owned(),
-            endpoints.explorer.url.clone(),
-            "pages, /api (Esplora), /docs",
-        ),
-        (
-            "esplora".to_owned(),
-            endpoints.explorer.esplora_root.clone(),
-            "the Esplora API at the root",
-        ),
-    ];
-    for node in &endpoints.nodes {
-        rows.push((node.name.clone(), node.url.clone(), "REST, /docs"));
-    }
-    if let Some(miner) = &endpoints.miner {
-        rows.push(("miner".to_owned(), miner.url.clone(), "REST, /docs"));
-    }
-    for miner in &endpoints.other_miners {
-        rows.push((miner.name.clone(), miner.url.clone(), "REST, /docs"));
-    }
-    for validator in &endpoints.validators {
-        rows.push((
-            validator.name.clone(),
-            validator.url.clone(),
-            "/v1/status, /docs",
-        ));
-    }
-    for node in &endpoints.lightning {
-        let (name, url) = (node.name.clone(), node.url.clone());
-        rows.push((name, url, "REST with a token, /docs"));
-    }
-    rows.push((
-        "wallet".to_owned(),
-        endpoints.wallet.url.clone(),
-        "REST with a token, /docs",
-    ));
-    rows.extend(interface_rows(all));
-    let widest = rows.iter().map(|(name, ..)| name.len()).max().unwrap_or(0);
-    let url_width = rows.iter().map(|(_, url, _)| url.len()).max().unwrap_or(0);
-    let mut out = String::new();
-    // Writing to a string does not fail.
-    let _ = writeln!(
-        out,
-        "\n{}   chain id {}\n",
-        headline(all),
-        endpoints.chain_id
-    );
-    for (name, url, what) in rows {
-        let _ = writeln!(out, "  {name:<widest$}  {url:<url_width$}  {what}");
-    }
-    let data = args.data.display();
-    // Scripts read this table, so the path is not quoted.
-    let flag = if args.data.as_os_str() == DEFAULT_DATA {
-        String::new()
-    } else {
-        format!(" --data {data}")
-    };
-    let _ = writeln!(out, "\n  operate        {link}");
-    let _ = writeln!(out, "  data, tokens   {data}/{ENDPOINTS_FILE}");
-    let _ = writeln!(out, "  coins          synod faucet ADDRESS 0.5btc{flag}");
-    if let Some((name, _)) = args.wallet.first() {
-        let _ = writeln!(out, "  wallets        synod wallet -w {name} balance{flag}");
-    }
-    if let Some(node) = endpoints.lightning.first() {
-        let _ = writeln!(
-            out,
-            "  channels       synod-lightning --data {} balance",
-            node.data
-        );
-    }
-    let _ = writeln!(out, "  stop           {}\n", how_to_stop(args, &flag));
-    out
-}
-
-/// Returns what a terminal shows instead of the table.
+/// Returns where the network is and what to do next. `link` authorizes a browser to operate the network.
 pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let (ends, flag) = (&all.services, data_flag(args));
     let unit = Ticker::with(args.coin, Ticker::typed_unit);
@@ -142,10 +62,7 @@ pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let rows = rows
         .map(|(name, value)| format!("  {name:<12}{value}\n"))
         .concat();
-    format!(
-        "\n\x1b[1m{}\x1b[0m\n\n{rows}\nNext:\n  {next}\n\n",
-        headline(all)
-    )
+    format!("\n{}\n\n{rows}\nNext:\n  {next}\n\n", headline(all))
 }
 
 fn headline(all: &AllEndpoints) -> String {
@@ -191,38 +108,4 @@ pub(super) fn start_afresh(data: &Path) -> String {
         "choose another directory with --data, or erase that network and its wallets with `synod down --delete{}`",
         data_option(data)
     )
-}
-
-/// Returns the name, URL and purpose of each interface that has no status of its own.
-pub(crate) fn interface_rows(all: &AllEndpoints) -> Vec<(String, String, &'static str)> {
-    let (endpoints, compat) = (&all.services, &all.compat);
-    let rpc = compat
-        .rpc
-        .iter()
-        .map(|it| ("rpc", &it.url, "Bitcoin Core's JSON-RPC, with a password"));
-    let zmq = BTreeSet::from_iter(compat.zmq.values()).into_iter();
-    let zmq = zmq.map(|url| ("zmq", url, "Bitcoin Core's notifications"));
-    let electrum = compat
-        .electrum
-        .iter()
-        .map(|url| ("electrum", url, "the Electrum protocol"));
-    let rows = rpc.chain(zmq).chain(electrum);
-    let mut rows =
-        Vec::from_iter(rows.map(|(name, url, what)| (name.to_owned(), url.clone(), what)));
-    if let Some(url) = &endpoints.nigiri {
-        let what = "for scripts of Nigiri's: /faucet, /tx";
-        rows.push(("nigiri".to_owned(), url.clone(), what));
-    }
-    if let Some(url) = &compat.shared_url {
-        let what = "all HTTP services, for other machines";
-        rows.push(("shared".to_owned(), url.clone(), what));
-    }
-    if let Some(control) = &endpoints.control {
-        rows.push((
-            "control".to_owned(),
-            control.url.clone(),
-            "REST with a token, /docs",
-        ));
-    }
-    rows
 }

@@ -125,7 +125,9 @@ def test_short_txids_work_for_other_wallets_payments_and_for_payouts(user):
 def test_a_pipe_gets_the_plain_text_of_up_and_down_and_a_hint_for_a_validators_name(tmp_path):
     user = Newcomer(tmp_path)
     try:
-        assert "--data a b/net;" in user.run("up --detach --ports auto --nodes 1 --engine dpos --wallet bob --data 'a b/net'")
+        screen = user.run("up --detach --ports auto --nodes 1 --engine dpos --wallet bob --data 'a b/net'")
+        assert "synod down --data 'a b/net';" in screen and "Next:" in screen and "\x1b" not in screen
+        assert (user.folder / "a b/net/control.token").read_text().strip() not in screen
         user.variables["SYNOD_DATA"] = "a b/net"
         assert "stake validators" in user.run("wallet -w bob stake delegate 1btc --delegate validator-9", code=2)
         assert user.run("down --delete") == "deleted the network in a b/net"
