@@ -145,7 +145,7 @@ pub fn run() -> ExitCode {
             return ExitCode::from(if error.use_stderr() {
                 Exit::Usage
             } else {
-                Exit::Done
+                Exit::Ok
             } as u8);
         }
     };

@@ -4,29 +4,9 @@ use std::fmt;
 
 use serde_json::{Value, json};
 use synod_api::ClientError;
+pub use synod_cli_output::Exit;
 
 use crate::output::CommandOutput;
-
-/// How a command ended. The numbers are part of the interface: docs/network.md lists them, and those that
-/// `synod-wallet` has too mean the same there.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Exit {
-    /// The command succeeded.
-    Done = 0,
-    /// A fault of the program, the system or the network.
-    Internal = 1,
-    /// The command line is wrong.
-    Usage = 2,
-    /// No network runs where the command looked for one.
-    NotRunning = 3,
-    /// A service refused, or the network cannot do this.
-    Refused = 5,
-    /// A service of a running network does not respond.
-    Unreachable = 7,
-    /// It took longer than the time limit.
-    Timeout = 8,
-}
 
 /// Why a command failed.
 #[derive(Debug)]
@@ -62,7 +42,7 @@ impl Failure {
                 }
             }
             ClientError::Problem(problem) if problem.code == "stopped" => {
-                Self::new(Exit::NotRunning, "stopped", message)
+                Self::new(Exit::NotFound, "stopped", message)
             }
             ClientError::Problem(problem) => Self {
                 hint: problem

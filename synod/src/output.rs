@@ -57,7 +57,7 @@ impl CommandOutput {
 /// Prints how a command ended and returns its exit code.
 pub fn print(outcome: &Result<CommandOutput, Failure>, as_json: bool) -> ExitCode {
     let exit = match outcome {
-        Ok(_) => Exit::Done,
+        Ok(_) => Exit::Ok,
         Err(failure) => failure.exit(),
     };
     let printed = if as_json {

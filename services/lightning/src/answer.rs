@@ -10,22 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use serde::Serialize;
 use serde_json::{Value, json};
 use synod_api::ClientError;
-
-/// How a command failed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub(crate) enum Exit {
-    /// A fault of the program or the system.
-    Internal = 1,
-    /// The command line is wrong.
-    Usage = 2,
-    /// The service refused, or a payment failed.
-    Refused = 5,
-    /// No service answers.
-    Unreachable = 7,
-    /// It took longer than the time limit; what was begun goes on.
-    Timeout = 8,
-}
+pub(crate) use synod_cli_output::Exit;
 
 /// Why a command did not do what was asked.
 #[derive(Debug)]

@@ -45,7 +45,7 @@ pub async fn run(args: &DownArgs) -> Result<CommandOutput, Failure> {
     }
     let erases = may_erase(&data, &args.network)?;
     let mut report = match stop(&data, args).await {
-        Err(failure) if failure.exit() == Exit::NotRunning && has_network(&data) => {
+        Err(failure) if failure.exit() == Exit::NotFound && has_network(&data) => {
             json!({"data": data, "services": []})
         }
         stopped => stopped?.into_data(),

@@ -36,7 +36,7 @@ impl Explorer {
                 network: Some(network),
             }),
             Err(failure) => Err(match failure.own_hint() {
-                Some(hint) if failure.exit() == Exit::NotRunning && !is_named => {
+                Some(hint) if failure.exit() == Exit::NotFound && !is_named => {
                     // Only SYNOD_DATA selects a stopped network while the explorer's variable is set.
                     let other = explorer_variable().map_or(NAME_ONE, |_| UNSET_DATA);
                     let hint = format!("{hint}; {other}");

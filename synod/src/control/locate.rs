@@ -129,7 +129,7 @@ fn nearest(here: &Path, user: u32) -> Result<PathBuf, Failure> {
         None => format!("there is no network in {} or above", here.display()),
     };
     let hint = format!("{START_ONE}, or name its directory with --data");
-    Err(Failure::new(Exit::NotRunning, "no-network", message).hint(hint))
+    Err(Failure::new(Exit::NotFound, "no-network", message).hint(hint))
 }
 
 #[cfg(test)]
@@ -162,7 +162,7 @@ mod tests {
             assert_eq!(&found, wanted, "{here}");
         }
         let refused = nearest(&root.path().join("shop"), user + 1).expect_err("another user's");
-        assert_eq!(refused.exit(), Exit::NotRunning);
+        assert_eq!(refused.exit(), Exit::NotFound);
         let text = refused.to_string();
         assert!(
             text.contains("another user") && text.contains(&*inner.to_string_lossy()),

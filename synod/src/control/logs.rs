@@ -96,7 +96,7 @@ fn unopened(data: &Path, error: &io::Error) -> Failure {
         return unreadable(data, error);
     }
     let message = format!("there is no log in {}", data.display());
-    Failure::new(Exit::NotRunning, "no-log", message)
+    Failure::new(Exit::NotFound, "no-log", message)
         .hint("`synod up --detach` writes one, `synod up` logs to its terminal")
 }
 

@@ -400,7 +400,7 @@ pub(super) async fn connect(data: &Path) -> Result<NetworkProcess, Failure> {
             | ErrorKind::ConnectionReset
             | ErrorKind::NotADirectory => {
                 let message = format!("no network is running in {name}");
-                Failure::new(Exit::NotRunning, "not-running", message).hint(START_ONE)
+                Failure::new(Exit::NotFound, "not-running", message).hint(START_ONE)
             }
             ErrorKind::PermissionDenied => {
                 let message = format!("the network in {name} belongs to another user");
@@ -415,7 +415,7 @@ pub(super) async fn connect(data: &Path) -> Result<NetworkProcess, Failure> {
 /// Returns the error for a network that stopped while a command was running.
 pub(super) fn stopped(place: &Place) -> Failure {
     let message = format!("the network {place} was stopped");
-    Failure::new(Exit::NotRunning, "stopped", message)
+    Failure::new(Exit::NotFound, "stopped", message)
 }
 
 /// Reads where the services of a network listen, or listened when it last ran.
@@ -455,6 +455,6 @@ mod tests {
         assert!(connecting.as_mut().now_or_never().is_none());
         drop(listener);
         let failure = connecting.await.err().expect("no connection");
-        assert_eq!(failure.exit(), Exit::NotRunning);
+        assert_eq!(failure.exit(), Exit::NotFound);
     }
 }

@@ -115,7 +115,7 @@ pub(super) async fn connect(url: &str) -> Result<(Liveness, AllEndpoints), Failu
         }
         None | Some(404) => {
             let message = format!("no network responds at {url}: {error}");
-            Failure::new(Exit::NotRunning, "not-running", message).hint(start_one)
+            Failure::new(Exit::NotFound, "not-running", message).hint(start_one)
         }
         Some(_) => Failure::of_request(&format!("cannot use the network at {url}"), &error),
     })

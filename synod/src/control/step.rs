@@ -52,7 +52,7 @@ fn to_failure(problem: Problem) -> Failure {
         404 | 409 => Exit::Refused,
         400 | 422 => Exit::Usage,
         502 => Exit::Unreachable,
-        503 => Exit::NotRunning,
+        503 => Exit::NotFound,
         504 => Exit::Timeout,
         _ => Exit::Internal,
     };

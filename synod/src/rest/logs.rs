@@ -59,7 +59,7 @@ pub(super) async fn show(
     let read = tokio::task::spawn_blocking(read).await;
     // The network runs, so a retry would not help: it logs to its terminal.
     let refused = |failure: Failure| match failure.exit() {
-        Exit::NotRunning => failure.with_exit(Exit::Refused),
+        Exit::NotFound => failure.with_exit(Exit::Refused),
         _ => failure,
     };
     let all = read.map_err(ApiError::internal)?.map_err(refused)?.lines;

@@ -36,8 +36,8 @@ impl From<Failure> for ApiError {
             Exit::Usage => StatusCode::UNPROCESSABLE_ENTITY,
             Exit::Unreachable => StatusCode::BAD_GATEWAY,
             Exit::Timeout => StatusCode::GATEWAY_TIMEOUT,
-            Exit::NotRunning => StatusCode::SERVICE_UNAVAILABLE,
-            Exit::Done | Exit::Internal => return Self::internal(failure),
+            Exit::NotFound => StatusCode::SERVICE_UNAVAILABLE,
+            _ => return Self::internal(failure),
         };
         let error = Self::new(status, failure.code(), format!("{}.", failure.message()));
         match failure.own_hint() {

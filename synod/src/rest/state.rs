@@ -202,7 +202,7 @@ impl ControlState {
         &self,
         order: impl FnOnce(Reply<T>) -> SuiteCommand,
     ) -> Result<T, Failure> {
-        let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
+        let ended = || Failure::new(Exit::NotFound, "stopped", "the network is stopping");
         self.0.local.disconnect();
         let (reply, done) = oneshot::channel();
         let sent = self.0.orders.send(order(reply)).await;
@@ -213,5 +213,5 @@ impl ControlState {
 
 fn restarting() -> Failure {
     let message = "the network's services are starting or stopping";
-    Failure::new(Exit::NotRunning, "not-running", message)
+    Failure::new(Exit::NotFound, "not-running", message)
 }

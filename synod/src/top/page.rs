@@ -271,7 +271,7 @@ mod tests {
     #[test]
     fn a_small_terminal_scrolls_and_a_stopped_network_is_reported() {
         let mut page = page();
-        page.update(Err(Failure::new(Exit::NotRunning, "stopped", "it is gone")));
+        page.update(Err(Failure::new(Exit::NotFound, "stopped", "it is gone")));
         page.scroll(KeyCode::PageDown);
         let lines = drawn(&mut page, 30, 6);
         assert_eq!(lines[1], "it is gone");

@@ -128,7 +128,7 @@ fn check(watched: &Mutex<Option<Watched>>, is_stopping: bool) -> bool {
         return false;
     };
     match watched.state() {
-        Directory::Moved if is_stopping => watched.exit(Exit::Done, "was moved"),
+        Directory::Moved if is_stopping => watched.exit(Exit::Ok, "was moved"),
         Directory::InPlace | Directory::Moved => true,
         Directory::Replaced => watched.exit(
             Exit::Internal,

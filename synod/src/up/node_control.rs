@@ -197,7 +197,7 @@ impl NodeControl {
             self.hand_over(&planned).await;
         }
         let (reply, done) = oneshot::channel();
-        let ended = || Failure::new(Exit::NotRunning, "stopped", "the network is stopping");
+        let ended = || Failure::new(Exit::NotFound, "stopped", "the network is stopping");
         node.orders
             .send((order, reply))
             .await

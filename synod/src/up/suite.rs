@@ -368,7 +368,7 @@ impl Suite<'_> {
 fn not_restarted(error: Option<&anyhow::Error>) -> Failure {
     let cause = error.map_or_else(|| "it is stopping".to_owned(), |it| format!("{it:#}"));
     let message = format!("the operation took effect, but the network did not restart: {cause}");
-    Failure::new(Exit::NotRunning, "stopped", message)
+    Failure::new(Exit::NotFound, "stopped", message)
 }
 
 /// Gives restarted nodes the delays and losses that they had, and the explorer its node.

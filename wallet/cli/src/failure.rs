@@ -29,7 +29,7 @@ pub fn failure(error: impl IntoFailure) -> Failure {
 
 impl IntoFailure for HotError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match self {
             Self::Build(e) => e.into(),
             Self::Held(cause, holds) => held_failure(&cause.into(), &holds),
@@ -76,7 +76,7 @@ fn held_failure(cause: &Failure, holds: &Holds) -> Failure {
 
 /// Gives an explorer error its exit code and hint.
 pub fn explorer_failure(error: &ExplorerError) -> Failure {
-    let plain = Failure::new(error.kind().into(), error.code(), error);
+    let plain = Failure::of_kind(error.kind(), error.code(), error);
     match error {
         ExplorerError::Unreachable { status, .. } => plain.hint(match status {
             None => NO_EXPLORER,

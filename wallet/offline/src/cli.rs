@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::{
     commands::Session,
-    exit::{Exit, Failure},
+    exit::{EXIT_CODES, Exit, Failure},
     help,
     home::{Home, HomeArgs},
     output::{self, Output},
@@ -182,7 +182,7 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
 
 /// Returns the table of exit codes.
 pub fn exit_codes() -> Output {
-    let rows = Exit::TABLE.map(|(exit, meaning)| (exit.number(), meaning));
+    let rows = EXIT_CODES.map(|(exit, meaning)| (exit.number(), meaning));
     let text =
         output::table(rows.map(|(number, meaning)| [number.to_string(), meaning.to_owned()]));
     let data: Vec<_> = rows

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
+pub use synod_cli_output::Exit;
 use synod_wallet_core::{
     ErrorKind,
     amount::AmountError,
@@ -19,89 +20,31 @@ use synod_wallet_core::{
     watch_only::WatchOnlyError,
 };
 
-/// How a command ended. The numbers are part of the interface.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Exit {
-    /// The command succeeded.
-    Ok = 0,
-    /// A fault of the program or the system.
-    Internal = 1,
-    /// The command line is wrong.
-    Usage = 2,
-    /// What was named does not exist.
-    NotFound = 3,
-    /// No password, or a wrong one.
-    Locked = 4,
-    /// A safety rule refused.
-    Refused = 5,
-    /// Not enough coins.
-    InsufficientFunds = 6,
-    /// The explorer cannot be reached.
-    Unreachable = 7,
-    /// It took too long.
-    Timeout = 8,
-    /// Not fully signed, or a timestamp is pending.
-    Incomplete = 9,
-    /// A file, address or response is invalid.
-    InvalidData = 10,
-    /// A payment is signed and stored, and has not reached the network.
-    Unsent = 11,
-    /// Interrupted by the user.
-    Interrupted = 130,
-}
-
-impl Exit {
-    /// Every exit code with its meaning, as `exit-codes` prints it.
-    pub const TABLE: [(Self, &'static str); 13] = [
-        (Self::Ok, "done"),
-        (Self::Internal, "internal or system error"),
-        (Self::Usage, "invalid command line"),
-        (Self::NotFound, "wallet, transaction or address not found"),
-        (Self::Locked, "missing or wrong password"),
-        (
-            Self::Refused,
-            "refused by a safety rule; the message names the flag that allows it, if any",
-        ),
-        (Self::InsufficientFunds, "insufficient funds"),
-        (Self::Unreachable, "explorer not reachable"),
-        (Self::Timeout, "timed out"),
-        (
-            Self::Incomplete,
-            "not fully signed, or a timestamp is pending",
-        ),
-        (Self::InvalidData, "invalid file, address, PSBT or response"),
-        (
-            Self::Unsent,
-            "a payment is signed and stored, but was not sent: the next sync sends it; do not pay again",
-        ),
-        (Self::Interrupted, "interrupted"),
-    ];
-
-    /// Returns the number.
-    pub fn number(self) -> u8 {
-        self as u8
-    }
-}
-
-impl From<ErrorKind> for Exit {
-    fn from(kind: ErrorKind) -> Self {
-        use ErrorKind as K;
-        match kind {
-            K::Usage => Self::Usage,
-            K::InvalidData => Self::InvalidData,
-            K::Refused | K::Conflict | K::Undecided | K::MaybePaid => Self::Refused,
-            K::InsufficientFunds => Self::InsufficientFunds,
-            K::Incomplete => Self::Incomplete,
-            K::Locked => Self::Locked,
-            K::NotFound | K::FileMissing => Self::NotFound,
-            K::Busy | K::ExplorerTimeout => Self::Timeout,
-            K::Unsent => Self::Unsent,
-            K::ExplorerUnreachable => Self::Unreachable,
-            K::Closed | K::Internal => Self::Internal,
-        }
-    }
-}
+/// Every exit code with its meaning, as `exit-codes` prints it.
+pub const EXIT_CODES: [(Exit, &str); 13] = [
+    (Exit::Ok, "done"),
+    (Exit::Internal, "internal or system error"),
+    (Exit::Usage, "invalid command line"),
+    (Exit::NotFound, "wallet, transaction or address not found"),
+    (Exit::Locked, "missing or wrong password"),
+    (
+        Exit::Refused,
+        "refused by a safety rule; the message names the flag that allows it, if any",
+    ),
+    (Exit::InsufficientFunds, "insufficient funds"),
+    (Exit::Unreachable, "explorer not reachable"),
+    (Exit::Timeout, "timed out"),
+    (
+        Exit::Incomplete,
+        "not fully signed, or a timestamp is pending",
+    ),
+    (Exit::InvalidData, "invalid file, address, PSBT or response"),
+    (
+        Exit::Unsent,
+        "a payment is signed and stored, but was not sent: the next sync sends it; do not pay again",
+    ),
+    (Exit::Interrupted, "interrupted"),
+];
 
 /// Why a command failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -139,6 +82,25 @@ impl Failure {
             output: None,
             warnings: Box::default(),
         }
+    }
+
+    /// As [`Self::new`], with the exit code for a kind of error.
+    pub fn of_kind(kind: ErrorKind, code: &str, message: impl fmt::Display) -> Self {
+        use ErrorKind as K;
+        let exit = match kind {
+            K::Usage => Exit::Usage,
+            K::InvalidData => Exit::InvalidData,
+            K::Refused | K::Conflict | K::Undecided | K::MaybePaid => Exit::Refused,
+            K::InsufficientFunds => Exit::InsufficientFunds,
+            K::Incomplete => Exit::Incomplete,
+            K::Locked => Exit::Locked,
+            K::NotFound | K::FileMissing => Exit::NotFound,
+            K::Busy | K::ExplorerTimeout => Exit::Timeout,
+            K::Unsent => Exit::Unsent,
+            K::ExplorerUnreachable => Exit::Unreachable,
+            K::Closed | K::Internal => Exit::Internal,
+        };
+        Self::new(exit, code, message)
     }
 
     /// Adds output that is printed despite the failure: `--json` data, and text for standard output.
@@ -205,7 +167,7 @@ impl std::error::Error for Failure {}
 
 impl From<KeystoreError> for Failure {
     fn from(error: KeystoreError) -> Self {
-        Self::new(error.kind().into(), error.code(), &error)
+        Self::of_kind(error.kind(), error.code(), &error)
     }
 }
 
@@ -217,7 +179,7 @@ impl From<PrivateFileError> for Failure {
 
 impl From<PsbtError> for Failure {
     fn from(error: PsbtError) -> Self {
-        let failure = Self::new(error.kind().into(), error.code(), &error);
+        let failure = Self::of_kind(error.kind(), error.code(), &error);
         let findings = match &error {
             PsbtError::Refused(findings) => findings,
             PsbtError::Codes(codes) => return failure.maybe_hint(codes.hint()),
@@ -248,13 +210,13 @@ impl From<CodeError> for Failure {
 
 impl From<MessageError> for Failure {
     fn from(error: MessageError) -> Self {
-        Self::new(error.kind().into(), error.code(), &error).maybe_hint(error.hint())
+        Self::of_kind(error.kind(), error.code(), &error).maybe_hint(error.hint())
     }
 }
 
 impl From<BuildError> for Failure {
     fn from(error: BuildError) -> Self {
-        let failure = Self::new(error.kind().into(), error.code(), &error);
+        let failure = Self::of_kind(error.kind(), error.code(), &error);
         match error {
             BuildError::Unconfirmed { .. } => failure.hint(
                 "wait for the next block, or spend unconfirmed coins with --unconfirmed where the command has that option",
@@ -292,7 +254,7 @@ impl From<BuildError> for Failure {
 
 impl From<WalletError> for Failure {
     fn from(error: WalletError) -> Self {
-        let failure = Self::new(error.kind().into(), error.code(), &error);
+        let failure = Self::of_kind(error.kind(), error.code(), &error);
         match error {
             WalletError::CannotConnect => failure.hint(
                 "if the network was recreated, `synod-wallet sync --new-network` switches to it; otherwise select the right one with --explorer",
@@ -326,13 +288,13 @@ impl From<MnemonicError> for Failure {
 
 impl From<DescriptorError> for Failure {
     fn from(error: DescriptorError) -> Self {
-        Self::new(error.kind().into(), error.code(), &error).maybe_hint(error.hint())
+        Self::of_kind(error.kind(), error.code(), &error).maybe_hint(error.hint())
     }
 }
 
 impl From<ContractError> for Failure {
     fn from(error: ContractError) -> Self {
-        Self::new(error.kind().into(), error.code(), &error).maybe_hint(error.hint())
+        Self::of_kind(error.kind(), error.code(), &error).maybe_hint(error.hint())
     }
 }
 
@@ -350,7 +312,7 @@ impl From<AddressError> for Failure {
 
 impl From<PaymentTextError> for Failure {
     fn from(error: PaymentTextError) -> Self {
-        Self::new(error.kind().into(), error.code(), &error)
+        Self::of_kind(error.kind(), error.code(), &error)
     }
 }
 
@@ -366,7 +328,7 @@ mod tests {
 
     #[test]
     fn exit_codes_have_their_documented_values() {
-        let numbers: Vec<u8> = Exit::TABLE.iter().map(|(exit, _)| exit.number()).collect();
+        let numbers: Vec<u8> = EXIT_CODES.iter().map(|(exit, _)| exit.number()).collect();
         assert_eq!(numbers, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 130]);
     }
 

@@ -1,7 +1,8 @@
-//! What all commands print in the same way: lines of output, the JSON document of `--json`, the short help, and URLs without passwords.
+//! What all commands print in the same way: lines of output, the JSON document of `--json`, the short help, exit codes, and URLs without passwords.
 //!
 //! It is a crate of its own because the cold wallet may not depend on `synod-api`.
 
+mod exit;
 pub mod help;
 mod redact;
 mod wrap;
@@ -11,6 +12,7 @@ use std::{
     io::{self, ErrorKind, Write as _},
 };
 
+pub use exit::Exit;
 pub use redact::{redact_passwords, report_failure};
 use serde_json::{Value, json};
 pub use wrap::{UNBROKEN_SPACE, wrap};

@@ -15,7 +15,7 @@ use super::{IntoFailure, explorer_failure, failure};
 
 impl IntoFailure for StakingError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match self {
             Self::Wallet(e) => failure(e),
             Self::Descriptor(e) => e.into(),
@@ -33,7 +33,7 @@ impl IntoFailure for StakingError {
 
 impl IntoFailure for ReadError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match &self {
             Self::StoreName(_) => plain,
             Self::Transport(e) => explorer_failure(e),
@@ -51,7 +51,7 @@ impl IntoFailure for ReadError {
 
 impl IntoFailure for RecordError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match self {
             Self::Wallet(e) => failure(e),
             Self::Descriptor(e) => e.into(),
@@ -82,7 +82,7 @@ pub(crate) fn recovery_hint(other: &OtherAccount) -> String {
 
 impl IntoFailure for SpendError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match self {
             Self::Wallet(e) => failure(e),
             Self::Contract(e) => e.into(),
@@ -107,7 +107,7 @@ impl IntoFailure for SpendError {
 
 impl IntoFailure for SweepingError {
     fn into_failure(self) -> Failure {
-        let plain = Failure::new(self.kind().into(), self.code(), &self);
+        let plain = Failure::of_kind(self.kind(), self.code(), &self);
         match self {
             Self::Wallet(e) => failure(e),
             Self::Descriptor(e) => e.into(),
@@ -125,14 +125,14 @@ impl IntoFailure for ReservesError {
             Self::Wallet(e) => failure(e),
             Self::Public(e) => e.into(),
             Self::Private(e) => proof_failure(&e),
-            Self::Runtime(_) => Failure::new(self.kind().into(), self.code(), self),
+            Self::Runtime(_) => Failure::of_kind(self.kind(), self.code(), self),
         }
     }
 }
 
 /// Gives a proof error its exit code and hint.
 pub(crate) fn proof_failure(error: &PrivateProofError) -> Failure {
-    let plain = Failure::new(error.kind().into(), error.code(), error);
+    let plain = Failure::of_kind(error.kind(), error.code(), error);
     let hint = match error {
         PrivateProofError::NoCoin => {
             "a single coin must hold the amount; after a restore, run `synod-wallet sync` first"

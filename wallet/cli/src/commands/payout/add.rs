@@ -134,7 +134,7 @@ async fn add_file(
 fn refusal(error: FileError, file: &str, lines: &[u64]) -> Failure {
     let taken = |reason: String| {
         let error = HotError::RequestMismatch;
-        Failure::new(error.kind().into(), error.code(), format!("{reason}; nothing was queued")).hint(
+        Failure::of_kind(error.kind(), error.code(), format!("{reason}; nothing was queued")).hint(
             "to correct a row, cancel its payout with `synod-wallet payout cancel ID`, and queue only that row under a new --request-id; other invoices need a new one too",
         )
     };
@@ -148,7 +148,7 @@ fn refusal(error: FileError, file: &str, lines: &[u64]) -> Failure {
                 "{file}, line {}: {error}; nothing was queued",
                 lines[position]
             );
-            Failure::new(error.kind().into(), error.code(), message)
+            Failure::of_kind(error.kind(), error.code(), message)
         }
         FileError::Replaces(ids) => {
             let named = Vec::from_iter(ids.iter().take(MAX_NAMED_PAYOUTS).map(ToString::to_string));
