@@ -94,7 +94,7 @@ sweep long-sync 'disk space, bytes written and CPU time of a sync' \
 
 # Consensus and its operation.
 sweep engines 'the tests that CI runs under one stake engine and one member engine, under the others too' \
-    "$consensus synod/src/up synod/src/control examples/shop/ testing/acceptance/tests/engine_selection.py" \
+    "$consensus synod/src/up synod/src/data_dir synod/src/control examples/shop/ testing/acceptance/tests/engine_selection.py" \
     'crate synod --test synod -- --ignored && acceptance tests -m ci_engines -n 2'
 sweep simulated-faults 'random faults and slow periods in simulated networks of each engine' \
     "$consensus lab/" \
@@ -133,7 +133,7 @@ sweep restarts 'real services of each engine stopped, killed and started in rand
     "$consensus crates/node/sync/ services/validator/src/ services/node/src/app services/node/src/stake" \
     'SYNOD_RESTART_FIRST_SEED=$seed SYNOD_RESTART_SEEDS=$(scaled 5) acceptance test_restarts.py -k random'
 sweep network-life 'networks of synod up stopped, killed, copied, moved, deleted and started side by side, with jumps of the clock; needs root' \
-    'synod/src/up synod/src/control/time.rs synod/src/process.rs synod/src/control/down.rs crates/node/gossip/src/*handshake testing/acceptance/tests/projects.py' \
+    'synod/src/up synod/src/data_dir synod/src/control/time.rs synod/src/process.rs synod/src/control/down.rs crates/node/gossip/src/*handshake testing/acceptance/tests/projects.py' \
     'SYNOD_LIFE_SEED=$seed SYNOD_LIFE_SEQUENCES=$(scaled 220) acceptance test_network_life.py -k starts_with'
 sweep operator-mistakes 'operators who amend late, forget member lists, restore keys and follow the printed advice' \
     "$operations synod/src/doctor" \

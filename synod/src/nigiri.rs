@@ -25,8 +25,8 @@ use tokio::net::TcpListener;
 use crate::control::faucet::{self, FaucetArgs};
 use crate::control::mine::{self, MineArgs};
 use crate::control::{NetworkArgs, endpoints_of};
+use crate::defaults::FAUCET_WALLET;
 use crate::failure::{Exit, Failure};
-use crate::layout::FAUCET_WALLET;
 
 /// The default amount of a faucet payment, in bitcoin.
 const USUAL_BTC: f64 = 1.0;

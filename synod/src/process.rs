@@ -15,12 +15,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_service::Shutdown;
-pub(crate) use synod_wallet::network::SOCKET_FILE;
 use synod_wallet::network::socket_path;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, watch};
+
+use crate::data_dir::layout::SOCKET_FILE;
 
 /// The most connections at once; further ones wait.
 const MAX_CONNECTIONS: usize = 256;

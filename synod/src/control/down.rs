@@ -11,10 +11,13 @@ use tokio::time::{sleep, timeout};
 
 use super::NetworkArgs;
 use super::network::{connect, read_endpoints};
+use crate::data_dir::delete::{delete_files, move_aside};
+use crate::data_dir::ephemeral::{delete_killed, is_ephemeral};
+use crate::data_dir::layout::LOCK_FILE;
+use crate::data_dir::ownership::has_network;
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
-use crate::up::{LOCK_FILE, delete_files, delete_killed, has_network, is_ephemeral, move_aside};
 
 /// How often the lock of a network that is exiting is tried.
 const LOCK_POLL: Duration = Duration::from_millis(5);

@@ -12,8 +12,8 @@ use synod_api::endpoints::{CompatEndpoints, EndpointsFile};
 
 use super::locate::NetworkArgs;
 use super::network::{RunningNetwork, unreadable};
+use crate::data_dir::layout::EPHEMERAL_FOLDER;
 use crate::failure::Failure;
-use crate::layout::EPHEMERAL_FOLDER;
 use crate::output::CommandOutput;
 
 /// Arguments of `synod env`.

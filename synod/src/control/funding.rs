@@ -12,8 +12,8 @@ use synod_wallet_core::bitcoin::{Address, OutPoint, Transaction, TxOut};
 use super::network::Services;
 use super::produce;
 use super::reorg::malformed;
+use crate::defaults::FAUCET_WALLET;
 use crate::failure::{Exit, Failure};
-use crate::layout::FAUCET_WALLET;
 
 /// The most unconfirmed transactions that can descend from one group.
 pub(super) const MAX_DESCENDANTS: usize = 24;

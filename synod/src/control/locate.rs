@@ -9,8 +9,8 @@ use synod_wallet::network::{Given, GivenParser, explorer_variable, is_running};
 
 use super::LocalNetwork;
 use super::remote::{REMOTE_VARIABLE, needs_machine};
+use crate::data_dir::layout::files_of;
 use crate::failure::{Exit, Failure};
-use crate::layout::files_of;
 
 /// The hint when no network is found.
 pub(super) const START_ONE: &str = "start one with `synod up`";
@@ -138,7 +138,7 @@ mod tests {
     use std::os::unix::fs::MetadataExt as _;
 
     use super::*;
-    use crate::layout::{DEFAULT_DATA, SEED_FILE};
+    use crate::data_dir::layout::{DEFAULT_DATA, SEED_FILE};
 
     #[test]
     fn the_nearest_network_is_found_by_searching_upward_and_must_belong_to_the_user() {

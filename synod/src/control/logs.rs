@@ -12,8 +12,9 @@ use synod_api::control::{LogLine, NetworkLog};
 
 use super::NetworkArgs;
 use super::network::{connect, unreadable};
+use crate::data_dir::layout::{LOG_FILE, OLD_LOG_FILE};
+use crate::data_dir::log_file::LoggedService;
 use crate::failure::{Exit, Failure};
-use crate::log_file::{LOG_FILE, LoggedService, OLD_LOG_FILE};
 use crate::output::CommandOutput;
 
 /// Arguments of `synod logs`.

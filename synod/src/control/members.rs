@@ -14,8 +14,8 @@ use tokio::time::sleep;
 
 use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, quorum, step};
+use crate::data_dir::layout::NODES;
 use crate::failure::{Exit, Failure};
-use crate::layout::NODES;
 use crate::output::CommandOutput;
 
 /// The timeout for a change to be decided.

@@ -21,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
 use super::{NetworkArgs, obstacle, outside_validators, produce, quorum, resolve, step};
+use crate::defaults::{FAUCET_BLOCKS, HARDEST_BITS};
 use crate::failure::{Exit, Failure};
-use crate::layout::{FAUCET_BLOCKS, HARDEST_BITS};
 use crate::output::CommandOutput;
 
 /// The target duration of one mining request; the batch size adapts to it.

@@ -13,8 +13,8 @@ use tokio::time::timeout;
 use super::LocalNetwork;
 use super::locate::{NetworkArgs, START_ONE};
 use super::remote::{self, Liveness, Place};
+use crate::data_dir::layout::ENDPOINTS_FILE;
 use crate::failure::{Exit, Failure};
-use crate::layout::ENDPOINTS_FILE;
 use crate::process::{NetworkProcess, Notice};
 
 /// How long a process that ends may take from closing its ports to closing its control socket.
@@ -445,7 +445,7 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
-    use crate::process::SOCKET_FILE;
+    use crate::data_dir::layout::SOCKET_FILE;
 
     #[tokio::test]
     async fn a_network_that_exits_before_it_accepts_the_connection_is_not_running() {

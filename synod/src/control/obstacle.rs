@@ -6,6 +6,7 @@ use synod_api::{HashHex, MinerClient};
 
 use super::network::Services;
 use super::{produce, quorum};
+use crate::data_dir::saved_options;
 use crate::failure::{Exit, Failure};
 
 /// The block time above which a user is better off mining than waiting, in milliseconds.
@@ -100,7 +101,7 @@ pub(super) async fn to_finality(network: &Services) -> Option<String> {
 pub(super) async fn is_manual(network: &Services) -> bool {
     let Some(miner) = &network.endpoints.miner else {
         let data = network.place.directory();
-        return data.is_ok_and(|it| crate::up::is_manual(it).unwrap_or(false));
+        return data.is_ok_and(|it| saved_options::is_manual(it).unwrap_or(false));
     };
     let Ok(miner) = MinerClient::new(&miner.url) else {
         return false;

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
-use crate::up::machine_time;
+use crate::data_dir::clock::machine_time;
 
 /// The time that a user at a terminal has to cancel.
 const CANCEL_TIME: Duration = Duration::from_secs(5);

@@ -12,9 +12,9 @@ use synod_api::node::ChainStatus;
 use synod_api::{ClientError, HashHex, NodeClient};
 use tokio::time::{Instant, sleep};
 
+use crate::data_dir::clock::save_clock;
 use crate::failure::{Exit, Failure};
 use crate::polling;
-use crate::up::save_clock;
 
 /// The timeout for a validator of the addressed nodes to seal a block.
 const BLOCK_LIMIT: Duration = Duration::from_secs(60);

@@ -14,11 +14,9 @@ use synod_api::{ClientError, ExplorerClient, LightningClient, MinerClient, Valid
 
 use super::network::{NamedNode, RunningNetwork, Services};
 use super::{NetworkArgs, quorum};
+use crate::data_dir::directory_watch::MOVED;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
-
-/// The code of the failure for a network whose directory was moved while it was running.
-pub(crate) const MOVED: &str = "moved";
 
 /// Arguments of `synod status`.
 #[derive(Args)]

@@ -18,12 +18,12 @@ use synod_wallet_core::text::counted;
 
 use super::network::{RunningNetwork, Services, unreadable};
 use super::{NetworkArgs, outside_validators, step};
+use crate::data_dir::clock::{machine_time, save_clock};
+use crate::data_dir::layout::SPEC_FILE;
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
-use crate::layout::SPEC_FILE;
 use crate::output::CommandOutput;
 use crate::unix_time::UnixTime;
-use crate::up::{machine_time, save_clock};
 
 /// How many seconds a block may be ahead of a node's clock (Bitcoin Core's `MAX_FUTURE_BLOCK_TIME`).
 const MAX_FUTURE_S: u32 = 2 * 60 * 60;

@@ -7,7 +7,7 @@ use synod_service::{ApiError, Json};
 use super::problems::ControlProblem;
 use super::state::ControlState;
 use crate::control;
-use crate::layout::SPEC_FILE;
+use crate::data_dir::layout::SPEC_FILE;
 
 /// Lists the services with their tokens.
 #[utoipa::path(

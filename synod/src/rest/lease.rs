@@ -16,8 +16,9 @@ use self::holder::Holder;
 use super::problems::ControlProblem;
 use super::state::{ControlState, SnapshotOperation, SuiteCommand};
 use crate::control::peers;
+use crate::data_dir::snapshots;
 use crate::failure::{Exit, Failure};
-use crate::up::{WrittenOptions, snapshots};
+use crate::up::WrittenOptions;
 
 /// The snapshot of the first lease since the network's start.
 const FIRST_STATE: &str = "before-first-lease";

@@ -10,8 +10,8 @@ use utoipa::IntoParams;
 use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
 use crate::control::logs;
+use crate::data_dir::log_file::LoggedService;
 use crate::failure::{Exit, Failure};
-use crate::log_file::LoggedService;
 
 /// The most lines of one response.
 const MAX_LINES: u32 = 1000;

@@ -9,8 +9,8 @@ use synod_service::{ApiError, IdempotencyKeys, Json, Path, Query};
 
 use super::problems::ControlProblem;
 use super::state::{ControlState, SnapshotOperation, SuiteCommand};
+use crate::data_dir::snapshots;
 use crate::failure::Failure;
-use crate::up::snapshots;
 
 /// Lists the snapshots.
 #[utoipa::path(

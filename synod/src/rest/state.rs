@@ -15,8 +15,9 @@ use tokio::time::timeout;
 
 use super::lease::Leases;
 use crate::control::{LocalNetwork, NetworkArgs};
+use crate::data_dir::directory_watch::MoveCheck;
 use crate::failure::{Exit, Failure};
-use crate::up::{MoveCheck, NodeControl, WrittenOptions};
+use crate::up::{NodeControl, WrittenOptions};
 
 /// The longest that a step waits for events to be published; after it they follow in the background.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use serde::{Deserialize, Serialize};
 use synod_api::AmountSat;
 use synod_api::miner::MiningPolicy;
 use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
@@ -18,7 +17,8 @@ use synod_service::config::HttpSettings;
 use super::faults::Faults;
 use super::shared_port::parse_listen;
 use super::written_options::WrittenOptions;
-use crate::layout::DEFAULT_DATA;
+use crate::data_dir::layout::DEFAULT_DATA;
+use crate::data_dir::saved_options::{Compat, Mine, Ports};
 use crate::unix_time::UnixTime;
 
 /// The nodes of a new network.
@@ -60,40 +60,6 @@ fn engine_parser() -> impl TypedValueParser<Value = &'static EngineKind> {
     let value = |kind: &&EngineKind| PossibleValue::new(kind.name).help(kind.summary);
     let names = PossibleValuesParser::new(synod_registry::ALL.iter().map(value));
     names.map(|name| synod_registry::find(&name).expect("only the names of engines pass"))
-}
-
-/// When miners make blocks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Mine {
-    /// Continuously under real proof of work; otherwise for each new transaction, and once per block time.
-    Auto,
-    /// One block per block time, regardless of the mempool.
-    Interval,
-    /// Only while the mempool has a transaction.
-    OnTx,
-    /// Only by `synod mine`.
-    Manual,
-}
-
-/// Another program whose scripts shall work with the network.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Compat {
-    /// Its ports, its RPC login, its faucet, and a block for each payment that is sent.
-    Nigiri,
-    /// None; clears the setting of an earlier start.
-    None,
-}
-
-/// How ports are chosen.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Ports {
-    /// The default ports, from 9330 on.
-    Default,
-    /// The ports of the last start if they are free, otherwise any free ports.
-    Auto,
 }
 
 /// Arguments of `synod up`.

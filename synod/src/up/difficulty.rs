@@ -6,7 +6,7 @@ use synod_primitives::CompactTarget;
 
 use super::args::UpArgs;
 use super::miners::THREADS;
-use crate::layout::HARDEST_BITS;
+use crate::defaults::HARDEST_BITS;
 
 /// The least work of a block in hashes.
 const MIN_HASHES: u64 = 16;

@@ -1,22 +1,20 @@
 //! The endpoints of a network's services: as a file, and on the terminal.
 
-use std::io::{ErrorKind, Write as _};
-use std::path::Path;
+use std::io::Write as _;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use synod_api::HashHex;
 use synod_api::endpoints::{
     AllEndpoints, ENDPOINTS_VERSION, EndpointsFile, ExplorerEndpoint, NodeEndpoint, TokenEndpoint,
 };
-use synod_api::file::FileError;
 use synod_service::DataDir;
 
 use super::args::UpArgs;
 use super::network::Network;
 use super::services::Services;
-use super::{detach, node_control, screen, sealing, secrets, shared_port};
-use crate::layout::{ENDPOINTS_FILE, files_of};
-use crate::log_file::LOG_FILE;
+use super::{detach, node_control, screen, sealing, shared_port};
+use crate::data_dir::layout::{ENDPOINTS_FILE, LOG_FILE, files_of};
+use crate::data_dir::secrets;
 use crate::output::{self, CommandOutput};
 
 /// Lists the services that run, with their tokens.
@@ -96,18 +94,4 @@ pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs
         detach::leave_terminal(&files_of(&args.data).join(LOG_FILE))?;
     }
     Ok(())
-}
-
-/// Reads where the services listened after the last start.
-pub(super) fn last_endpoints(path: &Path) -> Result<Option<AllEndpoints>> {
-    let text = match std::fs::read_to_string(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        text => text.with_context(|| path.display().to_string())?,
-    };
-    match AllEndpoints::parse(&path.display().to_string(), &text) {
-        Ok(endpoints) => Ok(Some(endpoints)),
-        // The file is rewritten once the network is ready; only the previous ports are lost.
-        Err(FileError::Damaged { .. }) => Ok(None),
-        Err(error @ FileError::Newer { .. }) => Err(error.into()),
-    }
 }

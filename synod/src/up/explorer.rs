@@ -17,8 +17,10 @@ use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::url;
 use super::network::Network;
-use super::{members, node_control, sealing, token};
-use crate::layout::FAUCET_WALLET;
+use super::{members, node_control, sealing};
+use crate::data_dir::layout::EXPLORER;
+use crate::data_dir::{instance, token};
+use crate::defaults::FAUCET_WALLET;
 
 /// The most that the faucet pays at once: ten coins.
 const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
@@ -55,7 +57,7 @@ pub(super) fn start(
     let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
     let limit = AmountSat::new(FAUCET_LIMIT_SAT)?;
     let faucet = WalletFaucet::new(wallets, FAUCET_WALLET.to_owned(), limit);
-    let mut config = ExplorerConfig::new(followed.current().root(), data.join("explorer"));
+    let mut config = ExplorerConfig::new(followed.current().root(), data.join(EXPLORER));
     config.pool = Some(followed);
     // A wallet that is refused while the index catches up would wait a quarter of a second before it retries.
     config.esplora_waits_for_index = true;
@@ -64,7 +66,7 @@ pub(super) fn start(
     config.handle = network.memory.explorer.clone();
     config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
-    config.instance = Some(super::instance::load(data.path())?);
+    config.instance = Some(instance::load(data.path())?);
     config.retarget = retarget(network);
     config.access = network.http.access(config.access);
     if network.is_shared {

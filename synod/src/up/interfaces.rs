@@ -2,7 +2,6 @@
 
 use std::io::Write as _;
 use std::net::SocketAddr;
-use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use synod_api::endpoints::{CompatEndpoints, RpcEndpoint, TokenEndpoint};
@@ -13,10 +12,12 @@ use synod_service::atomic_file::{AtomicFile, Mode};
 use synod_service::{DataDir, Shutdown};
 use tokio::net::TcpListener;
 
-use super::args::{Ports, UpArgs};
+use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::{bind_preferred, bind_required, duplicate, port_of, url};
 use super::shared_port::from_here;
+use crate::data_dir::bitcoin_conf::{CONF_FILE, HEADER, has_users_conf};
+use crate::data_dir::saved_options::Ports;
 
 /// The preferred ports of JSON-RPC, ZMQ and Electrum. They leave those of a real `bitcoind` free.
 const PORTS: [u16; 3] = [9337, 9338, 9329];
@@ -26,10 +27,6 @@ const NIGIRI_PORTS: [u16; 3] = [18_443, 28_332, 50_000];
 const NIGIRI_TRANSACTIONS_PORT: u16 = 28_333;
 const NIGIRI_LOGIN: (&str, &str) = ("admin1", "123");
 const USER: &str = "synod";
-/// With this file, `bitcoin-cli -datadir` and libraries that read Core's configuration find the network.
-pub(super) const CONF_FILE: &str = "bitcoin.conf";
-/// Its first line.
-const HEADER: &str = "# Written by `synod up`.\n";
 
 /// The bound listeners, and what the JSON-RPC service needs besides the other services.
 pub(super) struct Interfaces {
@@ -185,12 +182,6 @@ impl RpcService {
         file.write_all(text.as_bytes())?;
         file.commit_without_sync().map(drop)
     }
-}
-
-/// Returns whether a data directory has a `bitcoin.conf` that `synod up` did not write.
-pub(super) fn has_users_conf(data: &Path) -> bool {
-    let text = std::fs::read(data.join(CONF_FILE));
-    text.is_ok_and(|it| !it.is_empty() && !it.starts_with(HEADER.as_bytes()))
 }
 
 /// Binds the usual port, or under `--ports auto` the last one. Only Nigiri's ports are required: a network that never uses

@@ -20,13 +20,12 @@ use synod_service::Token;
 
 use self::process::{Process, Settings};
 pub(super) use self::row::Row;
-use super::args::{Ports, UpArgs};
+use super::args::UpArgs;
 use super::group::Group;
 use super::listeners::{PORT_STEP, bind_single, port_of};
-use crate::layout::holds_service_data;
-
-/// The folder of the nodes in the data directory.
-pub(super) const FOLDER: &str = "lightning";
+use crate::data_dir::layout::{LIGHTNING, holds_service_data};
+use crate::data_dir::saved_options::Ports;
+use crate::data_dir::token;
 
 /// What the nodes need of the network.
 pub(super) struct LightningContext<'a> {
@@ -56,7 +55,7 @@ pub(super) fn check(args: &UpArgs, data: &Path) -> Result<()> {
 
 /// Returns the number of nodes, which defaults to that of the previous run.
 fn count(args: &UpArgs, data: &Path) -> u16 {
-    let folder = data.join(FOLDER);
+    let folder = data.join(LIGHTNING);
     args.lightning.unwrap_or_else(|| existing(&folder))
 }
 
@@ -65,7 +64,7 @@ fn count(args: &UpArgs, data: &Path) -> u16 {
 /// # Errors
 /// The program is not built, a port is taken, or a channel cannot be opened.
 pub(super) async fn start(context: &LightningContext<'_>, group: &mut Group) -> Result<Row> {
-    let folder = context.data.join(FOLDER);
+    let folder = context.data.join(LIGHTNING);
     let count = count(context.args, context.data);
     if count == 0 {
         return Ok(Row::default());
@@ -83,7 +82,7 @@ pub(super) async fn start(context: &LightningContext<'_>, group: &mut Group) -> 
         let last = context.last.and_then(|it| it.lightning.get(index));
         let (port, peer_port) = ports(context.args.ports(), index, last).await?;
         let name = format!("lightning-{}", index + 1);
-        super::token::of_service(context.data, &folder.join("token"))?;
+        token::of_service(context.data, &folder.join("token"))?;
         let settings = Settings {
             name: name.clone(),
             folder: folder.clone(),

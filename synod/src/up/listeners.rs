@@ -13,10 +13,11 @@ use synod_service::{BindError, bind};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use super::args::{Compat, Ports, UpArgs};
+use super::args::UpArgs;
 use super::network::Network;
 use super::node_port::NodePort;
 use super::port_holder::PortHolder;
+use crate::data_dir::saved_options::{Compat, Ports};
 
 /// The distance between the ports of two nodes, or of two validators.
 pub(super) const PORT_STEP: u16 = 10;

@@ -10,7 +10,7 @@ use synod_rpc::FixedFeeRates;
 use synod_service::IdempotencyKeys;
 use synod_wallet_service::SuspendedWallets;
 
-use super::snapshots::SavedProducers;
+use crate::data_dir::snapshots::SavedProducers;
 
 /// Why the services start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

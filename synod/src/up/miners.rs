@@ -5,12 +5,8 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::args::UpArgs;
-use crate::layout::count_folders;
+use crate::data_dir::layout::{OTHER_MINERS, count_folders};
 
-/// The data directory of the first miner.
-pub(super) const FIRST_FOLDER: &str = "miner";
-/// The folder of the other miners' data directories.
-pub(super) const OTHERS_FOLDER: &str = "miners";
 /// The percentage of a core that each miner thread uses: the target adjusts to it,
 /// and an idle network costs next to nothing.
 const CPU_SHARE: u8 = 1;
@@ -29,6 +25,6 @@ pub(super) fn cpu_share(is_full_speed: bool) -> u8 {
 pub(super) fn count(args: &UpArgs, data: &Path) -> Result<u16> {
     match args.miners {
         Some(miners) => Ok(miners),
-        None => Ok(1 + count_folders(&data.join(OTHERS_FOLDER))?),
+        None => Ok(1 + count_folders(&data.join(OTHER_MINERS))?),
     }
 }

@@ -12,9 +12,10 @@ use tokio::net::TcpListener;
 use super::group::Group;
 use super::listeners::url;
 use super::memory::Start;
-use super::miners::{FIRST_FOLDER, OTHERS_FOLDER, THREADS, cpu_share};
+use super::miners::{THREADS, cpu_share};
 use super::producers_context::ProducersContext;
-use super::token;
+use crate::data_dir::layout::{FIRST_MINER, OTHER_MINERS};
+use crate::data_dir::token;
 
 /// Starts a miner for each listener, each at the next node; returns their URLs and tokens.
 ///
@@ -28,8 +29,8 @@ pub(super) async fn start(
     let mut endpoints = Vec::new();
     for (index, listener) in (0_u16..).zip(listeners) {
         let folder = match index {
-            0 => context.data.join(FIRST_FOLDER),
-            _ => context.data.join(format!("{OTHERS_FOLDER}/{}", index + 1)),
+            0 => context.data.join(FIRST_MINER),
+            _ => context.data.join(format!("{OTHER_MINERS}/{}", index + 1)),
         };
         let token = token::of_service(context.data.path(), &folder.join("token"))?;
         endpoints.push(TokenEndpoint {

@@ -11,17 +11,16 @@ use synod_primitives::Height;
 use synod_service::DataDir;
 use synod_service::config::HttpSettings;
 
-use super::args::{DEFAULT_NODES, Mine, Preset, UpArgs};
-use super::clock::machine_time;
-use super::difficulty;
-use super::members;
+use super::args::{DEFAULT_NODES, Preset, UpArgs};
 use super::memory::ServiceMemory;
-use super::miners;
-use super::screen::start_afresh;
 use super::sealing::{self, Choices, Sealing};
-use super::{ownership, secrets};
+use super::{difficulty, members, miners};
 use crate::control::time::{check_time, reason_for_running_clock};
-use crate::layout::{NODES, SPEC_FILE, count_folders};
+use crate::data_dir::clock::machine_time;
+use crate::data_dir::hints::start_afresh;
+use crate::data_dir::layout::{NODES, SPEC_FILE, count_folders};
+use crate::data_dir::saved_options::Mine;
+use crate::data_dir::{ownership, secrets};
 use crate::unix_time::UnixTime;
 
 /// The time that networks made with `--seed` start at: 2026-01-01.

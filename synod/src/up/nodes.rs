@@ -3,8 +3,9 @@
 use std::net::Ipv4Addr;
 use std::path::Path;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, anyhow};
 use synod_api::endpoints::TokenEndpoint;
+use synod_api::node::DevClock;
 use synod_api::{NodeClient, Payout};
 use synod_node::app::TOKEN_FILE;
 use synod_node::config::DevControl;
@@ -13,15 +14,16 @@ use synod_service::{DataDir, TrustedProxy};
 use tokio::sync::mpsc;
 
 use super::bootstrap;
-use super::clock::{fix_clock, pace_slots};
 use super::group::Group;
 use super::memory::Start;
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_port::NodePort;
 use super::node_task::NodeTask;
-use super::{instance, ownership, token};
-use crate::layout::NODES;
+use crate::control::time::check_time;
+use crate::data_dir::clock::{pace_slots, restore_clock, save_clock};
+use crate::data_dir::layout::NODES;
+use crate::data_dir::{instance, ownership, token};
 
 /// The value of `--trust-checkpoint` with which a node trusts its own tip.
 const TRUST_TIP: &str = "tip";
@@ -195,4 +197,15 @@ async fn open_all(
         opened.push(node.await??);
     }
     Ok(opened)
+}
+
+/// Stops the clock at the time of `--time`, for chains with this median time.
+///
+/// # Errors
+/// No block could follow at that time, or the file cannot be written.
+fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> {
+    check_time(unix, median_time).map_err(|failure| anyhow!("--time: {failure}"))?;
+    let is_fixed = true;
+    save_clock(data, DevClock { unix, is_fixed })?;
+    restore_clock(data)
 }

@@ -8,7 +8,7 @@ use synod_api::{LaterPayout, Payout};
 use synod_wallet_core::bdk_wallet::KeychainKind;
 use synod_wallet_core::keys::{AccountKeys, ScriptKind};
 
-use crate::layout::FAUCET_BLOCKS;
+use crate::defaults::FAUCET_BLOCKS;
 
 /// The account that later blocks pay; the faucet has account 0.
 const RESERVE_ACCOUNT: u32 = 1;

@@ -3,10 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use super::delete::LOCK_FILE;
-use super::ephemeral::is_ephemeral;
-use super::screen::data_option;
-use crate::layout::SEED_FILE;
+use crate::data_dir::ephemeral::is_ephemeral;
+use crate::data_dir::hints::data_option;
+use crate::data_dir::layout::{LOCK_FILE, SEED_FILE};
 
 /// The state of a listening socket in `/proc/net/tcp`.
 const LISTENING: &str = "0A";

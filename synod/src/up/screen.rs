@@ -1,14 +1,14 @@
 //! The summary printed when the network is ready.
 
 use std::io::Write as _;
-use std::path::Path;
 
 use synod_api::endpoints::AllEndpoints;
 use synod_api::payment_text::Ticker;
 use synod_chainspec::ChainSpec;
 
 use super::args::UpArgs;
-use crate::layout::DEFAULT_DATA;
+use crate::data_dir::hints::data_option;
+use crate::data_dir::layout::DEFAULT_DATA;
 
 /// Prints what the nodes log about older stake rules, since the terminal shows only errors by default.
 pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
@@ -94,18 +94,4 @@ fn data_flag(args: &UpArgs) -> String {
     } else {
         data_option(&args.data)
     }
-}
-
-/// Returns ` --data DIR`, quoted for a shell.
-pub(super) fn data_option(data: &Path) -> String {
-    let path = data.to_string_lossy();
-    format!(" --data {}", shlex::try_quote(&path).unwrap_or_default())
-}
-
-/// Returns the ways to get a new network when a directory holds another.
-pub(super) fn start_afresh(data: &Path) -> String {
-    format!(
-        "choose another directory with --data, or erase that network and its wallets with `synod down --delete{}`",
-        data_option(data)
-    )
 }

@@ -14,16 +14,18 @@ use synod_chainspec::ChainSpec;
 use synod_primitives::{hex, tagged_hash};
 use synod_service::DataDir;
 use synod_service::atomic_file::private;
-use synod_wallet::network::{SEEDED_FOLDER, seeded};
+use synod_wallet::network::seeded;
 use synod_wallet_core::amount::format_btc;
 use synod_wallet_service::Wallets;
 use tokio::time::{Instant, timeout};
 
-use super::args::{Mine, UpArgs};
-use super::service_files::is_seeded_marker;
+use super::args::UpArgs;
 use super::services::Services;
 use crate::control::produce;
-use crate::layout::{FAUCET_BLOCKS, FAUCET_WALLET};
+use crate::data_dir::layout::SEEDED_FOLDER;
+use crate::data_dir::saved_options::Mine;
+use crate::data_dir::service_files::is_seeded_marker;
+use crate::defaults::{FAUCET_BLOCKS, FAUCET_WALLET};
 use crate::polling;
 
 /// The folder with a file for each such wallet, so that later starts open it automatically. It holds the

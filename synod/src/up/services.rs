@@ -22,12 +22,11 @@ use super::listeners::{Listeners, url};
 use super::network::Network;
 use super::node_control::{ControlledNode, NodeControl};
 use super::node_port::NodePort;
-use super::nodes;
-use super::producers;
 use super::producers_context::ProducersContext;
 use super::ready::{stalled, until_ready};
 use super::wallets::WalletService;
-use crate::layout::FAUCET_WALLET;
+use super::{nodes, producers};
+use crate::defaults::FAUCET_WALLET;
 use crate::polling;
 
 /// The name of the JSON-RPC service's group.

@@ -30,8 +30,9 @@ use self::links::{Links, Origin};
 use self::routes::Route;
 use super::args::UpArgs;
 use super::network::Network;
-use super::{ready, token};
-use crate::layout::FAUCET_WALLET;
+use super::ready;
+use crate::data_dir::token;
+use crate::defaults::FAUCET_WALLET;
 
 /// The time that open requests have to end when the network stops.
 const GRACE: Duration = Duration::from_secs(1);

@@ -5,26 +5,26 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
-use synod_api::NodeClient;
 use synod_api::control::{NetworkNodes, NetworkSnapshot, NodeState, SetNodeLink};
 use synod_api::endpoints::{AllEndpoints, EndpointsFile, TokenEndpoint};
+use synod_api::{MinerClient, NodeClient, ValidatorClient};
 use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
 use synod_wallet_service::SuspendedWallets;
 use tokio::sync::{mpsc, watch};
 
 use super::args::{MAX_NODES, UpArgs};
-use super::clock::{read_clock, restore_clock, save_jumps};
-use super::directory_watch::DirectoryWatch;
 use super::endpoints::{endpoints, save_endpoints, show_endpoints};
 use super::interfaces::Interfaces;
 use super::listeners::{Listeners, bind_node};
 use super::memory::Start;
 use super::network::Network;
 use super::services::{Services, Sockets};
-use super::snapshots::SavedProducers;
-use super::{remembered, seeded_wallets, snapshots};
+use super::{remembered, seeded_wallets};
 use crate::control::peers;
+use crate::data_dir::clock::{read_clock, restore_clock, save_jumps};
+use crate::data_dir::directory_watch::DirectoryWatch;
+use crate::data_dir::snapshots::{self, SavedProducers};
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
 use crate::rest::{ControlState, Reply, SnapshotOperation, SuiteCommand};
@@ -250,7 +250,7 @@ impl Suite<'_> {
     ) -> Result<CheckedOrder, Failure> {
         let rewinds_keys = self.check(&operation, services).await?;
         let producers = match &operation {
-            SnapshotOperation::Save(_) => SavedProducers::of(services).await?,
+            SnapshotOperation::Save(_) => read_producers(services).await?,
             SnapshotOperation::Revert(name) => SavedProducers::load(self.data.path(), name)?,
         };
         Ok(CheckedOrder {
@@ -362,6 +362,23 @@ impl Suite<'_> {
         }
         Ok(done)
     }
+}
+
+/// Reads what the running miners and validators continue from.
+async fn read_producers(services: &Services) -> Result<SavedProducers> {
+    let mut saved = SavedProducers {
+        payout: Some(services.payout.address.clone()),
+        ..SavedProducers::default()
+    };
+    for miner in &services.miners {
+        let client = MinerClient::new(&miner.url)?.with_token(&miner.token)?;
+        saved.miners.push(client.status().await?);
+    }
+    for validator in &services.validators {
+        let client = ValidatorClient::new(&validator.url)?.with_token(&validator.token)?;
+        saved.validators.push(client.status().await?);
+    }
+    Ok(saved)
 }
 
 /// Reports that a save or revert has succeeded, and that this error or a shutdown has prevented the restart.

@@ -21,12 +21,9 @@ use super::group::Group;
 use super::listeners::url;
 use super::producers_context::ProducersContext;
 use super::sealing::{Sealing, validator_name};
-use super::{secrets, token};
+use crate::data_dir::layout::{PASSPHRASE_FILE, VALIDATORS};
+use crate::data_dir::{secrets, token};
 
-/// The folder of the validators' data directories.
-pub(super) const VALIDATORS: &str = "validators";
-/// The file in it with the passphrase of all key files.
-pub(super) const PASSPHRASE_FILE: &str = "passphrase";
 /// Where `synod-validator` has its key files in a data directory.
 const KEYS: &str = "keys";
 /// Random bytes of the passphrase.

@@ -16,8 +16,10 @@ use super::group::Group;
 use super::listeners::url;
 use super::memory::Start;
 use super::network::Network;
-use super::{clock, payout, seeded_wallets, token};
-use crate::layout::FAUCET_WALLET;
+use super::{payout, seeded_wallets};
+use crate::data_dir::layout::{WALLET, WALLETS};
+use crate::data_dir::{clock, token};
+use crate::defaults::FAUCET_WALLET;
 
 /// How often wallets sync with the explorer.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,8 +36,8 @@ impl WalletService {
     /// # Errors
     /// The directory cannot be used, or a password is wrong.
     pub(super) async fn open(args: &UpArgs, data: &DataDir, esplora_url: &str) -> Result<Self> {
-        let folder = data.join("wallet");
-        let mut config = Config::new(folder.join("wallets"), folder);
+        let folder = data.join(WALLET);
+        let mut config = Config::new(folder.join(WALLETS), folder);
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
         config.clock = Clock::of_network(clock::setting);
@@ -88,7 +90,7 @@ impl WalletService {
         listener: TcpListener,
         group: &mut Group,
     ) -> Result<TokenEndpoint> {
-        let folder = data.join("wallet");
+        let folder = data.join(WALLET);
         let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();

@@ -11,7 +11,7 @@ use synod_api::{AmountSat, MinerClient, WalletClient};
 use tokio::time::{sleep, timeout};
 
 use super::{LightningContext, client, node_id, routes};
-use crate::layout::FAUCET_WALLET;
+use crate::defaults::FAUCET_WALLET;
 
 /// The capacity of a channel: a tenth of a coin.
 const CHANNEL_SAT: u64 = 10_000_000;

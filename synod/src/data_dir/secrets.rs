@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use synod_primitives::{hex, tagged_hash};
 use synod_service::atomic_file::{self, Mode, private};
 
-use crate::layout::SEED_FILE;
+use super::layout::SEED_FILE;
 
 /// Bytes of a wallet's seed (BIP32 takes 16 to 64).
 const SEED_BYTES: usize = 32;
@@ -16,7 +16,7 @@ const SEED_BYTES: usize = 32;
 ///
 /// # Errors
 /// The file cannot be written.
-pub(super) fn write_private(path: &Path, text: &str) -> Result<()> {
+pub(crate) fn write_private(path: &Path, text: &str) -> Result<()> {
     atomic_file::replace(path, format!("{text}\n").as_bytes(), Mode::Private)
         .with_context(|| format!("writing {}", path.display()))
 }
@@ -26,7 +26,7 @@ pub(super) fn write_private(path: &Path, text: &str) -> Result<()> {
 ///
 /// # Errors
 /// The file cannot be read or written, is readable by others, is invalid, or holds another seed than `--seed` gives.
-pub(super) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_BYTES]> {
+pub(crate) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_BYTES]> {
     let path = data.join(SEED_FILE);
     let given = text.map(|text| tagged_hash("synod/up/seed", &[text.as_bytes()]));
     if path.exists() {

@@ -10,14 +10,15 @@ use synod_service::atomic_file::data_directory;
 use synod_validator::HIGH_WATER_SUFFIX;
 use synod_wallet_service::{TOKEN_FILE, is_wallet_file};
 
-use super::validators::{PASSPHRASE_FILE, VALIDATORS};
-use super::{lightning, miners};
-use crate::layout::{NODES, holds_service_data, is_service_number};
+use super::layout::{
+    EXPLORER, FIRST_MINER, LIGHTNING, NODES, OTHER_MINERS, PASSPHRASE_FILE, VALIDATORS, WALLET,
+    WALLETS, holds_service_data, is_service_number,
+};
 
 /// The suffixes of a file's sidecar files.
 const COMPANIONS: [&str; 6] = [".new", ".tmp", ".shared", "-wal", "-shm", "-journal"];
 /// The files of a Lightning node, beside its event log. That service is a separate workspace, so it cannot be asked.
-const LIGHTNING: [&str; 5] = ["lock", "token", "seed", "url", "channels"];
+const LIGHTNING_FILES: [&str; 5] = ["lock", "token", "seed", "url", "channels"];
 
 /// Lists what the services keep under a top-level folder, relative to the data directory or snapshot.
 ///
@@ -26,7 +27,7 @@ const LIGHTNING: [&str; 5] = ["lock", "token", "seed", "url", "channels"];
 pub(super) fn service_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
     let mut found = reserved_entries(root, Path::new(folder))?;
     for directory in directories(root, folder)? {
-        if folder == "wallet" || holds_service_data(&root.join(&directory)) {
+        if folder == WALLET || holds_service_data(&root.join(&directory)) {
             found.extend(reserved_entries(root, &directory)?);
         }
     }
@@ -41,8 +42,8 @@ pub(super) fn service_entries(root: &Path, folder: &str) -> Result<Vec<PathBuf>>
 /// The folder cannot be read.
 pub(super) fn directories(root: &Path, folder: &str) -> Result<Vec<PathBuf>> {
     entries(root, folder, |name| match folder {
-        "wallet" => ["wallets", "seeded"].contains(&name),
-        "explorer" | miners::FIRST_FOLDER => false,
+        WALLET => [WALLETS, "seeded"].contains(&name),
+        EXPLORER | FIRST_MINER => false,
         _ => is_service_number(name),
     })
 }
@@ -73,23 +74,23 @@ pub(super) fn reserved_entries(root: &Path, directory: &Path) -> Result<Vec<Path
         let name = stem.unwrap_or(full_name);
         let is_numbered = |suffix: &str| name.strip_suffix(suffix).is_some_and(is_service_number);
         match parts[..] {
-            ["explorer"] => synod_explorer::is_data_file(name),
-            ["wallet"] => name == TOKEN_FILE,
-            ["wallet", "seeded"] => is_seeded_marker(&root.join(&*directory).join(full_name)),
-            ["wallet", _] => is_wallet_file(name),
-            [miners::FIRST_FOLDER] | [miners::OTHERS_FOLDER, _] => synod_miner::is_data_file(name),
+            [EXPLORER] => synod_explorer::is_data_file(name),
+            [WALLET] => name == TOKEN_FILE,
+            [WALLET, "seeded"] => is_seeded_marker(&root.join(&*directory).join(full_name)),
+            [WALLET, _] => is_wallet_file(name),
+            [FIRST_MINER] | [OTHER_MINERS, _] => synod_miner::is_data_file(name),
             [NODES, _] => synod_node::is_data_file(name),
             [VALIDATORS] => name == PASSPHRASE_FILE || is_numbered(HIGH_WATER_SUFFIX),
             [VALIDATORS, _] => synod_validator::is_data_file(name),
-            [lightning::FOLDER] => is_numbered(".log") || is_numbered(".shown"),
-            [lightning::FOLDER, _] => LIGHTNING.contains(&name) || EVENT_LOG_FILES.contains(&name),
+            [LIGHTNING] => is_numbered(".log") || is_numbered(".shown"),
+            [LIGHTNING, _] => LIGHTNING_FILES.contains(&name) || EVENT_LOG_FILES.contains(&name),
             _ => false,
         }
     })
 }
 
 /// Returns whether a file represents a wallet of `--wallet`: it has the wallet's name, and holds at most an amount.
-pub(super) fn is_seeded_marker(path: &Path) -> bool {
+pub(crate) fn is_seeded_marker(path: &Path) -> bool {
     path.file_name()
         .is_some_and(|name| !name.to_string_lossy().contains('.'))
         && fs::read(path).is_ok_and(|amount| amount.iter().all(u8::is_ascii_digit))

@@ -9,15 +9,15 @@ use anyhow::{Context as _, Result, anyhow};
 use synod_api::HashHex;
 use synod_explorer::NetworkInstance;
 use synod_primitives::{hex, tagged_hash};
-pub(super) use synod_wallet::network::INSTANCE_FILE;
 
+use super::layout::INSTANCE_FILE;
 use super::secrets::write_private;
 
 /// Reads the instance, or creates it.
 ///
 /// # Errors
 /// Its file cannot be read or written.
-pub(super) fn load(data: &Path) -> Result<NetworkInstance> {
+pub(crate) fn load(data: &Path) -> Result<NetworkInstance> {
     let path = data.join(INSTANCE_FILE);
     let reading = || format!("reading {}", path.display());
     match fs::read(&path) {
@@ -37,7 +37,7 @@ pub(super) fn load(data: &Path) -> Result<NetworkInstance> {
 ///
 /// # Errors
 /// As [`load`].
-pub(super) fn for_peers(data: &Path) -> Result<HashHex> {
+pub(crate) fn for_peers(data: &Path) -> Result<HashHex> {
     let reading = || format!("reading {}", data.display());
     let inode = fs::metadata(data).with_context(reading)?.ino();
     // Unlike the device number, this id survives a reboot.

@@ -15,13 +15,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result};
 use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
-pub(super) use self::producers::SavedProducers;
-use super::clock::CLOCK_FILE;
+pub(crate) use self::producers::SavedProducers;
+use super::layout::{
+    CLOCK_FILE, EXPLORER, FIRST_MINER, LIGHTNING, NODES, OTHER_MINERS, VALIDATORS, WALLET,
+};
 use super::ownership::remove;
 use super::secrets::write_private;
 use super::service_files::{entries, remove_empty_directories, service_entries};
-use super::validators::VALIDATORS;
-use super::{lightning, miners};
 use crate::failure::{Exit, Failure};
 
 /// The folder of the snapshots in the data directory.
@@ -30,12 +30,12 @@ pub(super) const SNAPSHOTS: &str = "snapshots";
 const ABOUT_FILE: &str = "snapshot.json";
 /// The folders in which the services keep their data, perhaps beside files of the user.
 pub(super) const FOLDERS: [&str; 7] = [
-    "nodes",
-    miners::FIRST_FOLDER,
-    miners::OTHERS_FOLDER,
-    "explorer",
-    "wallet",
-    lightning::FOLDER,
+    NODES,
+    FIRST_MINER,
+    OTHER_MINERS,
+    EXPLORER,
+    WALLET,
+    LIGHTNING,
     VALIDATORS,
 ];
 /// A copy for a revert that is not complete.
@@ -106,7 +106,7 @@ pub(crate) fn list(data: &Path) -> Result<NetworkSnapshots> {
 ///
 /// # Errors
 /// They cannot be listed.
-pub(super) fn folders(data: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn folders(data: &Path) -> Result<Vec<PathBuf>> {
     entries(data, SNAPSHOTS, |name| {
         [REPLACED, keys::FOLDER].contains(&name)
             || name.ends_with(PARTIAL)
@@ -131,7 +131,7 @@ pub(crate) fn check_new(data: &Path, name: &str) -> Result<(), Failure> {
 ///
 /// # Errors
 /// They cannot be copied, as when the disk is full; then there is no snapshot.
-pub(super) fn save(
+pub(crate) fn save(
     data: &Path,
     snapshot: &NetworkSnapshot,
     producers: &SavedProducers,
@@ -159,7 +159,7 @@ pub(super) fn save(
 ///
 /// # Errors
 /// They cannot be copied; then the present ones stay.
-pub(super) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> {
+pub(crate) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> {
     let copy = data.join(INCOMPLETE);
     remove(&copy)?;
     if let Err(error) = copy_parts(&data.join(SNAPSHOTS).join(name), &copy) {
@@ -184,14 +184,14 @@ pub(super) fn revert(data: &Path, name: &str, rewinds_keys: bool) -> Result<()> 
 
 /// Lightning nodes are always deleted: the coins of their channels are not on the snapshot's chain.
 fn is_replaced(copy: &Path, folder: &str) -> bool {
-    copy.join(folder).exists() || folder == lightning::FOLDER
+    copy.join(folder).exists() || folder == LIGHTNING
 }
 
 /// Finishes an interrupted revert; does nothing if there is none.
 ///
 /// # Errors
 /// Files cannot be moved.
-pub(super) fn finish_revert(data: &Path) -> Result<()> {
+pub(crate) fn finish_revert(data: &Path) -> Result<()> {
     remove(&data.join(INCOMPLETE))?;
     let copy = data.join(COMPLETE);
     if !copy.exists() {
@@ -245,7 +245,7 @@ pub(crate) fn delete(data: &Path, name: &str) -> Result<(), Failure> {
 }
 
 /// Returns the present time in Unix seconds.
-pub(super) fn now() -> u64 {
+pub(crate) fn now() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     since.map_or(0, |it| it.as_secs())
 }

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use synod_primitives::CompactTarget;
 pub(crate) use synod_wallet::network::{
-    DEFAULT_DATA, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, files_of,
+    CLOCK_FILE, DEFAULT_DATA, ENDPOINTS_FILE, EPHEMERAL_FOLDER, INSTANCE_FILE, SEED_FILE,
+    SEEDED_FOLDER, SOCKET_FILE, files_of,
 };
 
 /// The file of the chain spec in the data directory.
@@ -15,12 +15,30 @@ pub(crate) const SPEC_FILE: &str = synod_wallet::network::SPEC_FILE;
 pub(crate) const NODES: &str = "nodes";
 /// The token of the control plane.
 pub(crate) const CONTROL_TOKEN_FILE: &str = "control.token";
-/// The wallet that the faucet pays from and the first blocks pay to.
-pub(crate) const FAUCET_WALLET: &str = synod_wallet::network::seeded::FAUCET;
-/// The blocks that pay the faucet.
-pub(crate) const FAUCET_BLOCKS: u32 = 1_500;
-/// The cap of the default network's difficulty: 4,096 hashes a block, so that blocks on request take no time.
-pub(crate) const HARDEST_BITS: CompactTarget = CompactTarget(0x1f0f_ffff);
+/// The file that a running network has locked.
+pub(crate) const LOCK_FILE: &str = "lock";
+/// The saved options of `synod up`.
+pub(crate) const OPTIONS_FILE: &str = "options.json";
+/// The log in the data directory.
+pub(crate) const LOG_FILE: &str = "synod.log";
+/// The log before it.
+pub(crate) const OLD_LOG_FILE: &str = "synod.log.1";
+/// The data directory of the first miner.
+pub(crate) const FIRST_MINER: &str = "miner";
+/// The folder of the other miners' data directories.
+pub(crate) const OTHER_MINERS: &str = "miners";
+/// The folder of the validators' data directories.
+pub(crate) const VALIDATORS: &str = "validators";
+/// The file in it with the passphrase of all key files.
+pub(crate) const PASSPHRASE_FILE: &str = "passphrase";
+/// The folder of the Lightning nodes.
+pub(crate) const LIGHTNING: &str = "lightning";
+/// The data directory of the explorer.
+pub(crate) const EXPLORER: &str = "explorer";
+/// The data directory of the wallet service.
+pub(crate) const WALLET: &str = "wallet";
+/// The folder in it with the wallets.
+pub(crate) const WALLETS: &str = "wallets";
 
 /// Returns whether a name is that of a numbered data directory, as in `nodes/2`.
 pub(crate) fn is_service_number(name: &str) -> bool {

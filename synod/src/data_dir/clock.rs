@@ -8,14 +8,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, anyhow};
 use synod_api::node::DevClock;
 use synod_node::clock;
-pub(super) use synod_wallet::network::CLOCK_FILE;
 use synod_wallet_service::NetworkClock;
 
+use super::layout::CLOCK_FILE;
 use super::secrets::write_private;
-use crate::control::time::check_time;
 
 /// Returns the setting of this process's clock, which the network's wallets follow.
-pub(super) fn setting() -> NetworkClock {
+pub(crate) fn setting() -> NetworkClock {
     let seconds = |it: u64| u32::try_from(it).unwrap_or(u32::MAX);
     NetworkClock {
         frozen_at: clock::is_fixed().then(|| seconds(clock::now())),
@@ -51,7 +50,7 @@ pub(crate) fn save_clock(data: &Path, clock: DevClock) -> Result<()> {
 ///
 /// # Errors
 /// The file cannot be written.
-pub(super) fn pace_slots(data: &Path, is_fixed: bool) -> Result<()> {
+pub(crate) fn pace_slots(data: &Path, is_fixed: bool) -> Result<()> {
     if clock::is_fixed() == is_fixed {
         return Ok(());
     }
@@ -60,22 +59,11 @@ pub(super) fn pace_slots(data: &Path, is_fixed: bool) -> Result<()> {
     restore_clock(data)
 }
 
-/// Stops the clock at the time of `--time`, for chains with this median time.
-///
-/// # Errors
-/// No block could follow at that time, or the file cannot be written.
-pub(super) fn fix_clock(data: &Path, unix: u32, median_time: u32) -> Result<()> {
-    check_time(unix, median_time).map_err(|failure| anyhow!("--time: {failure}"))?;
-    let is_fixed = true;
-    save_clock(data, DevClock { unix, is_fixed })?;
-    restore_clock(data)
-}
-
 /// Saves the jumps, including those made on a node's own routes. The wallets' periods would otherwise be longer by them.
 ///
 /// # Errors
 /// The file cannot be read or written.
-pub(super) fn save_jumps(data: &Path) -> Result<()> {
+pub(crate) fn save_jumps(data: &Path) -> Result<()> {
     let (saved, jumped_s) = (read_clock(data)?.unwrap_or_default(), setting().jumped_s);
     if saved.jumped_s >= jumped_s {
         return Ok(());
@@ -88,7 +76,7 @@ pub(super) fn save_jumps(data: &Path) -> Result<()> {
 ///
 /// # Errors
 /// The file cannot be read.
-pub(super) fn restore_clock(data: &Path) -> Result<()> {
+pub(crate) fn restore_clock(data: &Path) -> Result<()> {
     let saved = read_clock(data)?.unwrap_or_default();
     clock::set(saved.frozen_at);
     if saved.ahead_s > 0 {
@@ -102,7 +90,7 @@ pub(super) fn restore_clock(data: &Path) -> Result<()> {
 ///
 /// # Errors
 /// The file cannot be read, or holds something else, as one of the user would.
-pub(super) fn read_clock(data: &Path) -> Result<Option<NetworkClock>> {
+pub(crate) fn read_clock(data: &Path) -> Result<Option<NetworkClock>> {
     let path = data.join(CLOCK_FILE);
     let text = match fs::read_to_string(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),

@@ -20,11 +20,13 @@ use synod_primitives::hex;
 use synod_service::atomic_file::data_directory;
 use synod_service::{DataDir, DataDirError};
 
-use super::delete::{LOCK_FILE, remove_lock};
-use super::interfaces::CONF_FILE;
+use super::bitcoin_conf::CONF_FILE;
+use super::delete::remove_lock;
+use super::hints::{data_option, start_afresh};
+use super::layout::{
+    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, EPHEMERAL_FOLDER, LOCK_FILE, SEED_FILE, SPEC_FILE,
+};
 use super::ownership::check_free;
-use super::screen::{data_option, start_afresh};
-use crate::layout::{CONTROL_TOKEN_FILE, ENDPOINTS_FILE, EPHEMERAL_FOLDER, SEED_FILE, SPEC_FILE};
 
 /// Linux's file system in memory.
 const MEMORY: &str = "/dev/shm";
@@ -38,7 +40,7 @@ const MARKER_FILE: &str = "delete-when-unlocked";
 const LINKED: [&str; 4] = [ENDPOINTS_FILE, CONTROL_TOKEN_FILE, SPEC_FILE, SEED_FILE];
 
 /// The locked data directory of a network. The files of an ephemeral one are deleted when this value is dropped.
-pub(super) struct NetworkFiles {
+pub(crate) struct NetworkFiles {
     /// The directory that the user named.
     named: DataDir,
     /// The folder of an ephemeral network.
@@ -52,7 +54,7 @@ impl NetworkFiles {
     ///
     /// # Errors
     /// It is in use or cannot be written, or an ephemeral network is wanted where a durable one is stored.
-    pub(super) fn open(path: &Path, is_ephemeral: bool) -> Result<Self> {
+    pub(crate) fn open(path: &Path, is_ephemeral: bool) -> Result<Self> {
         Self::open_with(path, is_ephemeral, Path::new(MEMORY))
     }
 
@@ -98,7 +100,7 @@ impl NetworkFiles {
     }
 
     /// Returns the directory that the services write to.
-    pub(super) fn data(&self) -> &DataDir {
+    pub(crate) fn data(&self) -> &DataDir {
         self.ephemeral.as_ref().unwrap_or(&self.named)
     }
 

@@ -13,18 +13,14 @@ use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum as _;
 use synod_service::atomic_file::{self, Mode};
 
-use super::clock::CLOCK_FILE;
-use super::instance::INSTANCE_FILE;
-use super::remembered::OPTIONS_FILE;
-use super::service_files::{directories, entries, reserved_entries};
-use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
-use super::validators::PASSPHRASE_FILE;
-use crate::layout::{
-    CONTROL_TOKEN_FILE, ENDPOINTS_FILE, NODES, SEED_FILE, SPEC_FILE, count_folders,
+use super::layout::{
+    CLOCK_FILE, CONTROL_TOKEN_FILE, ENDPOINTS_FILE, INSTANCE_FILE, LOG_FILE, NODES, OLD_LOG_FILE,
+    OPTIONS_FILE, PASSPHRASE_FILE, SEED_FILE, SOCKET_FILE, SPEC_FILE, count_folders,
     holds_service_data,
 };
-use crate::log_file::{LOG_FILE, LoggedService, OLD_LOG_FILE};
-use crate::process::SOCKET_FILE;
+use super::log_file::LoggedService;
+use super::service_files::{directories, entries, reserved_entries};
+use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
 
 /// The paths that the user provided before the network was created, each ended by a NUL.
 pub(super) const USERS_FILES: &str = "preexisting";
@@ -49,7 +45,7 @@ pub(crate) fn has_network(data: &Path) -> bool {
 ///
 /// # Errors
 /// A name is taken, or a folder cannot be read.
-pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
+pub(crate) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
     if has_network(data) {
         return Ok(());
     }
@@ -85,7 +81,7 @@ pub(super) fn check_names(data: &Path, writes_log: bool) -> Result<()> {
 ///
 /// # Errors
 /// A name is taken, or the directory cannot be read.
-pub(super) fn check_directory(data: &Path, directory: &Path) -> Result<()> {
+pub(crate) fn check_directory(data: &Path, directory: &Path) -> Result<()> {
     if holds_service_data(&data.join(directory)) {
         return Ok(());
     }
@@ -142,7 +138,7 @@ pub(super) fn record_users_files(data: &Path) -> Result<()> {
 ///
 /// # Errors
 /// The record cannot be read.
-pub(super) fn users_files(data: &Path) -> Result<HashSet<PathBuf>> {
+pub(crate) fn users_files(data: &Path) -> Result<HashSet<PathBuf>> {
     let record = match fs::read(data.join(USERS_FILES)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         read => read.with_context(|| format!("reading {USERS_FILES} in {}", data.display()))?,

@@ -14,18 +14,18 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-use super::delete::LOCK_FILE;
 use super::ephemeral::{NetworkFiles, remove_marked};
-use super::screen::data_option;
-use crate::control::status::MOVED;
+use super::hints::data_option;
+use super::layout::{LOCK_FILE, NODES, files_of};
 use crate::failure::{Exit, Failure};
-use crate::layout::{NODES, files_of};
 
+/// The code of the failure for a network whose directory was moved while it was running.
+pub(crate) const MOVED: &str = "moved";
 /// How often the lock file is checked.
 const POLL: Duration = Duration::from_millis(50);
 
 /// Watches the lock file until it is dropped.
-pub(super) struct DirectoryWatch(Arc<Mutex<Option<Watched>>>);
+pub(crate) struct DirectoryWatch(Arc<Mutex<Option<Watched>>>);
 
 /// Lets the control API refuse steps after a move.
 pub(crate) struct MoveCheck(Weak<Mutex<Option<Watched>>>);
@@ -54,7 +54,7 @@ impl DirectoryWatch {
     ///
     /// # Errors
     /// The lock file cannot be opened.
-    pub(super) fn start(files: &NetworkFiles) -> Result<Self> {
+    pub(crate) fn start(files: &NetworkFiles) -> Result<Self> {
         let (path, data) = (files.named().to_owned(), files.data().path());
         let lock = path.join(LOCK_FILE);
         let lock = File::open(&lock).with_context(|| format!("opening {}", lock.display()))?;
@@ -74,12 +74,12 @@ impl DirectoryWatch {
         Ok(Self(shared))
     }
 
-    pub(super) fn move_check(&self) -> MoveCheck {
+    pub(crate) fn move_check(&self) -> MoveCheck {
         MoveCheck(Arc::downgrade(&self.0))
     }
 
     /// Exits unless the directory is still at its path. Called before a stop writes or removes files.
-    pub(super) fn exit_if_displaced(&self) {
+    pub(crate) fn exit_if_displaced(&self) {
         check(&self.0, true);
     }
 }

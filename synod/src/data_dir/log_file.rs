@@ -18,10 +18,8 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use utoipa::ToSchema;
 
-/// The log in the data directory.
-pub(crate) const LOG_FILE: &str = "synod.log";
-/// The log before it.
-pub(crate) const OLD_LOG_FILE: &str = "synod.log.1";
+use super::layout::{LOG_FILE, OLD_LOG_FILE};
+
 /// The size in bytes at which the log is rotated.
 const MAX_LOG_BYTES: u64 = 16 * 1024 * 1024;
 

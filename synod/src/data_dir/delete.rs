@@ -6,16 +6,12 @@ use std::{fs, io};
 use anyhow::{Context as _, Result};
 use synod_service::atomic_file::{data_directory, private::create_directory};
 
-use super::clock::{CLOCK_FILE, read_clock};
-use super::interfaces::{CONF_FILE, has_users_conf};
+use super::bitcoin_conf::{CONF_FILE, has_users_conf};
+use super::clock::read_clock;
+use super::layout::{CLOCK_FILE, LOCK_FILE, SEED_FILE, SOCKET_FILE};
 use super::ownership::{self, INPUTS, LOGS, USERS_FILES, WRITTEN, remove};
 use super::service_files::{directories, remove_empty_directories, service_entries};
 use super::snapshots::{self, FOLDERS, SNAPSHOTS};
-use crate::layout::SEED_FILE;
-use crate::process::SOCKET_FILE;
-
-/// The file that a running network has locked.
-pub(crate) const LOCK_FILE: &str = "lock";
 
 /// Deletes what a network has created, and its directory if that is then empty. The caller holds the directory's lock.
 ///
@@ -103,7 +99,7 @@ fn clear(data: &Path, take: impl Fn(&Path) -> Result<()>) -> Result<()> {
 }
 
 /// Deletes the lock file. A network writes nothing into it, so one with contents is the user's.
-pub(super) fn remove_lock(data: &Path) -> io::Result<()> {
+pub(crate) fn remove_lock(data: &Path) -> io::Result<()> {
     let path = data.join(LOCK_FILE);
     match fs::symlink_metadata(&path) {
         Ok(found) if found.len() == 0 => fs::remove_file(path),
