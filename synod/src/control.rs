@@ -38,7 +38,7 @@ pub mod time;
 pub mod tx;
 pub mod wait;
 
-pub(crate) use local::LocalNetwork;
+pub(crate) use local::{LocalNetwork, LocalNodes};
 pub use locate::NetworkArgs;
 pub(crate) use read::Via;
 pub(crate) use remote::{REMOTE_VARIABLE, needs_machine};

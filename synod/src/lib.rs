@@ -1,8 +1,13 @@
 //! Whole Synod networks in one process: nodes, miner, explorer and wallet service, on loopback,
 //! over SQLite files in one data directory; and the commands that control a running network.
 //!
-//! Depends on every service's `run(config)`. Must never know how a service works inside: what
-//! runs here also runs as separate processes.
+//! It links every service and runs it as a task, configured as a separate process would be; only Lightning nodes are
+//! child processes. The services talk to each other over REST, but this crate also reaches into them. For example, it
+//! calls the open wallets, holds `ExplorerHandle` and `MinerHandle`, gives the nodes their first blocks, sets their
+//! clock, and knows which files each service keeps.
+//!
+//! `up` runs a network, and `rest` is its control API. Both use `control`, which has the commands, and all three use
+//! `data_dir`. `tests/synod/layers.rs` checks that `control` and `data_dir` import nothing above them.
 
 mod caught_panics;
 pub mod cli;

@@ -5,8 +5,18 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use synod_api::control::NetworkNodes;
+
 use super::network::Services;
-use crate::up::NodeControl;
+
+/// What the commands read from the nodes of this process.
+pub(crate) trait LocalNodes: Send + Sync {
+    /// Returns the state of each node.
+    fn list(&self) -> NetworkNodes;
+
+    /// Returns the name of the node that the explorer prefers.
+    fn followed(&self) -> String;
+}
 
 /// A handle; clones refer to the same network.
 #[derive(Clone, Default)]
@@ -15,20 +25,20 @@ pub(crate) struct LocalNetwork(Arc<Mutex<State>>);
 #[derive(Default)]
 struct State {
     /// None until the network is ready.
-    nodes: Option<Arc<NodeControl>>,
+    nodes: Option<Arc<dyn LocalNodes>>,
     clients: Option<Services>,
 }
 
 impl LocalNetwork {
     /// Registers the nodes of services that have just started.
-    pub(crate) fn set_nodes(&self, nodes: Arc<NodeControl>) {
+    pub(crate) fn set_nodes(&self, nodes: Arc<dyn LocalNodes>) {
         *self.lock() = State {
             nodes: Some(nodes),
             clients: None,
         };
     }
 
-    pub(crate) fn nodes(&self) -> Option<Arc<NodeControl>> {
+    pub(super) fn nodes(&self) -> Option<Arc<dyn LocalNodes>> {
         self.lock().nodes.clone()
     }
 

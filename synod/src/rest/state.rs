@@ -51,6 +51,8 @@ struct Shared {
     shutdown: Shutdown,
     orders: mpsc::Sender<SuiteCommand>,
     local: LocalNetwork,
+    /// None until the network is ready.
+    nodes: Mutex<Option<Arc<NodeControl>>>,
     /// The wallets of the running wallet service.
     wallets: Mutex<Weak<Wallets>>,
     /// Whether the network's files are deleted when it has stopped.
@@ -78,6 +80,7 @@ impl ControlState {
             shutdown: shutdown.clone(),
             orders,
             local: LocalNetwork::default(),
+            nodes: Mutex::default(),
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),
             explorer: explorer.clone(),
@@ -95,7 +98,9 @@ impl ControlState {
 
     /// Sets the current nodes.
     pub(crate) fn set_nodes(&self, nodes: Arc<NodeControl>) {
-        self.0.local.set_nodes(nodes);
+        let mut place = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
+        self.0.local.set_nodes(nodes.clone());
+        *place = Some(nodes);
     }
 
     /// Returns the nodes.
@@ -103,7 +108,8 @@ impl ControlState {
     /// # Errors
     /// They have not started yet.
     pub(super) fn nodes(&self) -> Result<Arc<NodeControl>, Failure> {
-        self.0.local.nodes().ok_or_else(restarting)
+        let nodes = self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner);
+        nodes.clone().ok_or_else(restarting)
     }
 
     /// Sets the current wallets.

@@ -20,6 +20,7 @@ use self::faulty_link::FaultyLink;
 use self::handover::NodeChoice;
 use super::lightning::Row;
 use super::node_task::{DesiredState, Reply};
+use crate::control::LocalNodes;
 use crate::failure::{Exit, Failure};
 use crate::polling;
 
@@ -218,6 +219,16 @@ impl NodeControl {
             is_ready?;
         }
         Ok(self.list())
+    }
+}
+
+impl LocalNodes for NodeControl {
+    fn list(&self) -> NetworkNodes {
+        Self::list(self)
+    }
+
+    fn followed(&self) -> String {
+        Self::followed(self)
     }
 }
 

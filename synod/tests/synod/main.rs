@@ -21,6 +21,7 @@ mod exchange;
 mod failover;
 mod faucet;
 mod faults;
+mod layers;
 mod linearizability;
 mod mine;
 mod network_page;
