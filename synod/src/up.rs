@@ -5,43 +5,18 @@
 //! anything is written. On a stop, services end before those that they
 //! depend on.
 
-mod args;
-mod bootstrap;
 pub(crate) mod detach;
-mod difficulty;
 mod endpoints;
-mod explorer;
-mod faults;
-mod file;
-mod given_secrets;
-pub(crate) mod group;
-mod interfaces;
 mod lightning;
-mod listeners;
-mod members;
-mod memory;
-mod miners;
-mod mining;
 mod network;
-mod node_control;
-mod node_port;
-mod node_task;
 mod nodes;
-mod payout;
-mod port_holder;
+mod options;
+mod ports;
 mod producers;
-mod producers_context;
-pub(crate) mod ready;
-mod remembered;
 mod screen;
-mod sealing;
-mod seeded_wallets;
-mod services;
+pub(crate) mod services;
 mod shared_port;
 mod suite;
-mod validators;
-mod wallets;
-mod written_options;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -52,15 +27,16 @@ use synod_explorer::Operator;
 use synod_service::{AccessPolicy, DataDir, Shutdown, logging};
 use tokio::sync::watch;
 
-pub use args::UpArgs;
-pub(crate) use file::with_file;
-pub(crate) use node_control::NodeControl;
-pub(crate) use written_options::WrittenOptions;
+pub(crate) use nodes::node_control::NodeControl;
+pub use options::args::UpArgs;
+pub(crate) use options::file::with_file;
+pub(crate) use options::written_options::WrittenOptions;
 
-use given_secrets::GivenSecrets;
-use interfaces::Interfaces;
-use listeners::{Listeners, bind_compat, bind_control, url};
 use network::Network;
+use options::given_secrets::GivenSecrets;
+use options::remembered;
+use ports::listeners::{Listeners, bind_compat, bind_control, url};
+use services::interfaces::Interfaces;
 use shared_port::SharedPort;
 use suite::Suite;
 

@@ -9,10 +9,11 @@ use synod_api::endpoints::{
 };
 use synod_service::DataDir;
 
-use super::args::UpArgs;
-use super::network::Network;
+use super::network::{Network, sealing};
+use super::nodes::node_control;
+use super::options::args::UpArgs;
 use super::services::Services;
-use super::{detach, node_control, screen, sealing, shared_port};
+use super::{detach, screen, shared_port};
 use crate::data_dir::layout::{ENDPOINTS_FILE, LOG_FILE, files_of};
 use crate::data_dir::secrets;
 use crate::output::{self, CommandOutput};

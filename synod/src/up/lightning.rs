@@ -20,9 +20,9 @@ use synod_service::Token;
 
 use self::process::{Process, Settings};
 pub(super) use self::row::Row;
-use super::args::UpArgs;
-use super::group::Group;
-use super::listeners::{PORT_STEP, bind_single, port_of};
+use super::options::args::{MAX_LIGHTNING, UpArgs};
+use super::ports::listeners::{PORT_STEP, bind_single, port_of};
+use super::services::group::Group;
 use crate::data_dir::layout::{LIGHTNING, holds_service_data};
 use crate::data_dir::saved_options::Ports;
 use crate::data_dir::token;
@@ -122,7 +122,7 @@ fn node_id(node: &LightningEndpoint) -> &str {
 /// Counts the nodes of earlier starts.
 fn existing(folder: &Path) -> u16 {
     let is_there = |number: &u16| holds_service_data(&folder.join(number.to_string()));
-    let last = (1..=super::args::MAX_LIGHTNING).take_while(is_there).last();
+    let last = (1..=MAX_LIGHTNING).take_while(is_there).last();
     last.unwrap_or(0)
 }
 

@@ -1,5 +1,10 @@
 //! The network of a data directory: its spec, its keys, how many nodes it has.
 
+pub(super) mod difficulty;
+pub(super) mod members;
+pub(super) mod memory;
+pub(super) mod sealing;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,10 +16,10 @@ use synod_primitives::Height;
 use synod_service::DataDir;
 use synod_service::config::HttpSettings;
 
-use super::args::{DEFAULT_NODES, Preset, UpArgs};
-use super::memory::ServiceMemory;
-use super::sealing::{self, Choices, Sealing};
-use super::{difficulty, members, miners};
+use self::memory::ServiceMemory;
+use self::sealing::{Choices, Sealing};
+use super::options::args::{DEFAULT_NODES, Preset, UpArgs};
+use super::producers::miners;
 use crate::control::time::{check_time, reason_for_running_clock};
 use crate::data_dir::clock::machine_time;
 use crate::data_dir::hints::start_afresh;

@@ -1,5 +1,10 @@
 //! The nodes of a network: opened in parallel, given the first blocks, and served.
 
+pub(super) mod bootstrap;
+pub(super) mod node_control;
+pub(super) mod node_port;
+pub(super) mod node_task;
+
 use std::net::Ipv4Addr;
 use std::path::Path;
 
@@ -13,13 +18,12 @@ use synod_node::{NodeConfig, OpenedNode};
 use synod_service::{DataDir, TrustedProxy};
 use tokio::sync::mpsc;
 
-use super::bootstrap;
-use super::group::Group;
-use super::memory::Start;
+use self::node_control::{ControlledNode, NodeControl};
+use self::node_port::NodePort;
+use self::node_task::NodeTask;
 use super::network::Network;
-use super::node_control::{ControlledNode, NodeControl};
-use super::node_port::NodePort;
-use super::node_task::NodeTask;
+use super::network::memory::Start;
+use super::services::group::Group;
 use crate::control::time::check_time;
 use crate::data_dir::clock::{pace_slots, restore_clock, save_clock};
 use crate::data_dir::layout::NODES;

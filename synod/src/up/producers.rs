@@ -1,13 +1,18 @@
 //! The block producers of a network: its miners, or its validators.
 
+pub(super) mod context;
+pub(super) mod miners;
+pub(super) mod mining;
+pub(super) mod payout;
+pub(super) mod validators;
+
 use anyhow::Result;
 use synod_api::endpoints::TokenEndpoint;
 use tokio::net::TcpListener;
 
-use super::group::Group;
+use self::context::ProducersContext;
 use super::network::Network;
-use super::producers_context::ProducersContext;
-use super::{mining, validators};
+use super::services::group::Group;
 
 /// Miners or validators that run.
 #[derive(Default)]

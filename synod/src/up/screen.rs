@@ -6,7 +6,7 @@ use synod_api::endpoints::AllEndpoints;
 use synod_api::payment_text::Ticker;
 use synod_chainspec::ChainSpec;
 
-use super::args::UpArgs;
+use super::options::args::UpArgs;
 use crate::data_dir::hints::data_option;
 use crate::data_dir::layout::DEFAULT_DATA;
 

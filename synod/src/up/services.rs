@@ -1,5 +1,12 @@
 //! The services of a network, as tasks.
 
+pub(super) mod explorer;
+pub(crate) mod group;
+pub(super) mod interfaces;
+pub(crate) mod ready;
+pub(super) mod seeded_wallets;
+pub(super) mod wallets;
+
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -13,18 +20,18 @@ use synod_service::{DataDir, Shutdown};
 use synod_wallet_service::{SuspendedWallets, Wallets};
 use tokio::time::{Instant, timeout};
 
-use super::args::UpArgs;
-use super::explorer::{self, ExplorerContext};
-use super::group::{FirstEnded, Group};
-use super::interfaces::Interfaces;
+use self::explorer::ExplorerContext;
+use self::group::{FirstEnded, Group};
+use self::interfaces::Interfaces;
+use self::ready::{stalled, until_ready};
+use self::wallets::WalletService;
 use super::lightning::{self, LightningContext};
-use super::listeners::{Listeners, url};
 use super::network::Network;
-use super::node_control::{ControlledNode, NodeControl};
-use super::node_port::NodePort;
-use super::producers_context::ProducersContext;
-use super::ready::{stalled, until_ready};
-use super::wallets::WalletService;
+use super::nodes::node_control::{ControlledNode, NodeControl};
+use super::nodes::node_port::NodePort;
+use super::options::args::UpArgs;
+use super::ports::listeners::{Listeners, url};
+use super::producers::context::ProducersContext;
 use super::{nodes, producers};
 use crate::defaults::FAUCET_WALLET;
 use crate::polling;

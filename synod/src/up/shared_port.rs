@@ -28,9 +28,9 @@ use tokio::sync::watch;
 pub(super) use self::directions::{WARNING, directions};
 use self::links::{Links, Origin};
 use self::routes::Route;
-use super::args::UpArgs;
 use super::network::Network;
-use super::ready;
+use super::options::args::UpArgs;
+use super::services::ready;
 use crate::data_dir::token;
 use crate::defaults::FAUCET_WALLET;
 

@@ -15,8 +15,8 @@ use tokio::net::TcpListener;
 use super::layout::Layout;
 use super::{addresses, settings, tip_log};
 use crate::compat::options::Options;
-use crate::up::group::{FirstEnded, Group};
-use crate::up::ready::until_ready;
+use crate::up::services::group::{FirstEnded, Group};
+use crate::up::services::ready::until_ready;
 
 /// The services that have been started, each depending on the earlier ones.
 pub(super) struct Services {

@@ -14,7 +14,7 @@ use synod_service::config::HttpSettings;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::up::group::Group;
+use crate::up::services::group::Group;
 
 /// How long a node has to be ready.
 const READY_LIMIT: Duration = Duration::from_secs(60);

@@ -5,8 +5,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use synod_api::endpoints::AllEndpoints;
 
-use crate::up::args::UpArgs;
-use crate::up::listeners::port_of;
+use crate::up::options::args::UpArgs;
+use crate::up::ports::listeners::port_of;
 
 /// The warning of each start with `--listen`.
 pub(in crate::up) const WARNING: &str = "--listen is for trusted networks: traffic is not encrypted, and every visitor can \

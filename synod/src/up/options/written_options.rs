@@ -10,7 +10,7 @@ use clap::{ArgMatches, Command};
 
 use super::faults::Faults;
 use super::file;
-use super::network::Network;
+use crate::up::network::Network;
 
 /// The options that make no difference to a test on a network that runs elsewhere.
 const WITHOUT_EFFECT: [&str; 4] = ["--test", "--ephemeral", "--ports", "--log"];
@@ -25,7 +25,7 @@ pub(crate) struct WrittenOptions {
 
 impl WrittenOptions {
     /// Collects the options that are on a command line.
-    pub(super) fn of(command: &Command, matches: &ArgMatches) -> Self {
+    pub(in crate::up) fn of(command: &Command, matches: &ArgMatches) -> Self {
         let mut written = BTreeSet::new();
         for option in command.get_arguments() {
             let (id, name) = (
@@ -58,7 +58,7 @@ impl WrittenOptions {
     }
 
     /// Adds what a network has by default or from an earlier start.
-    pub(super) fn with_defaults(mut self, network: &Network, faults: &Faults) -> Self {
+    pub(in crate::up) fn with_defaults(mut self, network: &Network, faults: &Faults) -> Self {
         let validators = network.sealing.as_ref().map(|it| it.validators.len());
         // A test's file of that name is another file.
         self.options.retain(|it| !it.starts_with("--config "));

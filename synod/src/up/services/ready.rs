@@ -21,7 +21,7 @@ pub(crate) async fn until_ready(service: &ExplorerClient) {
 
 /// Accepts a failed readiness check if only a node's check `consensus` fails, which depends on the other nodes, or
 /// the wallet service's check `sync`, whose remedy needs a running network.
-pub(super) fn started(readiness: Result<(), ClientError>) -> Result<(), ClientError> {
+pub(in crate::up) fn started(readiness: Result<(), ClientError>) -> Result<(), ClientError> {
     if let Err(ClientError::Problem(problem)) = &readiness
         && let Some(checks) = problem.more.get("checks").and_then(|it| it.as_object())
         && checks
@@ -35,7 +35,7 @@ pub(super) fn started(readiness: Result<(), ClientError>) -> Result<(), ClientEr
 
 /// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes
 /// minutes, which is no reason to give up.
-pub(super) async fn stalled(explorer: &ExplorerClient, limit: Duration) {
+pub(in crate::up) async fn stalled(explorer: &ExplorerClient, limit: Duration) {
     let (mut since, mut shown) = (Instant::now(), None);
     while since.elapsed() < limit {
         sleep(STALL_POLL).await;

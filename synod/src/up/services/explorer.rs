@@ -13,34 +13,35 @@ use synod_service::DataDir;
 use synod_service::upstreams::Nodes;
 use synod_wallet_service::Wallets;
 
-use super::args::UpArgs;
 use super::group::Group;
-use super::listeners::url;
-use super::network::Network;
-use super::{members, node_control, sealing};
 use crate::data_dir::layout::EXPLORER;
 use crate::data_dir::{instance, token};
 use crate::defaults::FAUCET_WALLET;
+use crate::up::network::{Network, members, sealing};
+use crate::up::nodes::node_control;
+use crate::up::options::args::UpArgs;
+use crate::up::ports::listeners::{self, url};
+use crate::up::producers::payout;
 
 /// The most that the faucet pays at once: ten coins.
 const FAUCET_LIMIT_SAT: u64 = 1_000_000_000;
 
 /// What the explorer shows and uses of its network.
-pub(super) struct ExplorerContext<'a> {
-    pub(super) data: &'a DataDir,
-    pub(super) network: &'a Network,
-    pub(super) names: &'a Arc<Names>,
+pub(in crate::up) struct ExplorerContext<'a> {
+    pub(in crate::up) data: &'a DataDir,
+    pub(in crate::up) network: &'a Network,
+    pub(in crate::up) names: &'a Arc<Names>,
     /// The nodes whose tips are shown.
-    pub(super) nodes: &'a [TokenEndpoint],
+    pub(in crate::up) nodes: &'a [TokenEndpoint],
     /// The wallet service that the faucet pays from.
-    pub(super) wallet: &'a TokenEndpoint,
+    pub(in crate::up) wallet: &'a TokenEndpoint,
 }
 
 /// Starts the explorer, which follows the node that `followed` names. Returns the handle for registering a Lightning node.
 ///
 /// # Errors
 /// A URL or the token cannot be used.
-pub(super) fn start(
+pub(in crate::up) fn start(
     context: &ExplorerContext<'_>,
     followed: Nodes,
     console: Console,
@@ -81,7 +82,7 @@ pub(super) fn start(
 
 /// Makes the explorer's main listener stop with `group`. It stops before the wallet service, which its faucet needs;
 /// the wallets in turn need the Esplora listener.
-pub(super) fn stop_main_listener_with(network: &Network, group: &mut Group) {
+pub(in crate::up) fn stop_main_listener_with(network: &Network, group: &mut Group) {
     let (stop, explorer) = (group.stop.clone(), network.memory.explorer.clone());
     group.spawn(async move {
         stop.stopping().await;
@@ -91,7 +92,7 @@ pub(super) fn stop_main_listener_with(network: &Network, group: &mut Group) {
 }
 
 /// Reads the label file, and adds the names that the commands use for member nodes, validators, miners and wallets.
-pub(super) async fn names(
+pub(in crate::up) async fn names(
     args: &UpArgs,
     network: &Network,
     payout: &Payout,
@@ -126,9 +127,9 @@ pub(super) async fn names(
         names.add_founder(&delegate, &sealing::validator_name(number));
     }
     for index in 0..miner_count(network) {
-        let payout = super::payout::of_miner(index, payout, &network.faucet_seed)?;
+        let payout = payout::of_miner(index, payout, &network.faucet_seed)?;
         let mut addresses = match index {
-            0 => super::payout::of_earlier_starts(&payout, &network.faucet_seed)?,
+            0 => payout::of_earlier_starts(&payout, &network.faucet_seed)?,
             _ => Vec::new(),
         };
         addresses.extend(payout.later.map(|it| it.address));
@@ -144,10 +145,10 @@ pub(super) async fn names(
 ///
 /// # Errors
 /// A listener or the token cannot be used.
-pub(super) fn console(
+pub(in crate::up) fn console(
     data: &DataDir,
     network: &Network,
-    listeners: &super::listeners::Listeners,
+    listeners: &listeners::Listeners,
     compat: &CompatEndpoints,
     operator: &Arc<Operator>,
 ) -> Result<Console> {

@@ -19,7 +19,7 @@ const MAX_EARLIER_STARTS: u32 = 20;
 ///
 /// # Errors
 /// The seed makes no keys.
-pub(super) fn of_network(faucet: &str, seed: &[u8; 32]) -> Result<Payout> {
+pub(in crate::up) fn of_network(faucet: &str, seed: &[u8; 32]) -> Result<Payout> {
     Ok(Payout {
         later: Some(LaterPayout {
             height: FAUCET_BLOCKS + 1,
@@ -34,7 +34,7 @@ pub(super) fn of_network(faucet: &str, seed: &[u8; 32]) -> Result<Payout> {
 ///
 /// # Errors
 /// The seed makes no keys.
-pub(super) fn of_miner(index: u16, network: &Payout, seed: &[u8; 32]) -> Result<Payout> {
+pub(in crate::up) fn of_miner(index: u16, network: &Payout, seed: &[u8; 32]) -> Result<Payout> {
     match index {
         0 => Ok(network.clone()),
         _ => Ok(Payout::to(&reserve_address(seed, index.into())?)),
@@ -45,7 +45,7 @@ pub(super) fn of_miner(index: u16, network: &Payout, seed: &[u8; 32]) -> Result<
 ///
 /// # Errors
 /// The seed makes no keys.
-pub(super) fn of_earlier_starts(network: &Payout, seed: &[u8; 32]) -> Result<Vec<String>> {
+pub(in crate::up) fn of_earlier_starts(network: &Payout, seed: &[u8; 32]) -> Result<Vec<String>> {
     let faucet = AccountKeys::from_seed(seed, ScriptKind::Wpkh, 0)?;
     let descriptors = faucet.descriptors();
     let mut earlier = Vec::new();

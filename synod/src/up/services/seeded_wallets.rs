@@ -19,14 +19,14 @@ use synod_wallet_core::amount::format_btc;
 use synod_wallet_service::Wallets;
 use tokio::time::{Instant, timeout};
 
-use super::args::UpArgs;
-use super::services::Services;
+use super::Services;
 use crate::control::produce;
 use crate::data_dir::layout::SEEDED_FOLDER;
 use crate::data_dir::saved_options::Mine;
 use crate::data_dir::service_files::is_seeded_marker;
 use crate::defaults::{FAUCET_BLOCKS, FAUCET_WALLET};
 use crate::polling;
+use crate::up::options::args::UpArgs;
 
 /// The folder with a file for each such wallet, so that later starts open it automatically. It holds the
 /// wallet's first coins in satoshis, once they are paid.
@@ -41,7 +41,7 @@ const MINE_BATCH: u32 = 100;
 ///
 /// # Errors
 /// A name is invalid or belongs to another wallet, or the wallet has a different initial balance.
-pub(super) async fn open(
+pub(in crate::up) async fn open(
     wallets: &Wallets,
     args: &UpArgs,
     data: &DataDir,
@@ -91,7 +91,7 @@ pub(super) async fn open(
 ///
 /// # Errors
 /// A file cannot be written.
-pub(super) fn record_funds(data: &DataDir, funds: &[(String, AmountSat)]) -> Result<()> {
+pub(in crate::up) fn record_funds(data: &DataDir, funds: &[(String, AmountSat)]) -> Result<()> {
     for (name, amount) in funds.iter().filter(|(_, amount)| amount.to_sat() > 0) {
         fs::write(data.join(NAMES).join(name), amount.to_sat().to_string())?;
     }
@@ -102,7 +102,7 @@ pub(super) fn record_funds(data: &DataDir, funds: &[(String, AmountSat)]) -> Res
 ///
 /// # Errors
 /// The faucet has too little, or no block comes.
-pub(super) async fn fund(
+pub(in crate::up) async fn fund(
     services: &Services,
     args: &UpArgs,
     data: &DataDir,

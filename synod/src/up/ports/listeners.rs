@@ -13,14 +13,14 @@ use synod_service::{BindError, bind};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
-use super::args::UpArgs;
-use super::network::Network;
-use super::node_port::NodePort;
 use super::port_holder::PortHolder;
 use crate::data_dir::saved_options::{Compat, Ports};
+use crate::up::network::Network;
+use crate::up::nodes::node_port::NodePort;
+use crate::up::options::args::UpArgs;
 
 /// The distance between the ports of two nodes, or of two validators.
-pub(super) const PORT_STEP: u16 = 10;
+pub(in crate::up) const PORT_STEP: u16 = 10;
 
 /// The port of the API that scripts written for Nigiri use.
 const NIGIRI_PORT: u16 = 3000;
@@ -33,15 +33,15 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 const RELEASE_POLL: Duration = Duration::from_millis(50);
 
 /// Bound listeners of all services.
-pub(super) struct Listeners {
-    pub(super) nodes: Vec<NodePort>,
+pub(in crate::up) struct Listeners {
+    pub(in crate::up) nodes: Vec<NodePort>,
     /// Under proof of work.
-    pub(super) miners: Vec<TcpListener>,
+    pub(in crate::up) miners: Vec<TcpListener>,
     /// Under every other engine.
-    pub(super) validators: Vec<TcpListener>,
-    pub(super) explorer: TcpListener,
-    pub(super) esplora: TcpListener,
-    pub(super) wallet: TcpListener,
+    pub(in crate::up) validators: Vec<TcpListener>,
+    pub(in crate::up) explorer: TcpListener,
+    pub(in crate::up) esplora: TcpListener,
+    pub(in crate::up) wallet: TcpListener,
 }
 
 impl Listeners {
@@ -49,7 +49,7 @@ impl Listeners {
     ///
     /// # Errors
     /// A port is taken.
-    pub(super) async fn bind(
+    pub(in crate::up) async fn bind(
         args: &UpArgs,
         network: &Network,
         last: Option<&EndpointsFile>,
@@ -85,7 +85,7 @@ impl Listeners {
     }
 
     /// Returns the same sockets for one run of the services.
-    pub(super) fn duplicate(&self) -> Result<Self> {
+    pub(in crate::up) fn duplicate(&self) -> Result<Self> {
         Ok(Self {
             nodes: self.nodes.clone(),
             miners: self.miners.iter().map(duplicate).collect::<Result<_>>()?,
@@ -104,7 +104,7 @@ impl Listeners {
     ///
     /// # Errors
     /// A port is taken.
-    pub(super) async fn revert_nodes(&mut self, count: u16, ports: Ports) -> Result<()> {
+    pub(in crate::up) async fn revert_nodes(&mut self, count: u16, ports: Ports) -> Result<()> {
         self.nodes.truncate(count.into());
         for index in 0..count {
             match self.nodes.get(usize::from(index)) {
@@ -117,7 +117,7 @@ impl Listeners {
 }
 
 /// Returns another listener on the same socket, which stays open until both are dropped.
-pub(super) fn duplicate(listener: &TcpListener) -> Result<TcpListener> {
+pub(in crate::up) fn duplicate(listener: &TcpListener) -> Result<TcpListener> {
     Ok(TcpListener::from_std(
         listener.as_fd().try_clone_to_owned()?.into(),
     )?)
@@ -139,7 +139,7 @@ async fn bind_port(port: u16) -> Result<TcpListener, BindError> {
 ///
 /// # Errors
 /// It is taken; the error names the process that has it, where that can be found.
-pub(super) async fn bind_required(port: u16) -> Result<TcpListener> {
+pub(in crate::up) async fn bind_required(port: u16) -> Result<TcpListener> {
     let started = Instant::now();
     loop {
         let address = match bind_port(port).await {
@@ -158,7 +158,7 @@ pub(super) async fn bind_required(port: u16) -> Result<TcpListener> {
 ///
 /// # Errors
 /// No port is free.
-pub(super) async fn bind_preferred(port: u16) -> Result<TcpListener> {
+pub(in crate::up) async fn bind_preferred(port: u16) -> Result<TcpListener> {
     match bind_port(port).await {
         Ok(listener) => Ok(listener),
         Err(_) => Ok(bind_port(0).await?),
@@ -169,7 +169,7 @@ pub(super) async fn bind_preferred(port: u16) -> Result<TcpListener> {
 ///
 /// # Errors
 /// It is taken.
-pub(super) async fn bind_control(
+pub(in crate::up) async fn bind_control(
     ports: Ports,
     last: Option<&EndpointsFile>,
 ) -> Result<TcpListener> {
@@ -181,7 +181,7 @@ pub(super) async fn bind_control(
 ///
 /// # Errors
 /// It is taken.
-pub(super) async fn bind_compat(
+pub(in crate::up) async fn bind_compat(
     compat: Option<Compat>,
     ports: Ports,
     last: Option<&EndpointsFile>,
@@ -197,11 +197,11 @@ pub(super) async fn bind_compat(
 ///
 /// # Errors
 /// It is taken.
-pub(super) async fn bind_node(index: u16, ports: Ports) -> Result<NodePort> {
+pub(in crate::up) async fn bind_node(index: u16, ports: Ports) -> Result<NodePort> {
     NodePort::new(bind_single(NODE_PORT + index * PORT_STEP, ports, None).await?)
 }
 
-pub(super) async fn bind_single(
+pub(in crate::up) async fn bind_single(
     documented: u16,
     ports: Ports,
     last: Option<u16>,
@@ -275,11 +275,11 @@ fn last_ports(counts: &ServiceCounts, last: Option<&EndpointsFile>) -> Vec<Optio
         .collect()
 }
 
-pub(super) fn port_of(url: &str) -> Option<u16> {
+pub(in crate::up) fn port_of(url: &str) -> Option<u16> {
     url.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Returns the root URL of a listener.
-pub(super) fn url(listener: &TcpListener) -> Result<String> {
+pub(in crate::up) fn url(listener: &TcpListener) -> Result<String> {
     Ok(format!("http://{}", listener.local_addr()?))
 }

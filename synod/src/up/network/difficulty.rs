@@ -4,15 +4,15 @@ use synod_engine_pow::Pow;
 use synod_miner::kernel::Kernel;
 use synod_primitives::CompactTarget;
 
-use super::args::UpArgs;
-use super::miners::THREADS;
 use crate::defaults::HARDEST_BITS;
+use crate::up::options::args::UpArgs;
+use crate::up::producers::miners::THREADS;
 
 /// The least work of a block in hashes.
 const MIN_HASHES: u64 = 16;
 
 /// Caps the difficulty, or with `--full-speed` calibrates it to this machine.
-pub(super) fn adjust(pow: Pow, args: &UpArgs) -> Pow {
+pub(in crate::up) fn adjust(pow: Pow, args: &UpArgs) -> Pow {
     if !args.full_speed {
         return Pow {
             start_bits: HARDEST_BITS,

@@ -9,19 +9,19 @@ use synod_miner::{MinerConfig, MinerHandle, MiningSettings, forget_saved_setting
 use synod_service::Token;
 use tokio::net::TcpListener;
 
-use super::group::Group;
-use super::listeners::url;
-use super::memory::Start;
+use super::context::ProducersContext;
 use super::miners::{THREADS, cpu_share};
-use super::producers_context::ProducersContext;
 use crate::data_dir::layout::{FIRST_MINER, OTHER_MINERS};
 use crate::data_dir::token;
+use crate::up::network::memory::Start;
+use crate::up::ports::listeners::url;
+use crate::up::services::group::Group;
 
 /// Starts a miner for each listener, each at the next node; returns their URLs and tokens.
 ///
 /// # Errors
 /// A data directory cannot be used.
-pub(super) async fn start(
+pub(in crate::up) async fn start(
     context: &ProducersContext<'_>,
     listeners: Vec<TcpListener>,
     group: &mut Group,

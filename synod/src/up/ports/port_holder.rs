@@ -15,7 +15,7 @@ const LOOPBACK: [&str; 3] = ["0100007F", "7F000001", "00000000"];
 const DELETED: &str = " (deleted)";
 
 /// What listens on a port, with its process id.
-pub(super) enum PortHolder {
+pub(in crate::up) enum PortHolder {
     /// The network of a data directory.
     Network(u32, PathBuf),
     /// A process whose data directory was deleted.
@@ -26,7 +26,7 @@ pub(super) enum PortHolder {
 }
 
 impl PortHolder {
-    pub(super) fn find(port: u16) -> Self {
+    pub(in crate::up) fn find(port: u16) -> Self {
         let Some((id, files)) = listening_socket(port).and_then(|it| process_with(&it)) else {
             return Self::Unknown;
         };
@@ -49,7 +49,7 @@ impl PortHolder {
     }
 
     /// Returns whether the port may be free in a moment. An exiting process has no open files to find.
-    pub(super) fn may_be_exiting(&self) -> bool {
+    pub(in crate::up) fn may_be_exiting(&self) -> bool {
         matches!(self, Self::Deleted(..) | Self::Unknown)
     }
 }

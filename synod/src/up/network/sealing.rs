@@ -30,19 +30,19 @@ const SUBSIDY_SAT: u64 = 1_000;
 const HALVING_BLOCKS: u32 = 1461 * 86_400 / DEFAULT_SLOT_S;
 
 /// The options for creating a network.
-pub(super) struct Choices {
+pub(in crate::up) struct Choices {
     /// The time of the last bootstrap block; slots count from it.
-    pub(super) time: u32,
-    pub(super) validators: Option<u16>,
-    pub(super) slot_s: Option<u32>,
-    pub(super) epoch_slots: Option<u32>,
+    pub(in crate::up) time: u32,
+    pub(in crate::up) validators: Option<u16>,
+    pub(in crate::up) slot_s: Option<u32>,
+    pub(in crate::up) epoch_slots: Option<u32>,
 }
 
 /// The secrets of a network that its process keeps.
-pub(super) struct Sealing {
+pub(in crate::up) struct Sealing {
     bootstrap: SigningKey,
     /// The validators' keys in the order of their bonds.
-    pub(super) validators: Vec<SealingKey>,
+    pub(in crate::up) validators: Vec<SealingKey>,
 }
 
 impl Sealing {
@@ -50,7 +50,7 @@ impl Sealing {
     ///
     /// # Errors
     /// The spec was made with another seed.
-    pub(super) fn open(spec: &ChainSpec, seed: &[u8; 32]) -> Result<Self> {
+    pub(in crate::up) fn open(spec: &ChainSpec, seed: &[u8; 32]) -> Result<Self> {
         let fixed = spec.consensus.bootstrap_seal.as_ref();
         let fixed = fixed.context("the spec has no bootstrap key")?;
         let bootstrap = bootstrap_key(seed)?;
@@ -70,7 +70,9 @@ impl Sealing {
 
     /// Returns the bootstrap's public key and what signs with it (BIP340, zero auxiliary
     /// randomness).
-    pub(super) fn bootstrap_signer(&self) -> (SealKey, impl FnMut([u8; 32]) -> Signature + use<>) {
+    pub(in crate::up) fn bootstrap_signer(
+        &self,
+    ) -> (SealKey, impl FnMut([u8; 32]) -> Signature + use<>) {
         let key = self.bootstrap.clone();
         let sign = move |digest: [u8; 32]| {
             let signature = key.sign_raw(&digest, &[0; 32]);
@@ -86,7 +88,7 @@ impl Sealing {
 ///
 /// # Errors
 /// The choices contradict what the engine allows.
-pub(super) fn new_spec(
+pub(in crate::up) fn new_spec(
     engine: &EngineKind,
     choices: &Choices,
     seed: &[u8; 32],
@@ -144,15 +146,15 @@ pub(super) fn new_spec(
 }
 
 /// Returns the name of a validator, counted from 1.
-pub(super) fn validator_name(number: usize) -> String {
+pub(in crate::up) fn validator_name(number: usize) -> String {
     format!("validator-{number}")
 }
 
-pub(super) fn public(key: &SigningKey) -> SealKey {
+pub(in crate::up) fn public(key: &SigningKey) -> SealKey {
     SealKey(key.verifying_key().to_bytes().into())
 }
 
-pub(super) fn bootstrap_key(seed: &[u8; 32]) -> Result<SigningKey> {
+pub(in crate::up) fn bootstrap_key(seed: &[u8; 32]) -> Result<SigningKey> {
     let secret = tagged_hash("synod/up/bootstrap", &[seed]);
     SigningKey::from_slice(&secret)
         .map_err(|_| anyhow!("this seed gives no valid key; use another"))

@@ -15,22 +15,22 @@ use synod_service::WebOrigin;
 use synod_service::config::HttpSettings;
 
 use super::faults::Faults;
-use super::shared_port::parse_listen;
 use super::written_options::WrittenOptions;
 use crate::data_dir::layout::DEFAULT_DATA;
 use crate::data_dir::saved_options::{Compat, Mine, Ports};
 use crate::unix_time::UnixTime;
+use crate::up::shared_port::parse_listen;
 
 /// The nodes of a new network.
-pub(super) const DEFAULT_NODES: u16 = 3;
+pub(in crate::up) const DEFAULT_NODES: u16 = 3;
 /// The most nodes in one process.
-pub(super) const MAX_NODES: u16 = 32;
+pub(in crate::up) const MAX_NODES: u16 = 32;
 /// The most miners in one process.
 const MAX_MINERS: i64 = 8;
 /// The most validators in one process.
 const MAX_VALIDATORS: i64 = 32;
 /// The most Lightning nodes of a network.
-pub(super) const MAX_LIGHTNING: u16 = 16;
+pub(in crate::up) const MAX_LIGHTNING: u16 = 16;
 /// The maximum epoch length that a chain spec allows.
 const MAX_EPOCH_SLOTS: i64 = 65_536;
 
@@ -46,7 +46,7 @@ pub enum Preset {
 }
 
 impl Preset {
-    pub(super) fn name(self) -> &'static str {
+    pub(in crate::up) fn name(self) -> &'static str {
         match self {
             Self::Devnet => "devnet",
             Self::Regtest => "regtest",
@@ -208,21 +208,21 @@ pub struct UpArgs {
     pub log: Option<String>,
     /// The faults to inject at startup, from the `--config` file.
     #[arg(skip)]
-    pub(super) faults: Faults,
+    pub(in crate::up) faults: Faults,
     /// What this start sets for the miners, without the options that are remembered.
     #[arg(skip)]
-    pub(super) given_mining: MiningSettings,
+    pub(in crate::up) given_mining: MiningSettings,
     /// The options of this start as they were written, which a lease compares with those of a test.
     #[arg(skip)]
-    pub(super) written: WrittenOptions,
+    pub(in crate::up) written: WrittenOptions,
     /// The ticker of the network, once that is open.
     #[arg(skip)]
-    pub(super) coin: Option<Ticker>,
+    pub(in crate::up) coin: Option<Ticker>,
 }
 
 impl UpArgs {
     /// Parses the amounts of `--wallet`. Their unit may be the ticker, which is known only after all options are read.
-    pub(super) fn with_wallets(mut self) -> Result<Self, String> {
+    pub(in crate::up) fn with_wallets(mut self) -> Result<Self, String> {
         let ticker = self
             .ticker
             .or_else(|| synod_wallet::network::ticker_of(&self.data));
@@ -232,7 +232,7 @@ impl UpArgs {
     }
 
     /// Returns a warning for each amount of `--wallet` that has no unit, on a network with a ticker.
-    pub(super) fn unit_warnings(&self) -> Vec<String> {
+    pub(in crate::up) fn unit_warnings(&self) -> Vec<String> {
         let typed = self
             .typed_wallets
             .iter()
@@ -244,7 +244,7 @@ impl UpArgs {
     }
 
     /// Sets the options that `--test` implies and that are not given.
-    pub(super) fn apply_test_defaults(&mut self) {
+    pub(in crate::up) fn apply_test_defaults(&mut self) {
         self.ephemeral = (self.ephemeral || self.test) && !self.no_ephemeral;
         if !self.test {
             return;
@@ -256,7 +256,7 @@ impl UpArgs {
     }
 
     /// Returns the requested rules. `--test`, `--compat` and `--time` imply those of a new network.
-    pub(super) fn wanted_preset(&self, is_new: bool) -> Option<Preset> {
+    pub(in crate::up) fn wanted_preset(&self, is_new: bool) -> Option<Preset> {
         let has_other_rules = self.engine.is_some_and(EngineKind::is_sealed);
         let wants_regtest = self.test || self.is_nigiri() || self.time.is_some();
         let is_implied = is_new && !has_other_rules && wants_regtest;
@@ -264,12 +264,12 @@ impl UpArgs {
     }
 
     /// Returns whether scripts for Nigiri are served.
-    pub(super) fn is_nigiri(&self) -> bool {
+    pub(in crate::up) fn is_nigiri(&self) -> bool {
         self.compat == Some(Compat::Nigiri)
     }
 
     /// Returns the hosts and origins that all services accept.
-    pub(super) fn http_settings(&self) -> HttpSettings {
+    pub(in crate::up) fn http_settings(&self) -> HttpSettings {
         // Security: DNS rebinding needs a name. Which addresses lead here is unknown behind a mapped port.
         let addresses = self.listen.iter().flat_map(|_| ["0.0.0.0/0", "::/0"]);
         let names = self.allowed_host.iter().cloned();
@@ -280,12 +280,12 @@ impl UpArgs {
     }
 
     /// Returns how ports are chosen.
-    pub(super) fn ports(&self) -> Ports {
+    pub(in crate::up) fn ports(&self) -> Ports {
         self.ports.unwrap_or(Ports::Default)
     }
 
     /// Returns what the options set for the miners.
-    pub(super) fn mining_settings(&self) -> MiningSettings {
+    pub(in crate::up) fn mining_settings(&self) -> MiningSettings {
         MiningSettings {
             policy: self.mining_policy(),
             block_time_ms: self
@@ -316,7 +316,7 @@ impl UpArgs {
     }
 
     /// Returns whether the output is for a program to read.
-    pub(super) fn is_for_program(&self) -> bool {
+    pub(in crate::up) fn is_for_program(&self) -> bool {
         self.ci || self.json
     }
 }

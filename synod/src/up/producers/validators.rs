@@ -17,12 +17,12 @@ use synod_validator::{Clock, NodeEndpoint, ValidatorConfig};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-use super::group::Group;
-use super::listeners::url;
-use super::producers_context::ProducersContext;
-use super::sealing::{Sealing, validator_name};
+use super::context::ProducersContext;
 use crate::data_dir::layout::{PASSPHRASE_FILE, VALIDATORS};
 use crate::data_dir::{secrets, token};
+use crate::up::network::sealing::{Sealing, validator_name};
+use crate::up::ports::listeners::url;
+use crate::up::services::group::Group;
 
 /// Where `synod-validator` has its key files in a data directory.
 const KEYS: &str = "keys";
@@ -33,7 +33,7 @@ const PASSPHRASE_BYTES: usize = 16;
 ///
 /// # Errors
 /// A key or its protection is missing or of another network, or a directory cannot be used.
-pub(super) async fn start(
+pub(in crate::up) async fn start(
     context: &ProducersContext<'_>,
     sealing: &Sealing,
     listeners: Vec<TcpListener>,

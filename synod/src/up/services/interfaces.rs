@@ -12,12 +12,12 @@ use synod_service::atomic_file::{AtomicFile, Mode};
 use synod_service::{DataDir, Shutdown};
 use tokio::net::TcpListener;
 
-use super::args::UpArgs;
 use super::group::Group;
-use super::listeners::{bind_preferred, bind_required, duplicate, port_of, url};
-use super::shared_port::from_here;
 use crate::data_dir::bitcoin_conf::{CONF_FILE, HEADER, has_users_conf};
 use crate::data_dir::saved_options::Ports;
+use crate::up::options::args::UpArgs;
+use crate::up::ports::listeners::{bind_preferred, bind_required, duplicate, port_of, url};
+use crate::up::shared_port::from_here;
 
 /// The preferred ports of JSON-RPC, ZMQ and Electrum. They leave those of a real `bitcoind` free.
 const PORTS: [u16; 3] = [9337, 9338, 9329];
@@ -29,14 +29,14 @@ const NIGIRI_LOGIN: (&str, &str) = ("admin1", "123");
 const USER: &str = "synod";
 
 /// The bound listeners, and what the JSON-RPC service needs besides the other services.
-pub(super) struct Interfaces {
-    pub(super) endpoints: CompatEndpoints,
-    pub(super) electrum: TcpListener,
-    pub(super) rpc: RpcService,
+pub(in crate::up) struct Interfaces {
+    pub(in crate::up) endpoints: CompatEndpoints,
+    pub(in crate::up) electrum: TcpListener,
+    pub(in crate::up) rpc: RpcService,
 }
 
 /// The JSON-RPC service before it starts.
-pub(super) struct RpcService {
+pub(in crate::up) struct RpcService {
     listener: TcpListener,
     zmq: Vec<ZmqEndpoint>,
     zmq_state: ZmqState,
@@ -51,7 +51,7 @@ impl Interfaces {
     ///
     /// # Errors
     /// A port of Nigiri's is taken.
-    pub(super) async fn bind(
+    pub(in crate::up) async fn bind(
         args: &UpArgs,
         last: &CompatEndpoints,
         control: &TokenEndpoint,
@@ -113,7 +113,7 @@ impl Interfaces {
     }
 
     /// Returns the same sockets for one run of the services.
-    pub(super) fn duplicate(&self) -> Result<Self> {
+    pub(in crate::up) fn duplicate(&self) -> Result<Self> {
         let zmq = self.rpc.zmq.iter().map(|endpoint| {
             Ok(ZmqEndpoint {
                 listener: duplicate(&endpoint.listener)?,
@@ -140,7 +140,7 @@ impl RpcService {
     ///
     /// # Errors
     /// `bitcoin.conf` cannot be written.
-    pub(super) fn start(
+    pub(in crate::up) fn start(
         self,
         data: &DataDir,
         network: &Shutdown,

@@ -6,14 +6,14 @@ use anyhow::{Result, anyhow};
 use serde::Deserialize;
 use synod_api::control::{NodeState, SetNodeLink, SetNodeState};
 
-use super::NodeControl;
 use crate::control::net::{parse_delay, parse_share, parse_sides};
 use crate::failure::Failure;
+use crate::up::NodeControl;
 
 /// Faults as `synod net` and `synod node` make them.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct Faults {
+pub(in crate::up) struct Faults {
     /// Sides, such as `node-1,node-2/node-3`.
     partition: Option<String>,
     /// Nodes whose messages are delayed.
@@ -54,7 +54,7 @@ impl TryFrom<String> for Share {
 
 impl Faults {
     /// Returns whether the file has none.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::up) fn is_empty(&self) -> bool {
         let are_links_sound =
             self.partition.is_none() && self.delay.is_empty() && self.drop.is_empty();
         are_links_sound && self.paused.is_empty() && self.stopped.is_empty()
@@ -64,7 +64,7 @@ impl Faults {
     ///
     /// # Errors
     /// They name a node that is not there.
-    pub(super) async fn begin(&self, nodes: &NodeControl) -> Result<()> {
+    pub(in crate::up) async fn begin(&self, nodes: &NodeControl) -> Result<()> {
         let begun = self.apply(nodes).await;
         begun.map_err(|failure| anyhow!("faults: {failure}"))
     }

@@ -11,23 +11,24 @@ use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::{self as service, Clock, Config, Wallets};
 use tokio::net::TcpListener;
 
-use super::args::UpArgs;
 use super::group::Group;
-use super::listeners::url;
-use super::memory::Start;
-use super::network::Network;
-use super::{payout, seeded_wallets};
+use super::seeded_wallets;
 use crate::data_dir::layout::{WALLET, WALLETS};
 use crate::data_dir::{clock, token};
 use crate::defaults::FAUCET_WALLET;
+use crate::up::network::Network;
+use crate::up::network::memory::Start;
+use crate::up::options::args::UpArgs;
+use crate::up::ports::listeners::url;
+use crate::up::producers::payout;
 
 /// How often wallets sync with the explorer.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The wallets of a network, before they are served.
-pub(super) struct WalletService {
+pub(in crate::up) struct WalletService {
     config: Config,
-    pub(super) wallets: Arc<Wallets>,
+    pub(in crate::up) wallets: Arc<Wallets>,
 }
 
 impl WalletService {
@@ -35,7 +36,11 @@ impl WalletService {
     ///
     /// # Errors
     /// The directory cannot be used, or a password is wrong.
-    pub(super) async fn open(args: &UpArgs, data: &DataDir, esplora_url: &str) -> Result<Self> {
+    pub(in crate::up) async fn open(
+        args: &UpArgs,
+        data: &DataDir,
+        esplora_url: &str,
+    ) -> Result<Self> {
         let folder = data.join(WALLET);
         let mut config = Config::new(folder.join(WALLETS), folder);
         config.explorer = esplora_url.to_owned();
@@ -55,7 +60,7 @@ impl WalletService {
     ///
     /// # Errors
     /// The seed gives no keys, or a wallet cannot be stored.
-    pub(super) async fn open_seeded(
+    pub(in crate::up) async fn open_seeded(
         &self,
         args: &UpArgs,
         data: &DataDir,
@@ -84,7 +89,7 @@ impl WalletService {
     ///
     /// # Errors
     /// The token cannot be read or made.
-    pub(super) fn start(
+    pub(in crate::up) fn start(
         self,
         data: &DataDir,
         listener: TcpListener,

@@ -18,11 +18,12 @@ use tokio::time::Instant;
 
 use self::faulty_link::FaultyLink;
 use self::handover::NodeChoice;
-use super::lightning::Row;
 use super::node_task::{DesiredState, Reply};
 use crate::control::LocalNodes;
 use crate::failure::{Exit, Failure};
 use crate::polling;
+use crate::up::lightning::Row;
+use crate::up::services::ready;
 
 /// How long a node may take to be ready.
 const READY_LIMIT: Duration = Duration::from_secs(60);
@@ -32,7 +33,7 @@ pub(crate) struct NodeControl {
     /// Ordered by number; nodes are never removed.
     nodes: Mutex<Vec<ControlledNode>>,
     /// Set while nodes are partitioned or their connections have faults.
-    pub(super) has_faults: Arc<AtomicBool>,
+    pub(in crate::up) has_faults: Arc<AtomicBool>,
     /// Held for the duration of each change.
     changing: tokio::sync::Mutex<()>,
     shown: Mutex<NetworkNodes>,
@@ -43,15 +44,15 @@ pub(crate) struct NodeControl {
     /// The index of the node that the explorer prefers.
     followed: AtomicUsize,
     /// The Lightning nodes, once they have started.
-    pub(super) lightning: OnceLock<Row>,
+    pub(in crate::up) lightning: OnceLock<Row>,
 }
 
 /// A node with the channel to its task.
 #[derive(Clone)]
-pub(super) struct ControlledNode {
-    pub(super) address: SocketAddr,
-    pub(super) client: NodeClient,
-    pub(super) orders: mpsc::Sender<(DesiredState, Reply)>,
+pub(in crate::up) struct ControlledNode {
+    pub(in crate::up) address: SocketAddr,
+    pub(in crate::up) client: NodeClient,
+    pub(in crate::up) orders: mpsc::Sender<(DesiredState, Reply)>,
 }
 
 impl ControlledNode {
@@ -69,13 +70,13 @@ impl ControlledNode {
 }
 
 /// Returns the name of a node, counted from 0.
-pub(super) fn node_name(index: usize) -> String {
+pub(in crate::up) fn node_name(index: usize) -> String {
     format!("node-{}", index + 1)
 }
 
 impl NodeControl {
     /// Controls nodes that run; names follow from their order.
-    pub(super) fn new(nodes: Vec<ControlledNode>) -> Self {
+    pub(in crate::up) fn new(nodes: Vec<ControlledNode>) -> Self {
         let shown = nodes.iter().enumerate();
         let shown = NetworkNodes {
             nodes: shown.map(|(index, node)| node.shown(index)).collect(),
@@ -96,7 +97,7 @@ impl NodeControl {
     ///
     /// # Errors
     /// It does not get ready, or a node does not respond.
-    pub(super) async fn add(&self, node: ControlledNode) -> Result<NetworkNodes, Failure> {
+    pub(in crate::up) async fn add(&self, node: ControlledNode) -> Result<NetworkNodes, Failure> {
         let _changing = self.changing.lock().await;
         let before = self.list().nodes;
         let running = before.iter().find(|it| it.state == NodeState::Running);
@@ -234,7 +235,7 @@ impl LocalNodes for NodeControl {
 
 async fn ready(name: &str, node: &NodeClient) -> Result<(), Failure> {
     let started = Instant::now();
-    while let Err(error) = super::ready::started(node.ready().await) {
+    while let Err(error) = ready::started(node.ready().await) {
         if started.elapsed() > READY_LIMIT {
             let message = format!("{name} is not ready after {READY_LIMIT:?}: {error}");
             return Err(Failure::new(Exit::Timeout, "timeout", message));

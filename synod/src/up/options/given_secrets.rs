@@ -16,9 +16,9 @@ const RPC_PASSWORD_VARIABLE: &str = "SYNOD_UP_RPC_PASSWORD";
 const MAX_PASSWORD_BYTES: usize = 256;
 
 /// The secrets that the user has given for a start.
-pub(super) struct GivenSecrets {
-    pub(super) token: Option<Token>,
-    pub(super) rpc_password: Option<String>,
+pub(in crate::up) struct GivenSecrets {
+    pub(in crate::up) token: Option<Token>,
+    pub(in crate::up) rpc_password: Option<String>,
 }
 
 impl GivenSecrets {
@@ -26,7 +26,7 @@ impl GivenSecrets {
     ///
     /// # Errors
     /// A file cannot be read, or a secret is invalid.
-    pub(super) fn read(args: &UpArgs) -> Result<Self> {
+    pub(in crate::up) fn read(args: &UpArgs) -> Result<Self> {
         let token = given(args.token_file.as_deref(), TOKEN_VARIABLE)?.map(|(source, text)| {
             Token::from_text(&text).with_context(|| {
                 format!(

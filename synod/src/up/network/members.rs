@@ -12,8 +12,8 @@ use synod_engine_members::MembersSpec;
 use synod_node::peers::save_member_key;
 use synod_primitives::tagged_hash;
 
-use super::args::{DEFAULT_NODES, UpArgs};
 use super::sealing::{bootstrap_key, public};
+use crate::up::options::args::{DEFAULT_NODES, UpArgs};
 
 /// The members of a new network under BFT: one of them may be Byzantine.
 const DEFAULT_BFT_MEMBERS: u16 = 4;
@@ -24,7 +24,7 @@ const DEFAULT_BLOCK_TIME_S: u32 = 10;
 ///
 /// # Errors
 /// The arguments contradict what the engine allows.
-pub(super) fn new_spec(
+pub(in crate::up) fn new_spec(
     engine: &EngineKind,
     args: &UpArgs,
     time: u32,
@@ -53,7 +53,7 @@ pub(super) fn new_spec(
 }
 
 /// Returns how many members the spec lists; `None` under other engines.
-pub(super) fn count(spec: &ChainSpec) -> Option<u16> {
+pub(in crate::up) fn count(spec: &ChainSpec) -> Option<u16> {
     u16::try_from(settings(spec)?.members.len()).ok()
 }
 
@@ -61,7 +61,7 @@ pub(super) fn count(spec: &ChainSpec) -> Option<u16> {
 ///
 /// # Errors
 /// It is not a whole number of seconds.
-pub(super) fn has_other_block_time(spec: &ChainSpec, args: &UpArgs) -> Result<bool> {
+pub(in crate::up) fn has_other_block_time(spec: &ChainSpec, args: &UpArgs) -> Result<bool> {
     let (Some(settings), Some(asked)) = (settings(spec), args.block_time) else {
         return Ok(false);
     };
@@ -84,7 +84,7 @@ fn whole_seconds(time: Duration) -> Result<u32> {
 ///
 /// # Errors
 /// The file cannot be written.
-pub(super) fn save_key(directory: &Path, seed: &[u8; 32], index: u16) -> Result<()> {
+pub(in crate::up) fn save_key(directory: &Path, seed: &[u8; 32], index: u16) -> Result<()> {
     save_member_key(directory, key(seed, index)?.to_bytes().into())
         .with_context(|| format!("the member key in {}", directory.display()))
 }
@@ -93,7 +93,7 @@ pub(super) fn save_key(directory: &Path, seed: &[u8; 32], index: u16) -> Result<
 ///
 /// # Errors
 /// The seed gives no valid key.
-pub(super) fn public_key(seed: &[u8; 32], index: u16) -> Result<String> {
+pub(in crate::up) fn public_key(seed: &[u8; 32], index: u16) -> Result<String> {
     Ok(public(&key(seed, index)?).to_string())
 }
 

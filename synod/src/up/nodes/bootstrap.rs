@@ -8,7 +8,7 @@ use synod_node::mining::payout_script;
 use synod_node::stake::seal_bootstrap;
 use synod_primitives::{Amount, Block, MerkleRoot, Script, Transaction, TxOut};
 
-use super::network::Network;
+use crate::up::network::Network;
 
 /// The height that a regtest network starts with: the first coinbase is mature then.
 const REGTEST_HEIGHT: u32 = 101;
@@ -26,7 +26,11 @@ const BLOCKS_PER_BATCH: usize = 200;
 ///
 /// # Errors
 /// A node refuses a block, which would be a bug, or storage failed.
-pub(super) async fn run(network: &Network, nodes: &[ChainHandle], address: &str) -> Result<()> {
+pub(in crate::up) async fn run(
+    network: &Network,
+    nodes: &[ChainHandle],
+    address: &str,
+) -> Result<()> {
     let Some((first, others)) = nodes.split_first() else {
         return Ok(());
     };

@@ -6,14 +6,14 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::args::UpArgs;
-use super::network::Network;
 use crate::data_dir::saved_options::{self, Options, VERSION};
+use crate::up::network::Network;
 
 /// Completes the arguments by the options of the last start.
 ///
 /// # Errors
 /// The file cannot be read, is damaged, or is of a newer program.
-pub(super) fn restore(args: &mut UpArgs, data: &Path) -> Result<()> {
+pub(in crate::up) fn restore(args: &mut UpArgs, data: &Path) -> Result<()> {
     let last = saved_options::read(data)?;
     args.given_mining = args.mining_settings();
     // `--block-time` and `--compat` imply a policy, which replaces the remembered one.
@@ -39,7 +39,7 @@ pub(super) fn restore(args: &mut UpArgs, data: &Path) -> Result<()> {
 ///
 /// # Errors
 /// The file cannot be written.
-pub(super) fn save(args: &UpArgs, network: &Network, data: &Path) -> Result<()> {
+pub(in crate::up) fn save(args: &UpArgs, network: &Network, data: &Path) -> Result<()> {
     let labels = args.labels.as_deref().map(std::path::absolute);
     let options = Options {
         version: VERSION,

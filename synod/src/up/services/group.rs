@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 /// Tasks of one kind.
 pub(crate) struct Group {
-    pub(super) name: &'static str,
+    pub(in crate::up) name: &'static str,
     pub(crate) stop: Shutdown,
     tasks: Vec<JoinHandle<Result<()>>>,
     ended: FirstEnded,

@@ -75,12 +75,12 @@ fn merge(text: &str, folder: &Path, typed: &[OsString]) -> Result<UpArgs, String
 }
 
 /// Describes the options of `synod up`.
-pub(super) fn command() -> Command {
+pub(in crate::up) fn command() -> Command {
     UpArgs::augment_args(Command::new("up")).no_binary_name(true)
 }
 
 /// Parses options of `synod up`.
-pub(super) fn parse(words: &[OsString]) -> Result<ArgMatches, String> {
+pub(in crate::up) fn parse(words: &[OsString]) -> Result<ArgMatches, String> {
     let matches = command().try_get_matches_from(words);
     matches.map_err(|error| first_paragraph(&error))
 }

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::node_port::NodePort;
 
 /// What a node shall do.
-pub(super) enum DesiredState {
+pub(in crate::up) enum DesiredState {
     /// Run with these peers; one that runs already keeps its own.
     Running { peers: Vec<String> },
     /// Accept nothing new.
@@ -20,15 +20,15 @@ pub(super) enum DesiredState {
 }
 
 /// Reports that a command has been executed.
-pub(super) type Reply = oneshot::Sender<Result<()>>;
+pub(in crate::up) type Reply = oneshot::Sender<Result<()>>;
 
 /// Runs one node as long as the network runs.
-pub(super) struct NodeTask {
-    pub(super) config: NodeConfig,
-    pub(super) port: NodePort,
-    pub(super) orders: mpsc::Receiver<(DesiredState, Reply)>,
+pub(in crate::up) struct NodeTask {
+    pub(in crate::up) config: NodeConfig,
+    pub(in crate::up) port: NodePort,
+    pub(in crate::up) orders: mpsc::Receiver<(DesiredState, Reply)>,
     /// Ends the task.
-    pub(super) stop: Shutdown,
+    pub(in crate::up) stop: Shutdown,
 }
 
 impl NodeTask {
@@ -36,7 +36,7 @@ impl NodeTask {
     ///
     /// # Errors
     /// The node failed.
-    pub(super) async fn run(mut self, opened: OpenedNode) -> Result<()> {
+    pub(in crate::up) async fn run(mut self, opened: OpenedNode) -> Result<()> {
         let mut next = Some((opened, self.port.listen().await?));
         while let Some((opened, listener)) = next {
             let Some(reply) = self.serve(opened, listener).await? else {

@@ -14,7 +14,7 @@ use crate::data_dir::snapshots::SavedProducers;
 
 /// Why the services start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Start {
+pub(in crate::up) enum Start {
     #[default]
     First,
     AfterSave,
@@ -23,20 +23,20 @@ pub(super) enum Start {
 
 /// The state that each start of the services continues from.
 #[derive(Default)]
-pub(super) struct ServiceMemory {
-    pub(super) start: Start,
-    pub(super) explorer: ExplorerHandle,
-    pub(super) first_miner: MinerHandle,
+pub(in crate::up) struct ServiceMemory {
+    pub(in crate::up) start: Start,
+    pub(in crate::up) explorer: ExplorerHandle,
+    pub(in crate::up) first_miner: MinerHandle,
     /// Empty while the services run, so that keys do not outlive their unlock timeout.
-    pub(super) wallets: SuspendedWallets,
-    pub(super) saved: SavedProducers,
-    pub(super) rpc_fee_rates: FixedFeeRates,
+    pub(in crate::up) wallets: SuspendedWallets,
+    pub(in crate::up) saved: SavedProducers,
+    pub(in crate::up) rpc_fee_rates: FixedFeeRates,
     idempotency_keys: Mutex<BTreeMap<PathBuf, IdempotencyKeys>>,
 }
 
 impl ServiceMemory {
     /// Returns the idempotency keys of the service with this data directory.
-    pub(super) fn idempotency_keys(&self, service: &Path) -> IdempotencyKeys {
+    pub(in crate::up) fn idempotency_keys(&self, service: &Path) -> IdempotencyKeys {
         let mut keys = self
             .idempotency_keys
             .lock()
@@ -45,7 +45,7 @@ impl ServiceMemory {
     }
 
     /// Forgets the responses and settings of requests that a revert has undone, and has subscribers notified.
-    pub(super) fn revert(&mut self) {
+    pub(in crate::up) fn revert(&mut self) {
         self.start = Start::AfterRevert;
         self.idempotency_keys = Mutex::default();
         self.rpc_fee_rates = FixedFeeRates::default();

@@ -8,11 +8,11 @@ use synod_service::bind;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Mutex;
 
-use super::listeners::duplicate;
+use crate::up::ports::listeners::duplicate;
 
 /// A node's port; clones share it.
 #[derive(Clone)]
-pub(super) struct NodePort {
+pub(in crate::up) struct NodePort {
     address: SocketAddr,
     state: Arc<Mutex<State>>,
 }
@@ -26,7 +26,7 @@ struct State {
 }
 
 impl NodePort {
-    pub(super) fn new(listener: TcpListener) -> Result<Self> {
+    pub(in crate::up) fn new(listener: TcpListener) -> Result<Self> {
         let address = listener.local_addr()?;
         let state = State {
             listener: Some(listener),
@@ -38,11 +38,11 @@ impl NodePort {
         })
     }
 
-    pub(super) fn address(&self) -> SocketAddr {
+    pub(in crate::up) fn address(&self) -> SocketAddr {
         self.address
     }
 
-    pub(super) fn url(&self) -> String {
+    pub(in crate::up) fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
@@ -50,7 +50,7 @@ impl NodePort {
     ///
     /// # Errors
     /// Another process has taken the port of the stopped node.
-    pub(super) async fn listen(&self) -> Result<TcpListener> {
+    pub(in crate::up) async fn listen(&self) -> Result<TcpListener> {
         let mut state = self.state.lock().await;
         state.reservation = None;
         let listener = match state.listener.take() {
@@ -61,7 +61,7 @@ impl NodePort {
     }
 
     /// Refuses connections until the next [`Self::listen`]. The node has dropped its listener.
-    pub(super) async fn close(&self) {
+    pub(in crate::up) async fn close(&self) {
         let mut state = self.state.lock().await;
         state.listener = None;
         state.reservation = TcpSocket::new_v4().ok().filter(|socket| {
@@ -70,7 +70,7 @@ impl NodePort {
     }
 
     /// Closes the queued connections, on which stopping peers may have sent blocks that a revert discards.
-    pub(super) async fn discard_queue(&self) -> Result<()> {
+    pub(in crate::up) async fn discard_queue(&self) -> Result<()> {
         let listener = self.listen().await?.into_std()?;
         while listener.accept().is_ok() {}
         Ok(())
