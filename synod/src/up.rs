@@ -1,9 +1,18 @@
 //! `synod up`: runs a whole network in one process.
 //!
-//! Order of a start: data directory, spec and keys, all listeners, nodes, bootstrap blocks,
-//! wallet service, explorer, miner or validators. Ports are bound first, so that a taken one is found before
-//! anything is written. On a stop, services end before those that they
-//! depend on.
+//! [`run`] locks the data directory, opens the network's spec and keys, binds all ports, serves, and cleans up. Ports are
+//! bound before any service starts, so that a taken one is found before the services write anything.
+//!
+//! | what starts, in this order | module | ends |
+//! |---|---|---|
+//! | a thread that watches the data directory | `data_dir::directory_watch` | before files are deleted |
+//! | signal handlers, and a thread for `--until-input-ends` | here | with the process |
+//! | the control socket, by which commands find the network | `process` | after the services |
+//! | the control API, Nigiri's API, and the shared port of `--listen` | `servers` | after the services |
+//! | the services: nodes, wallet service, explorer with Esplora and Electrum, JSON-RPC with ZMQ, miners or validators | `services` | at a stop, each before those that it depends on |
+//! | Lightning nodes, as child processes | `lightning` | with the services |
+//!
+//! `suite` restarts the last two rows to save or revert a snapshot. The others, and all ports, stay.
 
 pub(crate) mod detach;
 mod endpoints;
@@ -14,17 +23,17 @@ mod options;
 mod ports;
 mod producers;
 mod screen;
+mod servers;
 pub(crate) mod services;
 mod shared_port;
 mod suite;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
-use synod_api::endpoints::TokenEndpoint;
-use synod_explorer::Operator;
-use synod_service::{AccessPolicy, DataDir, Shutdown, logging};
+use synod_service::{DataDir, Shutdown, logging};
 use tokio::sync::watch;
 
 pub(crate) use nodes::node_control::NodeControl;
@@ -35,9 +44,8 @@ pub(crate) use options::written_options::WrittenOptions;
 use network::Network;
 use options::given_secrets::GivenSecrets;
 use options::remembered;
-use ports::listeners::{Listeners, bind_compat, bind_control, url};
-use services::interfaces::Interfaces;
-use shared_port::SharedPort;
+use ports::BoundPorts;
+use servers::Servers;
 use suite::Suite;
 
 use crate::data_dir::clock::{restore_clock, save_jumps};
@@ -45,10 +53,9 @@ use crate::data_dir::delete::{self, delete_files};
 use crate::data_dir::directory_watch::DirectoryWatch;
 use crate::data_dir::endpoints::last_endpoints;
 use crate::data_dir::ephemeral::NetworkFiles;
-use crate::data_dir::{log_file, ownership, snapshots, token};
-use crate::nigiri;
+use crate::data_dir::{log_file, ownership, snapshots};
 use crate::process::ControlSocket;
-use crate::rest::{self, ControlState};
+use crate::rest::ControlState;
 
 /// Starts a network and runs it until shutdown; with `--detach` another process does that.
 ///
@@ -63,67 +70,23 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     let files = NetworkFiles::open(&args.data, args.ephemeral)?;
     let data = files.data();
     let last = last_endpoints(data.path())?;
-    ownership::check_names(data.path(), args.in_background)
-        .inspect_err(|_| drop(delete::remove_lock(data.path())))?;
-    let directory = DirectoryWatch::start(&files)?;
-    remembered::restore(&mut args, data.path())?;
-    shared_port::check(&args)?;
-    lightning::check(&args, data.path())?;
-    let logged = watch::Sender::new(());
-    start_logging(&args, data, &logged)?;
+    let directory = claim_directory(&files, &args)?;
+    complete_options(&mut args, data.path())?;
+    let logged = start_logging(&args, data)?;
     let given = GivenSecrets::read(&args)?;
-    let shutdown = Shutdown::new();
-    shutdown.listen_for_signals()?;
-    if args.until_input_ends {
-        stop_with_input(&shutdown)?;
-    }
+    let shutdown = listen_for_stop(&args)?;
     let socket = open_socket(&args, data, logged, &shutdown)?;
-    snapshots::finish_revert(data.path())?;
-    restore_clock(data.path())?;
-    let network = Network::open(data, &args)?;
-    args.coin = network.spec.ticker;
-    shared_port::check_clock(&args, &network)?;
-    screen::warn_of_older_rules(&network.spec, &args);
-    screen::warn_of_nothing_to_name(&args);
-    screen::warn_of_units(&args);
-    let (last, interfaces) = last.map(|it| (it.services, it.compat)).unzip();
-    let listener = bind_control(args.ports(), last.as_ref()).await?;
-    let compat = bind_compat(args.compat, args.ports(), last.as_ref()).await?;
-    let nigiri_url = compat.as_ref().map(url).transpose()?;
-    if let Some(token) = &given.token {
-        token::replace(data.path(), token)?;
-    }
-    let token = token::of_network(data.path())?;
-    let control_endpoint = TokenEndpoint {
-        url: url(&listener)?,
-        token: token.reveal().to_owned(),
-    };
-    let operator = Operator::new(&control_endpoint.url, token.reveal(), &network.faucet_seed)?;
-    let listeners = Listeners::bind(&args, &network, last.as_ref()).await?;
-    let (interfaces, password) = (
-        interfaces.unwrap_or_default(),
-        given.rpc_password.as_deref(),
-    );
-    let mut interfaces = Interfaces::bind(&args, &interfaces, &control_endpoint, password).await?;
-    // Last, so that its error is the one reported if it asks for a port of another service.
-    let shared = SharedPort::bind(&args).await?;
-    interfaces.endpoints.shared_url = shared.as_ref().map(SharedPort::url);
-    let (explorer, miner) = (&network.memory.explorer, &network.memory.first_miner);
+    let network = open_network(&mut args, data)?;
+    let ports = BoundPorts::bind(&args, data.path(), &network, last.as_ref(), &given).await?;
     let (control, orders) = ControlState::new(
         data.path(),
         directory.move_check(),
         &shutdown,
-        (explorer, miner),
+        (&network.memory.explorer, &network.memory.first_miner),
         args.written.clone().with_defaults(&network, &args.faults),
     );
-    let stop = shutdown.child();
-    let access = (token, network.http.access(AccessPolicy::default()));
-    let served = tokio::spawn(rest::run(control.clone(), access, listener, stop.clone()));
-    let compat = compat
-        .map(|listener| tokio::spawn(nigiri::run(data.path().into(), listener, stop.clone())));
-    let published = watch::Sender::new(None);
-    let shared = shared.map(|it| it.serve(data.path(), published.subscribe(), stop.clone()));
-    let shared = shared.transpose()?.map(tokio::spawn);
+    let (servers, published) =
+        Servers::start(ports.servers, &control, &network, data.path(), &shutdown)?;
     let suite = Suite {
         args: &args,
         data,
@@ -132,30 +95,70 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         shutdown: &shutdown,
         socket,
         control: control.clone(),
-        control_endpoint,
-        operator: Arc::new(operator),
-        nigiri_url,
+        control_endpoint: ports.control_endpoint,
+        operator: Arc::new(ports.operator),
+        nigiri_url: ports.nigiri_url,
         orders,
-        last,
-        listeners,
-        interfaces,
+        last: last.map(|it| it.services),
+        listeners: ports.listeners,
+        interfaces: ports.interfaces,
         published,
     };
     let ended = suite.run(started).await;
-    stop.begin();
-    for server in compat.into_iter().chain(shared) {
-        server.await??;
-    }
-    let ended = ended.and(served.await?);
+    let served = servers.stop().await?;
+    clean_up(directory, data.path(), &control)?;
+    ended.and(served)
+}
+
+/// Checks that the network overwrites no file of the user in its locked directory, and starts to watch the directory.
+fn claim_directory(files: &NetworkFiles, args: &UpArgs) -> Result<DirectoryWatch> {
+    let data = files.data().path();
+    ownership::check_names(data, args.in_background)
+        .inspect_err(|_| drop(delete::remove_lock(data)))?;
+    DirectoryWatch::start(files)
+}
+
+/// Adds the options of the last start, and checks the result.
+fn complete_options(args: &mut UpArgs, data: &Path) -> Result<()> {
+    remembered::restore(args, data)?;
+    shared_port::check(args)?;
+    lightning::check(args, data)
+}
+
+/// Reads the network of a data directory or creates one, and checks the options against it.
+fn open_network(args: &mut UpArgs, data: &DataDir) -> Result<Network> {
+    snapshots::finish_revert(data.path())?;
+    restore_clock(data.path())?;
+    let network = Network::open(data, args)?;
+    args.coin = network.spec.ticker;
+    shared_port::check_clock(args, &network)?;
+    screen::warn_of_older_rules(&network.spec, args);
+    screen::warn_of_nothing_to_name(args);
+    screen::warn_of_units(args);
+    Ok(network)
+}
+
+/// Deletes the files of the stopped network if that was requested, and otherwise saves its clock.
+fn clean_up(directory: DirectoryWatch, data: &Path, control: &ControlState) -> Result<()> {
     directory.exit_if_displaced();
     // The lock file may be deleted next.
     drop(directory);
     if control.deletes_files() {
-        delete_files(data.path())?;
-    } else if let Err(error) = save_jumps(data.path()) {
+        delete_files(data)?;
+    } else if let Err(error) = save_jumps(data) {
         tracing::warn!(%error, "the jumps of the clock were not saved");
     }
-    ended
+    Ok(())
+}
+
+/// Returns the shutdown that a signal begins, or under `--until-input-ends` the end of standard input.
+fn listen_for_stop(args: &UpArgs) -> Result<Shutdown> {
+    let shutdown = Shutdown::new();
+    shutdown.listen_for_signals()?;
+    if args.until_input_ends {
+        stop_with_input(&shutdown)?;
+    }
+    Ok(shutdown)
 }
 
 /// Stops the network when standard input ends. Its content is discarded.
@@ -173,13 +176,17 @@ fn stop_with_input(shutdown: &Shutdown) -> Result<()> {
     Ok(())
 }
 
-/// Logs to the terminal, or to the data directory where there is none.
-fn start_logging(args: &UpArgs, data: &DataDir, logged: &watch::Sender<()>) -> Result<()> {
+/// Logs to the terminal, or to the data directory where there is none. Returns the channel that reports each write to the
+/// log file.
+fn start_logging(args: &UpArgs, data: &DataDir) -> Result<watch::Sender<()>> {
+    let logged = watch::Sender::new(());
     let filter = |default| args.log.as_deref().unwrap_or(default);
     if args.in_background {
-        return log_file::init(data.path(), filter("info"), logged.clone());
+        log_file::init(data.path(), filter("info"), logged.clone())?;
+    } else {
+        logging::init(logging::LogFormat::Text, filter("error"))?;
     }
-    Ok(logging::init(logging::LogFormat::Text, filter("error"))?)
+    Ok(logged)
 }
 
 /// Opens the socket for the commands that control the network. At a terminal it can do without, as on file systems that
