@@ -134,9 +134,6 @@ pub struct ByzantineArgs {
     /// How many of them are Byzantine.
     #[arg(long, value_name = "N", default_value_t = 1)]
     byzantine: u32,
-    /// The former name of --byzantine.
-    #[arg(long, value_name = "N", conflicts_with = "byzantine")]
-    liars: Option<u32>,
     #[command(flatten)]
     common: Common,
 }

@@ -51,9 +51,6 @@ pub struct SearchArgs {
     /// and bft have them, within the engine's tolerance.
     #[arg(long, value_name = "N")]
     byzantine: Option<u8>,
-    /// The former name of --byzantine.
-    #[arg(long, value_name = "N", conflicts_with = "byzantine")]
-    liars: Option<u8>,
     /// Network latency: one building, one region, or six continents.
     #[arg(long, value_name = "PROFILE", default_value = "wan", value_parser = profiles())]
     profile: String,
@@ -88,7 +85,7 @@ pub fn run(command: &SimCommand) -> Result<Output, CommandError> {
 }
 
 fn find(args: &SearchArgs) -> Result<Output, CommandError> {
-    let byzantine = args.byzantine.or(args.liars);
+    let byzantine = args.byzantine;
     check_byzantine(byzantine.unwrap_or(0).into(), args.nodes)?;
     let rules = crate::fault_plans::has_stake(engine(&args.engine)).then_some(args.rules);
     let start = Case {

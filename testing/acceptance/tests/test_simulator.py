@@ -45,7 +45,7 @@ def test_attacks_say_what_came_of_them_beside_the_published_odds():
 
 
 def test_a_run_that_breaks_a_promise_is_found_shortened_and_repeated():
-    found = run("sim", "search", "--engine", "raft", "--nodes", "3", "--liars", "1", code=5)
+    found = run("sim", "search", "--engine", "raft", "--nodes", "3", "--byzantine", "1", code=5)
     assert found["error"]["code"] == "two-final-blocks"
     again = [run("sim", "replay", found["data"]["found"]["run"], code=5) for _ in range(2)]
     assert again[0] == again[1]
@@ -55,7 +55,7 @@ def test_a_run_that_breaks_a_promise_is_found_shortened_and_repeated():
 def test_what_makes_no_sense_is_refused_with_its_reason():
     for arguments, why in [
         (["attack", "double-spend", "--power", "30%"], "a share such as 0.3"),
-        (["attack", "lying-member", "--nodes", "4", "--liars", "4"], "at least one node has to be honest"),
+        (["attack", "lying-member", "--nodes", "4", "--byzantine", "4"], "at least one node has to be honest"),
         (["attack", "partition", "--nodes", "4", "--first", "4"], "both sides need a node"),
         (["sim", "replay", "bft: 2s jump 1"], "invalid step `2s jump 1`"),
         (["compare", "--nodes", "2"], "3..=50"),

@@ -64,7 +64,7 @@ pub(super) fn run_equivocation(
     engine: &'static EngineKind,
     args: &ByzantineArgs,
 ) -> Result<Output, CommandError> {
-    let byzantine = args.liars.unwrap_or(args.byzantine);
+    let byzantine = args.byzantine;
     check_byzantine(byzantine, args.nodes)?;
     let result = equivocate(engine, args.nodes, byzantine, args.common.seed);
     let nodes = result.nodes;
