@@ -303,14 +303,7 @@ class Network {
   }
 
   async #updateNodes() {
-    try {
-      this.endpoints = { ...this.endpoints, nodes: (await this.#control.request('GET', 'endpoints')).nodes };
-    } catch (error) {
-      // Programs up to 0.8.0 lack the route.
-      if (error.status !== 404) {
-        throw error;
-      }
-    }
+    this.endpoints = { ...this.endpoints, nodes: (await this.#control.request('GET', 'endpoints')).nodes };
   }
 }
 

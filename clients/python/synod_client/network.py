@@ -22,7 +22,7 @@ from .answers import (
     ServiceStatus,
     read,
 )
-from .control import Control, ControlError
+from .control import Control
 from .events import EventStream
 from .explorer import Explorer
 from .remote import fetch_endpoints, parse_token, parse_url
@@ -313,12 +313,7 @@ class Network:
         self._control.request("DELETE", f"snapshots/{name}")
 
     def _update_nodes(self) -> None:
-        try:
-            self.endpoints = {**self.endpoints, "nodes": self._control.request("GET", "endpoints")["nodes"]}
-        except ControlError as error:
-            # Programs up to 0.8.0 lack the route.
-            if error.status != 404:
-                raise
+        self.endpoints = {**self.endpoints, "nodes": self._control.request("GET", "endpoints")["nodes"]}
 
 
 def _nodes(answer: Dict[str, Any]) -> List[NetworkNode]:
