@@ -212,7 +212,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         // Until it arrives, the sender's protocol messages are dropped as if they were lost.
         let is_early = heartbeat.is_none()
             && self.sends_pings()
-            && self.local.peers.awaits_response(&message.from, now);
+            && self.local.peers.awaits_response(&message.from);
         if is_early || (is_first && self.sends_pings()) {
             self.ping(Some(message.from));
         }

@@ -13,9 +13,6 @@ use crate::member_set::MemberSet;
 const MAX_ROUND_TRIP_MS: u64 = 10_000;
 /// The number of ping intervals after which a round-trip measurement expires.
 const MEASURED_INTERVALS: u64 = 3;
-/// How long a member may send other messages but no ping before it is assumed to run release 0.2.0,
-/// which has no pings.
-const PING_WAIT_MS: u64 = 5_000;
 
 /// What is known about one member from its messages.
 #[derive(Clone, Copy, Debug)]
@@ -30,8 +27,6 @@ pub(crate) struct PeerState {
     pub(crate) height: Option<Height>,
     /// The last two round trips, and when the later one was measured.
     round_trips: Option<([u64; 2], Millis)>,
-    /// When the member's first message arrived.
-    first_heard_at: Millis,
     /// Whether the member has responded to a ping.
     has_responded: bool,
 }
@@ -64,7 +59,6 @@ impl Peers {
             clock,
             height: before.and_then(|it| it.height),
             round_trips: before.and_then(|it| it.round_trips),
-            first_heard_at: before.map_or(at, |it| it.first_heard_at),
             has_responded: before.is_some_and(|it| it.has_responded),
         };
         self.heard.insert(member, heard).is_none()
@@ -89,12 +83,9 @@ impl Peers {
         }
     }
 
-    /// Returns whether this node is still waiting for a member's first response to a ping. It stops
-    /// waiting for a member that sends no pings itself (see [`PING_WAIT_MS`]).
-    pub(crate) fn awaits_response(&self, member: &SealKey, now: Millis) -> bool {
-        self.heard.get(member).is_some_and(|it| {
-            !it.has_responded && (it.height.is_some() || now < it.first_heard_at.plus(PING_WAIT_MS))
-        })
+    /// Returns whether this node is still waiting for a member's first response to a ping.
+    pub(crate) fn awaits_response(&self, member: &SealKey) -> bool {
+        self.heard.get(member).is_some_and(|it| !it.has_responded)
     }
 
     /// Returns whether all members but this one have responded to a ping.

@@ -32,9 +32,6 @@ const MAX_AHEAD_S: u64 = 1;
 const MIN_REQUEST_INTERVAL_MS: u64 = 100;
 /// The longest time between two requests.
 const MAX_REQUEST_INTERVAL_MS: u64 = 1_000;
-/// How long, plus one round trip, a member may send other messages without responding. It then
-/// counts as having responded with no vote, because members of release 0.2 ignore the request.
-const RESPONSE_TIMEOUT_MS: u64 = 5_000;
 
 /// The progress of this member's rollback check. Also holds the last vote received from each other
 /// member, which that member requests for its own check.
@@ -43,8 +40,8 @@ pub(super) struct RollbackCheck {
     /// The monotonic and the wall clock time at which this node first acted as a member in this
     /// run. The wall clock time is also the nonce of its requests.
     started: Option<(Millis, Millis)>,
-    /// When each member's first message arrived, until a quorum has responded.
-    first_heard: BTreeMap<SealKey, Millis>,
+    /// The members that were asked on their first message, until a quorum has responded.
+    asked: BTreeSet<SealKey>,
     responded: BTreeSet<SealKey>,
     has_quorum: bool,
     /// When the request is repeated.
@@ -83,18 +80,13 @@ impl RollbackCheck {
         self.has_quorum
     }
 
-    /// Requests this member's last vote from another member on that member's first message. After
-    /// [`RESPONSE_TIMEOUT_MS`], counts it as having responded.
+    /// Requests this member's last vote from another member on that member's first message.
     fn request_last_vote_once(&mut self, context: &mut Context<'_>, from: SealKey) {
         let Some((_, nonce)) = self.started.filter(|_| !self.has_quorum) else {
             return;
         };
-        let first = *self.first_heard.entry(from).or_insert_with(|| {
+        if self.asked.insert(from) {
             context.send(from, &LastVote::Request(nonce.0).encode());
-            context.now
-        });
-        if first.plus(RESPONSE_TIMEOUT_MS + context.round_trip_ms()) <= context.now {
-            self.responded.insert(from);
         }
     }
 }

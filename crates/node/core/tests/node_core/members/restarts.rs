@@ -113,17 +113,16 @@ fn a_member_that_is_only_behind_votes_at_once() {
 }
 
 #[test]
-fn a_bft_member_votes_among_members_of_a_release_that_ignores_vote_queries() {
+fn a_bft_member_does_not_vote_until_a_quorum_has_answered_its_rollback_check() {
     let mut world = World::idle("bft", 4);
     let chain_id = member_spec("bft", &[1, 2, 3, 4], 3_600).chain_id().0;
     for at in 0..4 {
         world.stop(at);
     }
     world.start(0);
-    // A prevote of a past height, repeated each second.
+    // Two members send a prevote of a past height each second, and answer nothing.
     let payload = [&[2][..], &[0; 105]].concat();
-    for second in 0..=5 {
-        assert_eq!(world.overview(0).leader, None, "after {second} s");
+    for second in 1..=30 {
         for seed in [2, 3] {
             let sent = (Millis(world.now()), &payload[..]);
             let bytes = SignedMessage::seal(&member_signer(seed), &chain_id, None, sent);
@@ -131,8 +130,15 @@ fn a_bft_member_votes_among_members_of_a_release_that_ignores_vote_queries() {
             world.input(0, Input::Message { from, bytes });
         }
         world.run(1_000);
+        assert_eq!(world.overview(0).leader, None, "after {second} s");
     }
-    assert!(world.overview(0).leader.is_some());
+
+    // The members that suffice for a block suffice for the check.
+    world.start(1);
+    world.start(2);
+    let before = world.best();
+    world.request_block(20_000);
+    assert!(world.best() > before);
 }
 
 #[test]
