@@ -170,7 +170,7 @@ def test_a_terminal_shows_the_labels_of_payment_and_recipient(user):
     for line in "history", "history --statement":
         shown = user.on_terminal(f"wallet -w alice {line}")
         assert "Lunch (wallet bob)" in shown and "Rent April (Landlord)" in shown, shown
-    assert "Lunch" not in user.run("wallet -w alice history --by-recipient")
+    assert "Lunch (wallet bob)" in user.run("wallet -w alice history --by-recipient")
     assert "end in .csv" in user.on_terminal("wallet -w alice history --csv -o books.xlsx")
 
 

@@ -1,7 +1,5 @@
 //! The history as a table with one row per recipient.
 
-use std::io::IsTerminal as _;
-
 use rustix::termios::tcgetwinsize;
 use synod_wallet_core::{amount::format_btc, dates::utc, text::counted, wallet::TransactionState};
 use synod_wallet_hot::{history::statement::StatementRow, hot::Labels};
@@ -59,10 +57,10 @@ pub(super) fn text(
     parts.join("\n")
 }
 
-/// Returns the label of a row, or else that of its transaction. A terminal gets both, and scripts the released column.
+/// Returns the labels of a row and of its transaction.
 pub(super) fn shown_labels(own: Option<&str>, of_transaction: Option<&str>) -> Option<String> {
     match (own, of_transaction) {
-        (Some(own), Some(other)) if own != other && std::io::stdout().is_terminal() => {
+        (Some(own), Some(other)) if own != other => {
             Some(format!("{} ({})", shown(other), shown(own)))
         }
         _ => own.or(of_transaction).map(shown),
