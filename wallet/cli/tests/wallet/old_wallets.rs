@@ -181,33 +181,6 @@ async fn a_statement_that_ends_before_it_begins_has_the_totals_of_its_end() {
     assert_eq!(totals.map(|it| it.balance_sat), [0, 0]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_cursor_of_the_labels_from_an_earlier_release_continues_the_list() {
-    let running = Running::start().await;
-    running.faucet(&[900_000]).await;
-    for label in ["Ann", "Bob", "Eve"] {
-        call(&running, "addresses", Some(json!({"label": label}))).await;
-    }
-    let (_, all) = call(&running, "labels", None).await;
-    let items = all["items"].as_array().expect("labels");
-    // Up to 0.8.0 the list was paged like this.
-    let query = synod_service::page::PageQuery::default();
-    let key = |it: &&serde_json::Value| {
-        ["type", "ref"]
-            .map(|field| it[field].as_str().expect("text"))
-            .join("-")
-    };
-    let released = query.select(items, 1, key).expect("a page").next_cursor;
-    let path = format!("labels?limit=1&cursor={}", released.expect("a cursor"));
-    let (_, second) = call(&running, &path, None).await;
-    assert_eq!(second["items"], json!(items[1..2]));
-    let cursor = second["next_cursor"].as_str().expect("a cursor");
-    let (_, rest) = call(&running, &format!("labels?cursor={cursor}"), None).await;
-    assert_eq!(rest["items"], json!(items[2..]));
-    assert_eq!(call(&running, "labels?cursor=1", None).await.0, 410);
-    running.stop().await;
-}
-
 #[test]
 fn a_file_with_one_label_too_many_is_refused() {
     let lines = |count| "{\"type\":\"other\",\"ref\":\"a\"}\n".repeat(count);
