@@ -17,9 +17,10 @@ ROOT = CLIENTS.parent
 
 # The schemas that the clients' methods take or return. Those that they refer to are included.
 SCHEMAS = {
-    "wallet": """FullCoinBody CompileContract ContractFileBody FullBalance FullWalletEvent FullWalletPayment PaymentBody Payout PayoutBatch
-        PayoutQueue RecordWrite SpentContract WalletPayment WalletStakeReport WalletWebhook AccountEvent Deposit Withdrawal SpendPreview""",
-    "explorer": "Block Delivery FinalityStatus LiveEvent Mempool RecordChanges RecordStore ScriptStats Tx Utxo Webhook",
+    "wallet": """FullCoinBody CompileContract ContractFileBody FullBalance FullWalletEvent FullWalletPayment FullPaymentBody Payout
+        PayoutBatch PayoutQueue RecordWrite SpentContract WalletPayment WalletStakeReport WalletWebhook AccountEvent Deposit Withdrawal
+        SpendPreview""",
+    "explorer": "Block Delivery FinalityDetails LiveEvent Mempool RecordChanges StoreDetails ScriptStats Tx Utxo Webhook",
     "node": "Event",
 }
 # The JavaScript modules whose declarations are generated from their comments.

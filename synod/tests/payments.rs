@@ -1,9 +1,7 @@
 //! A payment through real services under each engine. A separate program, so that `./test.sh` compiles no other.
 
-#![allow(deprecated, reason = "the released client calls must keep working")]
-
 use synod_api::AmountSat;
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_client::{Network, NetworkError};
 
 async fn a_payment_confirms(engine: &str) -> Result<(), NetworkError> {
@@ -11,15 +9,15 @@ async fn a_payment_confirms(engine: &str) -> Result<(), NetworkError> {
     let network = builder.engine(engine).nodes(2).start().await?;
     network.funded_wallet("customer", 100_000).await?;
     let shop = network.funded_wallet("shop", 1_000).await?;
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![Recipient {
             address: shop.address,
             amount_sat: AmountSat::new(20_000).expect("an amount"),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
     let wallets = network.wallets()?;
-    let paid = wallets.pay("customer", &payment, None).await?;
+    let paid = wallets.send_payment("customer", &payment, None).await?;
     network.mine(1).await?;
 
     for node in [network.node(0)?, network.node(1)?] {

@@ -75,7 +75,7 @@ class Explorer extends WebhookService {
 
   /**
    * The last final block.
-   * @returns {Promise<schemas.FinalityStatus>}
+   * @returns {Promise<schemas.FinalityDetails>}
    */
   finality() {
     return this.call('GET', '/v1/finality');
@@ -120,7 +120,7 @@ class Explorer extends WebhookService {
   /**
    * A store of records, with its owner and writers.
    * @param {string} store
-   * @returns {Promise<schemas.RecordStore>}
+   * @returns {Promise<schemas.StoreDetails>}
    */
   store(store) {
     return this.call('GET', storePath(store));

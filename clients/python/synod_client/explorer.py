@@ -14,13 +14,13 @@ from .webhooks import WebhookService
 if TYPE_CHECKING:
     from .types import (
         Block,
-        FinalityStatus,
+        FinalityDetails,
         LiveEvent,
         Mempool,
         RecordChanges,
-        RecordStore,
         RecordVersion,
         ScriptStats,
+        StoreDetails,
         Tx,
         Utxo,
         Webhook,
@@ -63,17 +63,17 @@ class Explorer(WebhookService):
         """Fee rates in sat/vB, by confirmation target in blocks."""
         return {int(target): rate for target, rate in self.call("GET", "/api/fee-estimates").items()}
 
-    def finality(self) -> FinalityStatus:
+    def finality(self) -> FinalityDetails:
         """The last final block."""
-        return cast("FinalityStatus", self.call("GET", "/v1/finality"))
+        return cast("FinalityDetails", self.call("GET", "/v1/finality"))
 
     def broadcast(self, transaction: str) -> str:
         """Sends a transaction in hex, and returns its id."""
         return str(self.call("POST", "/api/tx", transaction))
 
-    def store(self, store: str) -> RecordStore:
+    def store(self, store: str) -> StoreDetails:
         """A store of records, with its owner and writers."""
-        return cast("RecordStore", self.call("GET", f"/v1/stores/{segment(store)}"))
+        return cast("StoreDetails", self.call("GET", f"/v1/stores/{segment(store)}"))
 
     def record(self, store: str, key: str, *, consistency: str = "latest", proof: bool = False) -> RecordVersion | None:
         """The current version of a key, or None if it is absent."""

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
         Deposit,
         FullBalance,
         FullCoinBody,
+        FullPaymentBody,
         FullWalletEvent,
         FullWalletPayment,
-        PaymentBody,
         Payout,
         PayoutBatch,
         PayoutQueue,
@@ -373,5 +373,5 @@ class Wallet(WebhookService):
         return Inbox(self, None, confirmations, host)
 
     def _spend(self, path: str, body: dict[str, Any], fee_rate: float | None, idempotency_key: str | None) -> str:
-        payment: PaymentBody = self.call("POST", path, {**body, "fee_rate_sat_vb": fee_rate}, idempotency_key)
+        payment: FullPaymentBody = self.call("POST", path, {**body, "fee_rate_sat_vb": fee_rate}, idempotency_key)
         return payment["txid"]

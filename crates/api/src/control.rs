@@ -16,7 +16,7 @@ pub use self::lease::{LeaseRequest, NetworkLease};
 pub use self::steps::{
     AdvanceTime, DEFAULT_FILL_SAT_PER_VB, DoubleSpend, DoubleSpendReport, DoubleSpent,
     DroppedTransactions, FeeLevel, FillMempool, FilledMempool, MAX_FILL_BLOCKS,
-    MAX_STEP_SAT_PER_VB, SendLoadWithFee, StopNetwork,
+    MAX_STEP_SAT_PER_VB, StopNetwork,
 };
 use crate::{AmountSat, HashHex};
 
@@ -338,7 +338,7 @@ pub struct LogLine {
 }
 
 /// Payments to send at a steady rate: `POST /control/v1/load`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(examples(json!({"tps": 10, "duration_ms": 1000})))]
 pub struct SendLoad {
@@ -348,6 +348,10 @@ pub struct SendLoad {
     /// The duration in milliseconds; at most three million payments in total.
     #[schema(minimum = 1)]
     pub duration_ms: u64,
+    /// The fee rate of the payments in sat/vB; about 2 by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 900)]
+    pub sat_per_vb: Option<f64>,
 }
 
 /// The result of a load test.

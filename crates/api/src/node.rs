@@ -30,21 +30,17 @@ mod voters;
 mod warning;
 
 pub use block::{
-    BlockBody, BlockTransactions, FinalityProof, FullFinalityProof, HeaderBody, SubmitBlock,
-    SubmitStatus,
+    BlockBody, BlockTransactions, FinalityProof, HeaderBody, SubmitBlock, SubmitStatus,
 };
 pub use chain::{
     BlockProduction, BlockRef, ChainStatus, ChainTip, ChainTips, Finalized, HeaderPage,
     SnapshotStatus, StakeTerms, StateDigest, TipStatus,
 };
 pub use dev::{DevClock, DevDecide, DevForward, DevHash, DevMine, DevMined, DevTime};
-pub use duty::{
-    CheckpointBody, Duties, DutiesAnswer, DutiesQuery, DutiesTip, SealDuty, SignedVote, VoteDuty,
-};
-pub use event::{Event, EventKind, NewestEvent, NewestEventWithFees, RemovalReason, Topic};
+pub use duty::{CheckpointBody, Duties, DutiesQuery, DutiesTip, SealDuty, SignedVote, VoteDuty};
+pub use event::{Event, EventKind, NewestEvent, RemovalReason, Topic};
 pub use evidence::{
-    Contradiction, EvidenceBody, EvidenceKind, EvidencePage, EvidenceStatus, SubmitEvidence,
-    SubmittedEvidence,
+    EvidenceBody, EvidenceKind, EvidencePage, EvidenceStatus, SubmitEvidence, SubmittedEvidence,
 };
 pub use finality::{CheckpointWithHeight, EpochVotes, FinalityStatus, PublishedLag};
 pub use issuance::{Allocation, FirstBalance, Issuance};
@@ -65,15 +61,11 @@ pub use transaction::{
     InputBody, PackageResult, PackageTransaction, PrevoutBody, SubmitTransaction, TestTransaction,
     TransactionBlock, TransactionBody, TransactionOutputBody,
 };
-pub use validator::{
-    DelegateStatus, StakeTotals, Turn, ValidatorBody, ValidatorPage, ValidatorsQuery,
-};
+pub use validator::{DelegateStatus, StakeTotals, Turn, ValidatorPage, ValidatorsQuery};
 pub use validator_details::{KeyState, ValidatorDetails};
 pub use validator_history::{MissedSlots, ValidatorHistory};
-pub use voters::{FinalityDetails, Handover, Voter, VoterSet};
-pub use warning::{ChainReport, NodeWarning, WarningCode};
-#[expect(deprecated, reason = "programs may still use the former names")]
-pub use {finality::CheckpointPlace, validator::ValidatorStanding};
+pub use voters::{Handover, Voter, VoterSet};
+pub use warning::{NodeWarning, WarningCode};
 
 /// The most items of any page of a list.
 pub const MAX_PAGE: u32 = 1000;

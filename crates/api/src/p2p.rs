@@ -90,13 +90,10 @@ pub struct HandshakeResponse {
     /// The node's identity and tip.
     #[serde(flatten)]
     pub handshake: Handshake,
-    /// The `amendment_height` of the node's chain spec, which the chain id does not cover.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub amendment_height: Option<u32>,
-    /// All its amendments, including that one. Releases up to 0.5.0 leave this out.
+    /// The amendments of its chain spec, which the chain id does not cover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub amendments: Vec<crate::node::AmendedTerm>,
-    /// What it relays and seals. Releases up to 0.8.0 leave this out.
+    /// What it relays and seals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<SharedSettings>,
 }
@@ -118,7 +115,6 @@ impl From<Handshake> for HandshakeResponse {
     fn from(handshake: Handshake) -> Self {
         Self {
             handshake,
-            amendment_height: None,
             amendments: Vec::new(),
             settings: None,
         }
@@ -146,9 +142,6 @@ pub struct Announcement {
     #[schema(max_items = 5000)]
     pub transactions: Vec<HashHex>,
 }
-
-/// The released name of [`TransactionRequests`].
-pub use TransactionRequests as Wanted;
 
 /// What the receiver of an announcement requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -47,6 +47,7 @@ pub enum Consistency {
 
 /// A store: `GET /v1/stores/{store}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = StoreDetails)]
 pub struct RecordStore {
     /// Its name.
     pub name: String,
@@ -58,6 +59,12 @@ pub struct RecordStore {
     pub version: HashHex,
     /// How settled that transaction is.
     pub state: RecordState,
+    /// The batches of its writers in the mempool, oldest first; only with `pending=true`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending: Vec<PendingBatch>,
+    /// Whether the mempool has more writes than reads include; only with `pending=true`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_more_pending: bool,
 }
 
 /// A page of stores by name: `GET /v1/stores`.

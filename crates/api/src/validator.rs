@@ -26,55 +26,7 @@ pub enum ValidatorPhase {
 
 /// The state of a validator service and of its keys: `GET /v1/status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct ValidatorReport {
-    /// The state of the service.
-    #[serde(flatten)]
-    pub status: ValidatorStatus,
-    /// The `phase`; but if that is `active` and no key is, the state of a key, such as `jailed`.
-    #[serde(default)]
-    pub state: String,
-    /// The state of each key, once a node has reported it. It is refreshed every ten seconds.
-    #[serde(default)]
-    #[schema(value_type = BTreeMap<String, KeyState>)]
-    pub key_states: BTreeMap<HashHex, KeyState>,
-    /// `signed_ahead`, `blocked_key` or `withheld_votes` if `last_error` is about that; otherwise absent.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub last_error_code: Option<WarningCode>,
-}
-
-impl ValidatorReport {
-    /// Combines the state of a service with that of its keys.
-    #[must_use]
-    pub fn new(status: ValidatorStatus, key_states: BTreeMap<HashHex, KeyState>) -> Self {
-        let best = key_states.values().min();
-        let state = match status.phase {
-            ValidatorPhase::Active => best.map_or("active", |state| state.name()),
-            ValidatorPhase::WaitingForNode => "waiting-for-node",
-            ValidatorPhase::Watching => "watching",
-            ValidatorPhase::Paused => "paused",
-            ValidatorPhase::ClockRefused => "clock-refused",
-        };
-        Self {
-            status,
-            state: state.to_owned(),
-            key_states,
-            last_error_code: None,
-        }
-    }
-
-    /// Returns what `last_error` is about, also if an earlier release has reported it.
-    #[must_use]
-    pub fn error_code(&self) -> Option<WarningCode> {
-        let error = self.status.last_error.as_deref()?;
-        let recognize = || WarningCode::of_former_release(error);
-        Some(self.last_error_code.unwrap_or_else(recognize))
-    }
-}
-
-/// The state of a validator service.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = ValidatorReport)]
 pub struct ValidatorStatus {
     /// Whether the service is able to sign, whatever the state of its keys.
     pub phase: ValidatorPhase,
@@ -104,6 +56,15 @@ pub struct ValidatorStatus {
     pub last_seal: Option<LastSeal>,
     /// Why the last signing duty failed, or what the validator waits for.
     pub last_error: Option<String>,
+    /// The `phase`; but if that is `active` and no key is, the state of a key, such as `jailed`.
+    pub state: String,
+    /// The state of each key, once a node has reported it. It is refreshed every ten seconds.
+    #[schema(value_type = BTreeMap<String, KeyState>)]
+    pub key_states: BTreeMap<HashHex, KeyState>,
+    /// `signed_ahead`, `blocked_key` or `withheld_votes` if `last_error` is about that; otherwise absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub last_error_code: Option<WarningCode>,
 }
 
 /// A sealing key.

@@ -6,7 +6,6 @@ mod codes;
 mod coins;
 mod consolidation;
 mod contracts;
-mod deprecated;
 pub mod journal;
 mod payments;
 mod payouts;
@@ -32,14 +31,12 @@ pub use self::accounts::{
     WithdrawalState,
 };
 pub use self::backups::{
-    BACKUP_PASSPHRASE_HEADER, BACKUP_WARNING_HEADER, BackupBody, CreateBackup, FullBalance,
-    RestoreBackup, SweepBody, SweepKeys,
+    BACKUP_PASSPHRASE_HEADER, BACKUP_WARNING_HEADER, BackupBody, CreateBackup, RestoreBackup,
+    SweepBody, SweepKeys,
 };
 pub use self::codes::{
     CodeFormat, DrawPsbt, DrawnCode, DrawnPsbt, ImageFormat, ScanPsbt, ScannedPsbt,
 };
-/// The earlier name of [`FeeBumpKind`].
-pub use self::coins::FeeBumpKind as Mending;
 pub use self::coins::{CoinBody, CoinPage, FeeBumpKind, MAX_NAMED_COINS, MendPayment, NameCoins};
 pub use self::consolidation::{ConsolidateCoins, ConsolidationReport, ConsolidationTransaction};
 pub use self::contracts::{
@@ -47,11 +44,9 @@ pub use self::contracts::{
     ContractKeyBody, ContractSpendBody, ContractStatus, ContractWait, LookUpContract,
     MAX_CONTRACT_SECRETS, SpendContract, SpentContract,
 };
-#[expect(deprecated, reason = "programs may still use them")]
-pub use self::deprecated::{BondStake, CreatePayment, CreatePsbt, NewAddress, UnbondStake};
 pub use self::payments::{
-    FullPaymentBody, FullWalletEvent, FullWalletPayment, FullWalletPaymentPage, PaymentDirection,
-    PaymentRecipient, WalletPayment, WalletPaymentPage, WalletPaymentState,
+    FullWalletPayment, PaymentDirection, PaymentRecipient, WalletPayment, WalletPaymentPage,
+    WalletPaymentState,
 };
 pub use self::payouts::{
     ConfigurePayouts, CreatePayout, Payout, PayoutBatch, PayoutDecision, PayoutHold, PayoutPage,
@@ -66,19 +61,17 @@ pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,
     WalletEvent, WalletEventKind,
 };
-pub use self::references::{
-    FullCoinBody, FullCoinPage, FullHistoryEntry, FullHistoryPage, FullPsbtBody, OutputReference,
-};
+pub use self::references::OutputReference;
 pub use self::requests::{AddressRequest, PaymentRequest, RescanWallet};
 pub use self::reserves::{
     PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport, PrivateReservesStatus,
-    PrivateReservesVerification, ProvePrivateReserves, ProveReserves, ReservesProof,
-    ReservesVerdict, VerifyPrivateReserves, VerifyReserves,
+    ProvePrivateReserves, ProveReserves, ReservesProof, ReservesVerdict, VerifyPrivateReserves,
+    VerifyReserves,
 };
 pub use self::signers::{ShowAddress, SignerAccount, SignerAccounts, SignerBody, SignerList};
 pub use self::stake::{
     DelegateStake, StakeNotice, UnspentReward, UnspentRewards, WalletSlashedStake, WalletStake,
-    WalletStakeOutput, WalletStakeReport, WalletStakeTerms, WithdrawStake,
+    WalletStakeOutput, WalletStakeTerms, WithdrawStake,
 };
 pub use self::stake_requests::{
     BondRequest, CreateStakePsbts, RedelegateStake, RenewStake, StakePsbts, UnbondRequest,
@@ -216,6 +209,7 @@ pub struct AddressPage {
 
 /// What a wallet holds: `GET /v1/wallets/{name}/balance`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullBalance)]
 pub struct BalanceBody {
     /// Confirmed and spendable.
     pub confirmed_sat: AmountSat,
@@ -236,6 +230,14 @@ pub struct BalanceBody {
     pub spendable_sat: AmountSat,
     /// The sum of the first four.
     pub total_sat: AmountSat,
+    /// Bonded and unbonding stake that it owns; not part of `total_sat`. Events leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub stake_sat: Option<AmountSat>,
+    /// What is in the contracts that it has a key in, whichever party may spend it; not part of `total_sat`. Events leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub contracts_sat: Option<AmountSat>,
 }
 
 /// The status of a wallet transaction.
@@ -253,6 +255,7 @@ pub enum TransactionState {
 
 /// A transaction that touches a wallet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullHistoryEntry)]
 pub struct HistoryEntry {
     /// The transaction's id.
     pub txid: HashHex,
@@ -279,6 +282,9 @@ pub struct HistoryEntry {
     pub state: TransactionState,
     /// Its label.
     pub label: Option<String>,
+    /// The references of what the wallet has received or paid; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub references: Vec<OutputReference>,
 }
 
 /// A wallet's transactions from the newest on: `GET /v1/wallets/{name}/history`.
@@ -302,6 +308,7 @@ pub struct Recipient {
 
 /// A partially signed transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullPsbtBody)]
 pub struct PsbtBody {
     /// BIP174 in Base64.
     pub psbt: String,
@@ -311,6 +318,9 @@ pub struct PsbtBody {
     pub fee_sat: AmountSat,
     /// True when nothing is missing to broadcast it.
     pub is_complete: bool,
+    /// Notes such as references that hardware signers refuse; absent if there are none, and in a repeated request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// Unlocks a wallet: `POST /v1/wallets/{name}/unlock`.
@@ -333,7 +343,10 @@ impl std::fmt::Debug for UnlockWallet {
 
 /// A payment that was made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullPaymentBody)]
 pub struct PaymentBody {
+    /// The txid of the payment's first attempt. Its retries and fee bumps have the same id.
+    pub payment_id: HashHex,
     /// The transaction's id.
     pub txid: HashHex,
     /// Its fee.

@@ -38,10 +38,3 @@ pub use payer::Payer;
 pub use signer::{Signer, bootstrap_signer};
 pub use spec::{Bond, SealedSpec};
 pub use stake::{Owner, slash};
-
-/// The earlier name of [`anyone_can_spend`].
-#[deprecated(note = "use `anyone_can_spend`")]
-#[must_use]
-pub fn free(branch: u8) -> synod_primitives::Script {
-    anyone_can_spend(branch)
-}

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use synod_api::HashHex;
-use synod_api::node::{ChainStatus, MemberRole, MemberStatus, NodeWarning, WarningCode};
+use synod_api::node::{ChainStatus, MemberRole, MemberStatus, WarningCode};
 use synod_explorer_index::follow::{LiveEvent, NodeFault};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -166,7 +166,7 @@ pub(crate) async fn watch(explorer: Explorer) {
             let mut polled = ConsensusHealth::Unknown;
             if let Some(chain) = explorer.node.chain_or_timeout().await {
                 pace.update(&chain.status);
-                polled = classify(&explorer, &chain.status, &chain.warnings, &pace).await;
+                polled = classify(&explorer, &chain.status, &pace).await;
             }
             let has_changed = explorer.polled_health.send_replace(polled) != polled;
             let sides = explorer
@@ -189,10 +189,7 @@ pub(crate) async fn watch(explorer: Explorer) {
 }
 
 /// Classifies the most severe of a node's warnings about its progress.
-pub(crate) fn reported_health(
-    status: &ChainStatus,
-    warnings: &[NodeWarning],
-) -> Option<ConsensusHealth> {
+pub(crate) fn reported_health(status: &ChainStatus) -> Option<ConsensusHealth> {
     let halt = if status.is_mined() {
         Halt::Miners
     } else if status.stake.is_some() {
@@ -207,27 +204,23 @@ pub(crate) fn reported_health(
         (WarningCode::FinalityLag, ConsensusHealth::FinalityLag),
         (WarningCode::Isolated, ConsensusHealth::Isolated),
     ];
-    let found = by_severity
-        .into_iter()
-        .find(|(code, _)| has(warnings, *code));
+    let found = by_severity.into_iter().find(|(code, _)| has(status, *code));
     found.map(|(_, health)| health)
 }
 
-fn has(warnings: &[NodeWarning], code: WarningCode) -> bool {
-    warnings.iter().any(|warning| warning.code == code)
+fn has(status: &ChainStatus, code: WarningCode) -> bool {
+    status
+        .coded_warnings
+        .iter()
+        .any(|warning| warning.code == code)
 }
 
-async fn classify(
-    explorer: &Explorer,
-    status: &ChainStatus,
-    warnings: &[NodeWarning],
-    pace: &Pace,
-) -> ConsensusHealth {
+async fn classify(explorer: &Explorer, status: &ChainStatus, pace: &Pace) -> ConsensusHealth {
     // A node reports no halt under proof of work. Without retargeting, blocks are mined on demand.
     let spacing_s = explorer.retarget().map(|it| u64::from(it.spacing_s));
     let is_long_ago =
         |at: Instant| spacing_s.is_some_and(|it| at.elapsed().as_secs() > it * MAX_IDLE_INTERVALS);
-    match reported_health(status, warnings) {
+    match reported_health(status) {
         Some(ConsensusHealth::Halted(Halt::Members)) => {
             ConsensusHealth::Halted(missing_quorum(explorer).await.unwrap_or(Halt::Members))
         }
@@ -235,8 +228,8 @@ async fn classify(
         None if status.needs_trust.is_some() => ConsensusHealth::NeedsCheckpoint,
         None if status.initial_sync => ConsensusHealth::Syncing,
         None if is_long_ago(pace.waiting_since) => ConsensusHealth::Halted(Halt::Miners),
-        None if has(warnings, WarningCode::SettingMismatch) => ConsensusHealth::SettingsDiffer,
-        None if !warnings.is_empty() => ConsensusHealth::Warning,
+        None if has(status, WarningCode::SettingMismatch) => ConsensusHealth::SettingsDiffer,
+        None if !status.warnings.is_empty() => ConsensusHealth::Warning,
         None if is_long_ago(pace.tip_since) => ConsensusHealth::Idle,
         None => ConsensusHealth::Running,
     }

@@ -67,7 +67,7 @@ impl WalletFaucet {
                 return Err(needs_block(error));
             }
             let error = match self.client.send_payment(&self.wallet, &payment, None).await {
-                Ok(paid) => return sent(&paid.payment),
+                Ok(paid) => return sent(&paid),
                 Err(error) => error,
             };
             let is_too_long = error.to_string().contains(CHAIN_TOO_LONG);

@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use serde::Serialize;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{
-    StakeTerms, Turn, ValidatorBody, ValidatorDetails, ValidatorHistory, ValidatorsQuery,
+    StakeTerms, Turn, ValidatorDetails, ValidatorHistory, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, KeyHashHex};
 use synod_explorer_index::explore::{ExploreError, StatementTotals};
@@ -21,8 +21,6 @@ pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 use crate::pages::Dates;
-
-pub(crate) type ValidatorPage = synod_api::node::ValidatorPage<ValidatorDetails>;
 
 /// Why the history cannot be shown.
 pub(crate) enum HistoryError {
@@ -167,9 +165,7 @@ impl History {
             .as_ref()
             .and_then(|details| observation.is_online(details, &history));
         page.turns.retain(|turn| turn.delegate == delegate);
-        let registered_name = current
-            .as_ref()
-            .and_then(|details| details.body.name.clone());
+        let registered_name = current.as_ref().and_then(|details| details.name.clone());
         let report = ValidatorReport {
             delegate,
             name: explorer.names.of(&delegate.to_string()).or(registered_name),
@@ -220,9 +216,9 @@ pub(crate) async fn named_validators(
 
 /// Replaces registered names by those that the operator has given.
 pub(crate) fn apply_names(explorer: &Explorer, page: &mut ValidatorPage) {
-    for ValidatorDetails { body, .. } in &mut page.validators {
-        if let Some(name) = explorer.names.of(&body.delegate.to_string()) {
-            body.name = Some(name);
+    for validator in &mut page.validators {
+        if let Some(name) = explorer.names.of(&validator.delegate.to_string()) {
+            validator.name = Some(name);
         }
     }
 }
@@ -230,11 +226,11 @@ pub(crate) fn apply_names(explorer: &Explorer, page: &mut ValidatorPage) {
 /// Searches the node's list; returns a page with only the matches.
 pub(crate) async fn find_validators(
     explorer: &Explorer,
-    is_wanted: impl Fn(&ValidatorBody) -> bool,
+    is_wanted: impl Fn(&ValidatorDetails) -> bool,
 ) -> Result<ValidatorPage, ClientError> {
     let mut page = all_validators(explorer).await?;
     apply_names(explorer, &mut page);
-    page.validators.retain(|details| is_wanted(&details.body));
+    page.validators.retain(is_wanted);
     Ok(page)
 }
 
@@ -264,13 +260,13 @@ pub(crate) async fn add_histories(
     let delegates: Vec<KeyHashHex> = page
         .validators
         .iter()
-        .map(|details| details.body.delegate)
+        .map(|details| details.delegate)
         .collect();
     let mut histories = snapshot.validator_histories(&delegates).await?;
     let tip_slot = snapshot.reader.sealed_range().await?.slot;
     let observation = Observation::new(explorer, page, tip_slot);
     for details in &mut page.validators {
-        let mut history = histories.remove(&details.body.delegate).unwrap_or_default();
+        let mut history = histories.remove(&details.delegate).unwrap_or_default();
         history.is_online = observation.is_online(details, &history);
         details.history = Some(history);
     }

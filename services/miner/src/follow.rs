@@ -178,12 +178,11 @@ impl Follower {
         if network == REGTEST {
             return Ok(Difficulty::Trivial);
         }
-        match self.state.node().chain_parameters().await {
-            Ok(parameters) if parameters.hardest_bits.is_some() => Ok(Difficulty::Capped),
-            Err(error) if error.is_transient() => Err(error),
-            // Nodes before 0.3.0 lack the route.
-            _ => Ok(Difficulty::Adjusting),
-        }
+        let parameters = self.state.node().chain_parameters().await?;
+        Ok(match parameters.hardest_bits {
+            Some(_) => Difficulty::Capped,
+            None => Difficulty::Adjusting,
+        })
     }
 
     /// Requests a template; if one is known, waits until it is outdated.

@@ -63,14 +63,14 @@ impl From<KeyState> for ListedKey {
 
 impl From<&ValidatorDetails> for ListedKey {
     fn from(details: &ValidatorDetails) -> Self {
-        let by_state = Self::from(details.state());
+        let by_state = Self::from(details.state);
         Self {
             is_voter: details.is_voter.unwrap_or(by_state.is_voter),
             is_withholding: details.votes_above_height.is_some(),
             renewed_for: details
                 .jailed_until
                 .filter(|_| details.is_renewed == Some(true)),
-            missed: details.body.missed,
+            missed: details.missed,
             ..by_state
         }
     }
@@ -125,11 +125,7 @@ async fn fetch(nodes: &[NodeClient], status: &ValidatorStatus) -> Option<(Listin
         .iter()
         .find(|node| Some(node.root()) == status.node.as_deref())?;
     let listing = read(node, &status.keys).await?;
-    let blocked_key = node
-        .chain_report()
-        .await
-        .ok()?
-        .warning(WarningCode::BlockedKey);
+    let blocked_key = node.chain().await.ok()?.warning(WarningCode::BlockedKey);
     let names_own_key = |text: &String| {
         status
             .keys
@@ -137,7 +133,7 @@ async fn fetch(nodes: &[NodeClient], status: &ValidatorStatus) -> Option<(Listin
             .any(|it| text.contains(&it.key.to_string()))
     };
     let spare_voters = node
-        .finality_details()
+        .finality_status()
         .await
         .ok()
         .and_then(|it| it.spare_voters);
@@ -161,9 +157,9 @@ pub(crate) async fn read(node: &NodeClient, keys: &[ValidatorKey]) -> Option<Lis
         limit: Some(MAX_VALIDATORS_PAGE),
     };
     for _ in 0..MAX_PAGES {
-        let page = node.validator_details(&query).await.ok()?;
+        let page = node.validators(&query).await.ok()?;
         for validator in page.validators {
-            if let Some(key) = unlisted.remove(&validator.body.delegate.to_string()) {
+            if let Some(key) = unlisted.remove(&validator.delegate.to_string()) {
                 keys.insert(key, ListedKey::from(&validator));
             }
         }

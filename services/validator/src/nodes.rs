@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_api::client::ClientOptions;
-use synod_api::node::{ChainStatus, Duties, DutiesQuery, DutiesTip};
+use synod_api::node::{ChainStatus, Duties, DutiesQuery};
 use synod_api::{ClientError, HashHex, NodeClient, Payout};
 use tokio::time::timeout;
 
@@ -140,19 +140,17 @@ pub(crate) async fn duties(
         after: last.map(|it| it.cursor),
         wait_ms: last.map(|_| wait_ms),
     };
-    let response = timeout(request.wait + GRACE, node.duties_and_tip(&query));
-    let response = response.await.map_err(|_| ClientError::Timeout)??;
-    let duties = response.duties;
+    let response = timeout(request.wait + GRACE, node.duties(&query));
+    let duties = response.await.map_err(|_| ClientError::Timeout)??;
     let wall_ms = clock.wall_ms();
     check_chain(duties.chain_id, wanted)?;
     if duties.slot_ms == 0 || duties.epoch_slots == 0 {
         return Err(NodeProblem::Slots);
     }
-    let tip = match response.tip {
-        Some(tip) if tip.initial_sync => return Err(NodeProblem::Synchronising),
-        Some(tip) => tip,
-        None => tip_of(&current_chain(node, wanted).await?),
-    };
+    let tip = duties.tip;
+    if tip.initial_sync {
+        return Err(NodeProblem::Synchronising);
+    }
     Ok(DutyResponse {
         tip: tip.hash,
         height: tip.height,
@@ -176,14 +174,6 @@ pub(crate) async fn current_chain(
         return Err(NodeProblem::Synchronising);
     }
     Ok(chain)
-}
-
-fn tip_of(chain: &ChainStatus) -> DutiesTip {
-    DutiesTip {
-        height: chain.height,
-        hash: chain.best_block_hash,
-        initial_sync: chain.initial_sync,
-    }
 }
 
 fn check_chain(found: HashHex, wanted: HashHex) -> Result<(), NodeProblem> {

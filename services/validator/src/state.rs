@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use synod_api::HashHex;
 use synod_api::node::{KeyState, WarningCode};
 use synod_api::validator::{
-    LastSeal, ValidatorKey, ValidatorNode, ValidatorPhase, ValidatorReport, ValidatorStatus,
+    LastSeal, ValidatorKey, ValidatorNode, ValidatorPhase, ValidatorStatus,
 };
 use tokio::sync::watch;
 
@@ -170,11 +170,19 @@ impl State {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn report(&self) -> ValidatorReport {
-        let mut status = self.status();
-        let progress = self.progress();
-        let failure = status.last_error.take().map(|text| (text, None));
-        let problem = match status.phase {
+    pub(crate) fn phase(&self) -> ValidatorPhase {
+        let phase = self.progress().phase;
+        match *self.is_running.borrow() {
+            true => phase,
+            false => ValidatorPhase::Paused,
+        }
+    }
+
+    pub(crate) fn status(&self) -> ValidatorStatus {
+        let progress = self.progress().clone();
+        let phase = self.phase();
+        let failure = progress.last_error.clone().map(|text| (text, None));
+        let problem = match phase {
             ValidatorPhase::Active => progress
                 .key_problem()
                 .or(failure)
@@ -184,18 +192,14 @@ impl State {
             }
             _ => failure,
         };
-        let (message, code) = problem.unzip();
-        status.last_error = message;
-        let mut report = ValidatorReport::new(status, progress.key_states());
-        report.last_error_code = code.flatten();
-        report
-    }
-
-    pub(crate) fn status(&self) -> ValidatorStatus {
-        let progress = self.progress().clone();
-        let phase = match (*self.is_running.borrow(), progress.phase) {
-            (false, _) => ValidatorPhase::Paused,
-            (true, phase) => phase,
+        let (last_error, code) = problem.unzip();
+        let key_states = progress.key_states();
+        let state = match phase {
+            ValidatorPhase::Active => key_states.values().min().map_or("active", |it| it.name()),
+            ValidatorPhase::WaitingForNode => "waiting-for-node",
+            ValidatorPhase::Watching => "watching",
+            ValidatorPhase::Paused => "paused",
+            ValidatorPhase::ClockRefused => "clock-refused",
         };
         ValidatorStatus {
             phase,
@@ -211,7 +215,10 @@ impl State {
             refused: progress.refused,
             missed: progress.missed,
             last_seal: progress.last_seal,
-            last_error: progress.last_error,
+            last_error,
+            state: state.to_owned(),
+            key_states,
+            last_error_code: code.flatten(),
         }
     }
 }
@@ -243,7 +250,7 @@ mod tests {
             progress.listed = ids.into_iter().zip(states.map(ListedKey::from)).collect();
             progress.signed_ahead.update(&[ahead], now);
         }
-        state.report().status.last_error.expect("an error")
+        state.status().last_error.expect("an error")
     }
 
     /// Returns the error of a validator with keys in these states, after `change`.
@@ -259,7 +266,7 @@ mod tests {
             progress.listed = ids.into_iter().zip(states.map(ListedKey::from)).collect();
             change(&mut progress, ids);
         }
-        state.report().status.last_error
+        state.status().last_error
     }
 
     #[test]

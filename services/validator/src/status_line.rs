@@ -1,17 +1,16 @@
 //! One line in the terminal that shows what the validator does.
 
-use synod_api::validator::{ValidatorPhase, ValidatorReport};
+use synod_api::validator::{ValidatorPhase, ValidatorStatus};
 use synod_service::{Shutdown, show_status_line};
 
 use crate::state::State;
 
 /// Shows the status line in the terminal until shutdown.
 pub(crate) async fn show(state: State, shutdown: Shutdown) {
-    show_status_line(|| line(&state.report()), shutdown).await;
+    show_status_line(|| line(&state.status()), shutdown).await;
 }
 
-fn line(report: &ValidatorReport) -> String {
-    let status = &report.status;
+fn line(status: &ValidatorStatus) -> String {
     let doing = match status.phase {
         ValidatorPhase::WaitingForNode => "waiting for a node".to_owned(),
         ValidatorPhase::Watching => {
@@ -20,7 +19,7 @@ fn line(report: &ValidatorReport) -> String {
                 status.watch_slots_left
             )
         }
-        ValidatorPhase::Active => report.state.clone(),
+        ValidatorPhase::Active => status.state.clone(),
         ValidatorPhase::Paused => "paused".to_owned(),
         ValidatorPhase::ClockRefused => "refusing: the clock is off".to_owned(),
     };
@@ -46,11 +45,11 @@ mod tests {
     #[test]
     fn the_status_line_shows_the_validator_phase() {
         let state = State::new([1; 32], "local".to_owned(), Vec::new());
-        assert!(line(&state.report()).starts_with("waiting for a node · 0 keys · nodes 0/0"));
+        assert!(line(&state.status()).starts_with("waiting for a node · 0 keys · nodes 0/0"));
         state.progress().phase = ValidatorPhase::Watching;
         state.progress().watch_slots_left = 7;
-        assert!(line(&state.report()).starts_with("watching for doppelgangers, 7 slots"));
+        assert!(line(&state.status()).starts_with("watching for doppelgangers, 7 slots"));
         state.is_running.send_replace(false);
-        assert!(line(&state.report()).starts_with("paused"));
+        assert!(line(&state.status()).starts_with("paused"));
     }
 }

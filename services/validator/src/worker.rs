@@ -137,7 +137,7 @@ impl Worker {
                 () = shutdown.stopping() => return Ok(()),
                 poll = self.poll() => poll,
             };
-            self.metrics.set_phase(self.state.status().phase);
+            self.metrics.set_phase(self.state.phase());
             match poll {
                 Ok(true) => backoff.reset(),
                 Ok(false) => {

@@ -8,14 +8,14 @@ use synod_wallet_core::{
     bdk_wallet::KeychainKind,
     bitcoin::FeeRate,
     descriptors::Descriptors,
-    psbt::{Review, encode_base64},
+    psbt::Review,
     references::{Reference, device_warning},
     text::displayable,
 };
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::Paid,
-    responses::{amount, payment_body, txid_hex},
+    responses::{payment_body, psbt_body},
 };
 
 use super::{AppState, OpenWallet, WalletsError};
@@ -67,7 +67,7 @@ fn multisig_body(descriptors: &Descriptors) -> Result<Option<wire::MultisigBody>
 }
 
 /// Responds with a payment: 202 while it is not known to have reached the network.
-pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::FullPaymentBody>) {
+pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::PaymentBody>) {
     let status = match paid.unsent {
         None => StatusCode::CREATED,
         Some(_) => StatusCode::ACCEPTED,
@@ -77,26 +77,18 @@ pub(crate) fn paid_body(paid: &Paid) -> (StatusCode, Json<wire::FullPaymentBody>
 
 /// Responds with an unsigned payment.
 pub(crate) fn draft_body(review: &Review) -> Result<(StatusCode, Json<wire::PsbtBody>), ApiError> {
-    let body = wire::PsbtBody {
-        psbt: encode_base64(review.psbt()),
-        txid: txid_hex(review.txid),
-        fee_sat: amount(review.fee_sat.unwrap_or(0))?,
-        is_complete: false,
-    };
-    Ok((StatusCode::CREATED, Json(body)))
+    Ok((StatusCode::CREATED, Json(psbt_body(review)?)))
 }
 
 /// As [`draft_body`], with the warning for a wallet that may be signed on a device.
 pub(crate) fn noted_draft_body(
     wallet: &crate::OpenWallet,
     review: &Review,
-) -> Result<(StatusCode, Json<wire::FullPsbtBody>), ApiError> {
-    let (status, Json(draft)) = draft_body(review)?;
+) -> Result<(StatusCode, Json<wire::PsbtBody>), ApiError> {
+    let (status, Json(mut draft)) = draft_body(review)?;
     let warning = device_warning(&review.psbt().unsigned_tx).filter(|_| wallet.is_watch_only());
-    Ok((
-        status,
-        Json(wire::FullPsbtBody::new(draft, Vec::from_iter(warning))),
-    ))
+    draft.warnings.extend(warning);
+    Ok((status, Json(draft)))
 }
 
 /// Reads the label of a new payment or address; an empty one is none.

@@ -58,7 +58,7 @@ impl SpendOptions {
 }
 
 /// Takes a field out of a request's body, and reads it as the only field of a `T`. A body without it stays as it is.
-pub(crate) fn take_field<T: DeserializeOwned + Default + Send + 'static>(
+fn take_field<T: DeserializeOwned + Default + Send + 'static>(
     request: Request,
     field: &'static str,
 ) -> BoxFuture<'static, Result<(T, Request), ApiError>> {
@@ -147,7 +147,7 @@ pub(crate) fn document(mut routes: OpenApiRouter<AppState>) -> OpenApiRouter<App
 }
 
 /// Adds the properties of one object to the schema of another.
-pub(crate) fn add_properties(schema: Option<&mut RefOr<Schema>>, fields: RefOr<Schema>) {
+fn add_properties(schema: Option<&mut RefOr<Schema>>, fields: RefOr<Schema>) {
     if let (Some(RefOr::T(Schema::Object(schema))), RefOr::T(Schema::Object(fields))) =
         (schema, fields)
     {

@@ -100,7 +100,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(payments::show, payments::give_up))
         .routes(routes!(payments::amend))
         .routes(replayable(routes!(payments::amend_psbt)));
-    contracts::split::document(dry_run::document(routes))
+    dry_run::document(routes)
 }
 
 /// The routes that may have to read or index the whole history, and so get the timeout of a transfer.

@@ -135,8 +135,9 @@ pub(crate) fn pay_batch<'a>(
         batch.order.response_key = key.map(|key| key.0);
         if wallet.is_watch_only() {
             let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;
-            let (_, draft) = noted_draft_body(wallet, &preview.review)?;
-            (body.draft, body.warnings) = (Some(draft.0.draft), draft.0.warnings);
+            let mut draft = noted_draft_body(wallet, &preview.review)?.1.0;
+            body.warnings = std::mem::take(&mut draft.warnings);
+            body.draft = Some(draft);
         } else {
             let paid = wallet
                 .pay(explorer, &batch.order, sleep_until(deadline))

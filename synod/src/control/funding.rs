@@ -42,7 +42,7 @@ pub(super) async fn fund(
         let paid = wallets.send_payment(FAUCET_WALLET, &payment, None).await;
         let raw = network
             .first_node()?
-            .transaction_raw(paid.map_err(unpaid)?.payment.txid);
+            .transaction_raw(paid.map_err(unpaid)?.txid);
         let paid: Transaction = deserialize(&raw.await.map_err(unpaid)?).map_err(malformed)?;
         let txid = paid.compute_txid();
         for output in group {

@@ -8,9 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
-use synod_api::control::{
-    LoadReport, MAX_LOAD_PAYMENTS, MAX_LOAD_TPS, SendLoadWithFee as SendLoad,
-};
+use synod_api::control::{LoadReport, MAX_LOAD_PAYMENTS, MAX_LOAD_TPS, SendLoad};
 use synod_api::node::ChainStatus;
 
 use self::coins::Payer;

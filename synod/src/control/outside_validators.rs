@@ -75,14 +75,14 @@ async fn find(args: &NetworkArgs) -> Option<(DevClock, String)> {
         cursor: None,
         limit: Some(PAGE),
     };
-    let mut outside = node.validator_details(&query).await.ok()?.validators;
+    let mut outside = node.validators(&query).await.ok()?.validators;
     outside.retain(|it| {
         matches!(
-            it.state(),
+            it.state,
             KeyState::Active | KeyState::Unbonding | KeyState::Pending
         )
     });
-    let mut keys = Vec::from_iter(outside.iter().map(|it| it.body.delegate.to_string()));
+    let mut keys = Vec::from_iter(outside.iter().map(|it| it.delegate.to_string()));
     for validator in validators {
         let own = ValidatorClient::new(&validator.url)
             .ok()?

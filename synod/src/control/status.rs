@@ -199,16 +199,16 @@ async fn miner_state(url: &str) -> Result<(Value, String), ClientError> {
 }
 
 async fn validator_state(validator: &NodeEndpoint) -> Result<(Value, String), ClientError> {
-    let report = ValidatorClient::new(&validator.url)?.report().await?;
+    let report = ValidatorClient::new(&validator.url)?.status().await?;
     let ValidatorStatus {
         phase,
         sealed,
         voted,
         missed,
         last_error,
+        state,
         ..
-    } = report.status;
-    let state = report.state;
+    } = report;
     let data = json!({"phase": phase, "state": state, "sealed": sealed, "voted": voted, "missed": missed, "last_error": last_error});
     let text = format!("{state}, blocks sealed: {sealed}, missed: {missed}");
     Ok((data, text))

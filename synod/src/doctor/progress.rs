@@ -84,8 +84,7 @@ pub(super) fn notes(services: &[Diagnosis]) -> Vec<String> {
 
 async fn node_findings(url: &str) -> Result<Findings, ClientError> {
     let node = NodeClient::new(url)?;
-    let report = node.chain_report().await?;
-    let chain = &report.status;
+    let chain = node.chain().await?;
     let syncing = chain.initial_sync.then(|| {
         format!(
             "It is at height {} and behind its peers; wait until it has synced",
@@ -94,7 +93,7 @@ async fn node_findings(url: &str) -> Result<Findings, ClientError> {
     });
     let mut problems = Vec::from_iter(chain.needs_trust.clone().or(syncing));
     let mut notes = Vec::new();
-    for warning in report.warnings() {
+    for warning in chain.coded_warnings {
         match warning.code {
             // A chain has these whether or not it makes progress.
             WarningCode::LegacyRules | WarningCode::UnamendedRules => {}
@@ -114,9 +113,8 @@ async fn node_findings(url: &str) -> Result<Findings, ClientError> {
 }
 
 async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
-    let report = ValidatorClient::new(url)?.report().await?;
-    let code = report.error_code();
-    let status = report.status;
+    let status = ValidatorClient::new(url)?.status().await?;
+    let code = status.last_error_code;
     let cause = status.last_error.as_deref().unwrap_or("it is starting");
     let moved;
     let remedy = match status.phase {
@@ -127,7 +125,7 @@ async fn validator_problems(url: &str) -> Result<Vec<String>, ClientError> {
         }
         ValidatorPhase::Active => {
             // The error is about a key if one cannot seal or vote, and otherwise about the last seal or vote.
-            let is_disabled = report.key_states.values().any(|state| {
+            let is_disabled = status.key_states.values().any(|state| {
                 matches!(
                     state,
                     KeyState::Jailed | KeyState::Exhausted | KeyState::Excluded | KeyState::Slashed

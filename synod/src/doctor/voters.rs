@@ -9,7 +9,7 @@ const MAX_PAGES: usize = 20;
 
 /// Describes each key that fails a duty, and a handover that waits for some of them.
 pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError> {
-    let finality = node.finality_details().await?;
+    let finality = node.finality_status().await?;
     let voters = finality.voter_sets.iter().flat_map(|set| &set.voters);
     let silent = Vec::from_iter(voters.filter(|it| !it.is_voting).map(|it| it.delegate));
     let is_stalled = finality.spare_voters.is_none();
@@ -19,7 +19,7 @@ pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError>
         limit: Some(MAX_VALIDATORS_PAGE),
     };
     for _ in 0..MAX_PAGES {
-        let page = node.validator_details(&query).await?;
+        let page = node.validators(&query).await?;
         let listed = page.validators.iter();
         notes.extend(listed.filter_map(|it| note(it, &silent, is_stalled)));
         query.cursor = page.next_cursor;
@@ -38,10 +38,10 @@ pub(super) async fn notes(node: &NodeClient) -> Result<Vec<String>, ClientError>
 }
 
 fn note(details: &ValidatorDetails, silent: &[KeyHashHex], is_stalled: bool) -> Option<String> {
-    let key = details.body.delegate;
+    let key = details.delegate;
     let check = "its operator can check it with `synod doctor --validator URL`";
-    let has_seat = details.body.seat.is_some();
-    let state = details.state();
+    let has_seat = details.seat.is_some();
+    let state = details.state;
     Some(match (details.is_online, details.votes_above_height) {
         _ if has_seat && matches!(state, KeyState::Slashed | KeyState::Excluded) => {
             format!(

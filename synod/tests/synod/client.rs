@@ -6,7 +6,7 @@ use serde_json::json;
 use synod_api::ClientError;
 use synod_api::control::{NodeState, Partition, RunScenario, SetNodeState, WaitFor};
 use synod_api::explorer::{AddWebhook, ExplorerEvent};
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_client::{Network, NetworkBuilder, NetworkError};
 
 fn builder() -> NetworkBuilder {
@@ -22,11 +22,11 @@ async fn a_reorganization_unconfirms_a_wallet_payment() -> Result<(), NetworkErr
         address: shop.address.clone(),
         amount_sat: synod_api::AmountSat::new(20_000).expect("an amount"),
     };
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![recipient],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    let paid = wallets.pay(&shop.name, &payment, None).await?;
+    let paid = wallets.send_payment(&shop.name, &payment, None).await?;
     network.mine(1).await?;
     let replaced = network.reorg(1, &[paid.txid]).await?;
     assert_eq!(replaced.unconfirmed, [paid.txid]);
@@ -188,9 +188,9 @@ async fn a_wallet_pays_its_whole_balance_on_a_network_without_fees() -> Result<(
         .await?;
     let wallets = network.wallets()?;
     let recipient = json!({"address": wallets.new_address("till", None).await?.address, "amount_sat": 100_000_000});
-    let payment: CreatePayment =
+    let payment: PaymentRequest =
         serde_json::from_value(json!({"recipients": [recipient]})).expect("a payment");
-    wallets.pay("shop", &payment, None).await?;
+    wallets.send_payment("shop", &payment, None).await?;
     network.mine(1).await?;
     let received = wallets.balance("till").await?.confirmed_sat;
     assert_eq!(received.to_sat(), 100_000_000);

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 
 use crate::support::cli::{REFUSED, USAGE, ask, refused, type_in};
 use crate::support::{Network, TIMEOUT, amount};
@@ -81,14 +81,17 @@ async fn a_config_file_gives_a_deterministic_network_and_funds_its_wallets_once(
     // Restarted without the file, the network keeps its miners and wallets.
     let network = start(here, &["--mine=on-tx"]);
     assert_eq!(network.endpoints.other_miners[0].name, "miner-2");
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![Recipient {
             address: SOMEBODY.to_owned(),
             amount_sat: amount(20_000),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    let paid = network.wallets().pay("buyer", &payment, None).await;
+    let paid = network
+        .wallets()
+        .send_payment("buyer", &payment, None)
+        .await;
     ask(
         here,
         &format!("wait --tx {} --timeout 2m", paid.expect("it pays").txid),

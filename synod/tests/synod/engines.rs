@@ -7,7 +7,7 @@ use synod_api::control::{
 };
 use synod_api::node::ChainStatus;
 use synod_api::node::members::NO_MEMBERS;
-use synod_api::wallet::{CreatePayment, PaymentBody, Recipient};
+use synod_api::wallet::{PaymentBody, PaymentRequest, Recipient};
 use synod_api::{ClientError, ControlClient, HashHex};
 use synod_harness::until;
 use synod_wallet_core::NETWORK;
@@ -68,14 +68,17 @@ impl Shop {
     async fn pay(&self) -> PaymentBody {
         let wallets = self.network.wallets();
         let address = wallets.new_address("shop", None).await.expect("an address");
-        let payment = CreatePayment {
+        let payment = PaymentRequest {
             recipients: vec![Recipient {
                 address: address.address,
                 amount_sat: amount(PRICE_SAT),
             }],
-            ..CreatePayment::default()
+            ..PaymentRequest::default()
         };
-        wallets.pay("customer", &payment, None).await.expect("paid")
+        wallets
+            .send_payment("customer", &payment, None)
+            .await
+            .expect("paid")
     }
 
     /// Returns how many payments the shop has: confirmed and pending.

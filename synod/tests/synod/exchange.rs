@@ -56,17 +56,12 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
     let txid = wallets
         .send_payment("hot", &payment, Some("w-1"))
         .await?
-        .payment
         .txid;
     network.mine(1).await?;
 
     restore(&wallets, backup).await?;
     assert_eq!(
-        wallets
-            .recover_payment("new", &payment, "w-1")
-            .await?
-            .payment
-            .txid,
+        wallets.recover_payment("new", &payment, "w-1").await?.txid,
         txid
     );
     assert_eq!(
@@ -89,7 +84,7 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         .call(Method::GET, &target, None, None)
         .await?;
     assert_eq!(customer["chain_stats"]["funded_txo_sum"], 70_000);
-    let history = wallets.full_history("new", &[]).await?.items;
+    let history = wallets.history("new", &[]).await?.items;
     let references = history.iter().flat_map(|it| &it.references);
     assert_eq!(
         Vec::from_iter(references.map(|it| it.reference.as_str())),
@@ -153,8 +148,11 @@ async fn stake(network: &Network, wallets: &WalletClient) -> Result {
     };
     wallets.delegate("new", &delegation, None).await?;
     network.mine(1).await?;
-    let mut part = UnbondRequest::default();
-    (part.delegate, part.amount_sat) = (Some(key(0)), Some(sat(10 * COIN)));
+    let part = UnbondRequest {
+        delegate: Some(key(0)),
+        amount_sat: Some(sat(10 * COIN)),
+        ..UnbondRequest::default()
+    };
     wallets.unbond_stake("new", &part, None).await?;
     network.mine(1).await?;
     let mut rest = RedelegateStake::default();

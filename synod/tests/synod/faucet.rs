@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::Value;
-use synod_api::wallet::{CreatePayment, Recipient};
+use synod_api::wallet::{PaymentRequest, Recipient};
 
 use crate::support::cli::{FAILED, ask, command, refused, type_in};
 use crate::support::{Network, amount};
@@ -60,14 +60,14 @@ async fn spend_after_waiting(options: &str) {
         let address = wallets.new_address(wallet, None).await;
         let address = address.expect("an address").address;
         ask(here, &format!("faucet {address} 1btc --wait {place}"));
-        let payment = CreatePayment {
+        let payment = PaymentRequest {
             recipients: vec![Recipient {
                 address: SOMEBODY.to_owned(),
                 amount_sat: amount(50_000),
             }],
-            ..CreatePayment::default()
+            ..PaymentRequest::default()
         };
-        let paid = wallets.pay(wallet, &payment, None).await;
+        let paid = wallets.send_payment(wallet, &payment, None).await;
         assert!(paid.is_ok(), "{options} {place}: {paid:?}");
     }
     network.stop();

@@ -1,7 +1,5 @@
 //! The program `synod`, as its users type it, with real networks.
 
-#![allow(deprecated, reason = "the released client calls must keep working")]
-
 mod bitcoind;
 mod client;
 mod command_line;

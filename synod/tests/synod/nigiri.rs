@@ -3,7 +3,7 @@
 use reqwest::{Client, StatusCode};
 use serde_json::{Value, json};
 use synod_api::AmountSat;
-use synod_api::wallet::{CreatePsbt, FinalizePsbt, Recipient, SignPsbt};
+use synod_api::wallet::{FinalizePsbt, PaymentRequest, Recipient, SignPsbt};
 use synod_client::{Network, NetworkError};
 
 /// What such a script sends.
@@ -128,11 +128,14 @@ async fn signed_payment(network: &Network) -> Result<String, NetworkError> {
         address: shop.address,
         amount_sat: AmountSat::new(20_000).expect("an amount"),
     };
-    let payment = CreatePsbt {
+    let payment = PaymentRequest {
         recipients: vec![recipient],
-        ..CreatePsbt::default()
+        ..PaymentRequest::default()
     };
-    let psbt = wallets.create_psbt(&shop.name, &payment).await?.psbt;
+    let psbt = wallets
+        .draft_payment(&shop.name, &payment, None)
+        .await?
+        .psbt;
     let signed = wallets.sign_psbt(&shop.name, &SignPsbt { psbt }).await?;
     let finished = FinalizePsbt {
         psbt: signed.psbt,

@@ -104,7 +104,7 @@ impl Registry {
         };
         match self.network.explorer().record(STORE, &query).await {
             Err(error) if error.code() == Some("record-not-found") => None,
-            found => Some(found.expect("a record")),
+            found => Some(found.expect("a record").record),
         }
     }
 
@@ -239,10 +239,10 @@ async fn record_writes_are_ordinary_transactions_and_payments_do_not_spend_their
             .expect("a payment")
     };
     let total = balance.total_sat.to_sat();
-    let everything = wallets.pay("bob", &pay(total), None).await;
+    let everything = wallets.send_payment("bob", &pay(total), None).await;
     assert_eq!(refusal(everything), (422, "insufficient-funds".to_owned()));
     wallets
-        .pay("bob", &pay(total - 1000), None)
+        .send_payment("bob", &pay(total - 1000), None)
         .await
         .expect("all but the marker");
 

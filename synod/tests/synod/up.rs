@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use synod_api::miner::MiningPolicy;
-use synod_api::wallet::{CreatePayment, CreateWallet, Recipient};
+use synod_api::wallet::{CreateWallet, PaymentRequest, Recipient};
 
 use crate::support::{Network, TIMEOUT, amount};
 
@@ -79,16 +79,20 @@ async fn ports_wallets_and_the_miners_policy_outlive_a_restart() {
     assert!(kept.count() > 1, "{urls:?} became {again:?}");
     let status = network.miner().status().await.expect("a status");
     assert_eq!(status.policy, MiningPolicy::Manual);
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![Recipient {
             address: SHOP.to_owned(),
             amount_sat: amount(20_000),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
     // The wallet takes a moment to see its coins again.
     let paying = async {
-        while let Err(error) = network.wallets().pay("shop", &payment, Some("once")).await {
+        while let Err(error) = network
+            .wallets()
+            .send_payment("shop", &payment, Some("once"))
+            .await
+        {
             assert_ne!(error.code(), Some("wallet-locked"), "{error}");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }

@@ -2,8 +2,8 @@
 
 use synod_api::control::{FaucetPayment, MineNetworkBlocks, WaitFor};
 use synod_api::wallet::{
-    BondStake, CreatePayment, DelegateStake, PaymentBody, PaymentDirection, Recipient,
-    TransactionState, UnbondStake, WalletPaymentState as State, WithdrawStake,
+    BondRequest, DelegateStake, PaymentBody, PaymentDirection, PaymentRequest, Recipient,
+    TransactionState, UnbondRequest, WalletPaymentState as State, WithdrawStake,
 };
 use synod_api::{ControlClient, HashHex};
 
@@ -51,14 +51,18 @@ async fn a_payment_shows_each_step_as_soon_as_the_control_api_has_returned() {
             (PaymentDirection::Incoming, State::Pending)
         );
         assert_eq!(seen.amount_sat, funds.amount_sat);
-        let order = CreatePayment {
+        let order = PaymentRequest {
             recipients: vec![Recipient {
                 address: ELSEWHERE.to_owned(),
                 amount_sat: amount(50_000),
             }],
-            ..CreatePayment::default()
+            ..PaymentRequest::default()
         };
-        let outgoing = wallets.pay("shop", &order, None).await.expect("paid").txid;
+        let outgoing = wallets
+            .send_payment("shop", &order, None)
+            .await
+            .expect("paid")
+            .txid;
         control.mine(&block).await.expect("mined");
         let sent = look(outgoing).await;
         assert_eq!(sent.recipients[0].address.as_deref(), Some(ELSEWHERE));
@@ -79,11 +83,11 @@ async fn stake_on(folder: &std::path::Path, engine: &str, kind: &str) -> (Networ
     let initial = wallets.stake("faucet").await.expect("the stake");
     let (before, terms) = (initial.bonded_sat.to_sat(), initial.terms);
     // The key never seals, so it gets the minimum.
-    let bond = BondStake {
+    let bond = BondRequest {
         amount_sat: terms.min_bond_sat,
         delegate: "ab".repeat(20),
         anchor: "cd".repeat(32),
-        ..BondStake::default()
+        ..BondRequest::default()
     };
     let delegation = DelegateStake {
         amount_sat: terms.min_delegation_sat,
@@ -91,7 +95,7 @@ async fn stake_on(folder: &std::path::Path, engine: &str, kind: &str) -> (Networ
         ..DelegateStake::default()
     };
     let bonded = wallets
-        .bond("faucet", &bond, None)
+        .bond_stake("faucet", &bond, None)
         .await
         .expect("bonded")
         .txid;
@@ -116,18 +120,18 @@ async fn stake_on(folder: &std::path::Path, engine: &str, kind: &str) -> (Networ
         [&output(bonded).kind, &output(delegated).kind],
         ["bond", kind]
     );
-    let unbond = UnbondStake {
+    let unbond = UnbondRequest {
         outputs: vec![output(bonded).outpoint.clone()],
-        ..UnbondStake::default()
+        ..UnbondRequest::default()
     };
     let unbonded = wallets
-        .unbond("faucet", &unbond, Some("key"))
+        .unbond_stake("faucet", &unbond, Some("key"))
         .await
         .expect("unbonded");
     let height = confirm(&network, unbonded.txid).await;
     assert_eq!(
         wallets
-            .unbond("faucet", &unbond, Some("key"))
+            .unbond_stake("faucet", &unbond, Some("key"))
             .await
             .expect("repeated"),
         PaymentBody {

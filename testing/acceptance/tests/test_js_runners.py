@@ -72,7 +72,7 @@ export const urls = (network = new Network(endpoints)): string[] => {
   const { rpc, zmq, electrum, lightning, nigiri } = network.endpoints;
   return [rpc.url, zmq.rawblock, electrum, lightning?.[0].address ?? '', nigiri ?? ''];
 };
-export const coins: Promise<schemas.CoinBody[]> = withTestNetwork(async (network) => {
+export const coins: Promise<schemas.FullCoinBody[]> = withTestNetwork(async (network) => {
   await network.wallet('shop').inbox({ topics: ['deposit'] });
   // @ts-expect-error The types are not `any`.
   await network.wallet('shop').pay(50_000);

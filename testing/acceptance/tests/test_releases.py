@@ -9,6 +9,9 @@ from network import SOMEBODY, Network, Person, bearer, get, post, wait_for
 
 # Grow with the chain; everything else that a release knew stays as it was.
 GROWING = ("height", "synced_at", "confirmations")
+# The names that earlier releases printed for these fields.
+RENAMED = {"pending_sat": "untrusted_pending_sat", "pending_change_sat": "trusted_pending_sat"}
+RENAMED |= {f"is_{name}": name for name in ("used", "spendable", "frozen")}
 KINDS = ("wpkh", "tr", "sh-wpkh", "pkh")
 MEMBER_ENGINES = ("bft", "raft", "paxos")
 STAKED_ENGINES = ("dpos", "pos")
@@ -99,7 +102,7 @@ def known_of(answer, known):
     if isinstance(known, list) and len(known) == len(answer):
         return [known_of(*pair) for pair in zip(answer, known)]
     if isinstance(known, dict):
-        return {name: known_of(answer[name], known[name]) for name in known if name not in GROWING}
+        return {name: known_of(answer[name if name in answer else RENAMED[name]], known[name]) for name in known if name not in GROWING}
     return answer
 
 

@@ -359,7 +359,10 @@ def test_a_restore_begun_by_mistake_is_withdrawn(halted, backup):
     assert run(*show) == before
 
 
-@pytest.mark.parametrize("change", [{"time": 2**32 - 1}, {"warnings": ["This computer's date and time are off; synchronize the clocks"]}])
+CLOCK_WARNING = {"code": "clock", "message": "This computer's date and time are off; synchronize the clocks"}
+
+
+@pytest.mark.parametrize("change", [{"time": 2**32 - 1}, {"coded_warnings": [CLOCK_WARNING]}])
 def test_a_restore_refuses_a_slow_clock(halted, backup, change):
     class SlowNode(BaseHTTPRequestHandler):
         def do_GET(self):

@@ -63,7 +63,7 @@ pub fn chain_status() -> ChainStatus {
         "network": "regtest", "chain_id": zero, "engine": "pow", "height": 0,
         "best_block_hash": zero, "chainwork": zero, "median_time": 0, "time": 0,
         "bits": "207fffff", "difficulty": 0.0, "finalized": null, "initial_sync": false,
-        "mempool_count": 0, "peer_count": 0,
+        "mempool_count": 0, "peer_count": 0, "block_production": "mining",
     });
     serde_json::from_value(status).expect("all required fields are set")
 }

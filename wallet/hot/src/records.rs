@@ -7,7 +7,7 @@ mod request;
 mod writers;
 
 use synod_api::{
-    records::{RecordState, RecordWrite, StoreDetails, WriteOutcome},
+    records::{RecordState, RecordStore, RecordWrite, WriteOutcome},
     wallet::SpendPreview,
 };
 use synod_records::Payload;
@@ -62,7 +62,7 @@ pub struct Writing<'a> {
     order: RecordOrder,
     wait: RecordState,
     /// The result of [`Self::prefetch`].
-    prefetched: Option<Result<Option<StoreDetails>, RecordError>>,
+    prefetched: Option<Result<Option<RecordStore>, RecordError>>,
 }
 
 /// Returns the address as which a wallet writes.

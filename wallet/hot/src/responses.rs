@@ -57,6 +57,8 @@ pub fn balance_body(balance: &Balance) -> Result<BalanceBody, OutOfRange> {
         frozen_sat: amount(balance.frozen_sat)?,
         spendable_sat: amount(balance.spendable_sat)?,
         total_sat: amount(balance.total_sat)?,
+        stake_sat: None,
+        contracts_sat: None,
     })
 }
 
@@ -77,6 +79,7 @@ pub fn history_entry(
     entry: &HistoryEntry,
     labels: &Labels,
     final_height: Option<u32>,
+    references: Vec<wire::OutputReference>,
 ) -> Result<wire::HistoryEntry, OutOfRange> {
     Ok(wire::HistoryEntry {
         txid: txid_hex(entry.txid),
@@ -94,6 +97,7 @@ pub fn history_entry(
             TransactionState::Unsent => wire::TransactionState::Unsent,
         },
         label: labels.of_transaction(entry).map(str::to_owned),
+        references,
     })
 }
 
@@ -106,6 +110,7 @@ pub fn txid_hex(txid: Txid) -> HashHex {
 pub fn coin_body(
     (coin, held_by): &HeldCoin,
     labels: &Labels,
+    reference: Option<String>,
 ) -> Result<wire::CoinBody, OutOfRange> {
     let keychain = if coin.is_change {
         "internal"
@@ -123,12 +128,14 @@ pub fn coin_body(
         frozen: coin.is_frozen,
         held_by: *held_by,
         label: labels.of_coin(coin).map(str::to_owned),
+        reference,
     })
 }
 
 /// Describes a payment. This cannot fail, because the payment is made; an unknown fee is 0.
-pub fn payment_body(paid: &Paid) -> wire::FullPaymentBody {
-    let payment = wire::PaymentBody {
+pub fn payment_body(paid: &Paid) -> wire::PaymentBody {
+    wire::PaymentBody {
+        payment_id: txid_hex(paid.payment_id),
         txid: txid_hex(paid.txid),
         fee_sat: amount(paid.fee_sat.unwrap_or(0)).unwrap_or_default(),
         vsize: count(paid.transaction.vsize()),
@@ -137,8 +144,7 @@ pub fn payment_body(paid: &Paid) -> wire::FullPaymentBody {
             None => wire::TransactionState::Pending,
             Some(_) => wire::TransactionState::Unsent,
         },
-    };
-    wire::FullPaymentBody::new(txid_hex(paid.payment_id), payment)
+    }
 }
 
 /// Describes an unsigned PSBT.
@@ -148,6 +154,7 @@ pub fn psbt_body(review: &Review) -> Result<wire::PsbtBody, OutOfRange> {
         txid: txid_hex(review.txid),
         fee_sat: amount(review.fee_sat.unwrap_or(0))?,
         is_complete: false,
+        warnings: Vec::new(),
     })
 }
 

@@ -9,10 +9,10 @@ use reqwest::Method;
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::control::{
-    ClientsReport, FaucetPaid, FaucetPayment, FollowedNode, LoadReport, MineNetworkBlocks,
-    NetworkBlocks, NetworkLog, NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus,
-    NetworkTime, Partition, Reached, ReplaceBlocks, ReplacedBlocks, RunScenario, SaveSnapshot,
-    ScenarioReport, SendLoad, SetNetworkTime, SetNodeLink, SetNodeState, WaitFor,
+    ClientsReport, FaucetPaid, FaucetPayment, FollowedNode, MineNetworkBlocks, NetworkBlocks,
+    NetworkLog, NetworkNodes, NetworkSnapshot, NetworkSnapshots, NetworkStatus, NetworkTime,
+    Partition, Reached, ReplaceBlocks, ReplacedBlocks, RunScenario, SaveSnapshot, ScenarioReport,
+    SetNetworkTime, SetNodeLink, SetNodeState, WaitFor,
 };
 use crate::endpoints::AllEndpoints;
 
@@ -69,11 +69,6 @@ impl ControlClient {
     pub async fn reorg(&self, blocks: &ReplaceBlocks) -> Result<ReplacedBlocks, ClientError> {
         let request = self.http.post(&["control", "v1", "reorg"], blocks);
         self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
-    }
-
-    /// Sends payments at a steady rate, and returns at the end: `POST /control/v1/load` (token).
-    pub async fn load(&self, load: SendLoad) -> Result<LoadReport, ClientError> {
-        self.load_with_fee(load.into()).await
     }
 
     /// Checks which third-party clients work with the explorer: `GET /control/v1/doctor` (token).

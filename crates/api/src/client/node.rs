@@ -18,12 +18,11 @@ use super::{ClientError, ClientOptions, EventStream, LONG_POLL_GRACE, SLOW_TIMEO
 use crate::HashHex;
 use crate::node::{
     AddPeer, ApprovedChange, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock,
-    DevHash, DevMine, DevMined, DevTime, Duties, DutiesAnswer, DutiesQuery, EvidencePage,
-    FeeEstimates, FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus,
-    MempoolEntry, MempoolPage, MempoolStatus, OutputBody, PackageResult, PeerBody, SignedVote,
-    StateDigest, SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence,
-    Template, TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorDetails,
-    ValidatorPage, ValidatorsQuery, mining,
+    DevHash, DevMine, DevMined, DevTime, Duties, DutiesQuery, EvidencePage, FeeEstimates,
+    FinalityProof, FinalityStatus, HeaderPage, MemberHistory, MemberStatus, MempoolEntry,
+    MempoolPage, MempoolStatus, OutputBody, PackageResult, PeerBody, SignedVote, StateDigest,
+    SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
+    TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorPage, ValidatorsQuery, mining,
 };
 
 /// A client of the node's routes.
@@ -59,12 +58,7 @@ impl NodeClient {
         self.http.json(self.http.get(&["v1", "chain"], &[])).await
     }
 
-    /// Reads `GET /v1/chain` with the codes of its warnings.
-    pub async fn chain_report(&self) -> Result<crate::node::ChainReport, ClientError> {
-        self.http.json(self.http.get(&["v1", "chain"], &[])).await
-    }
-
-    /// Reads `GET /v1/chain/parameters`; nodes before 0.3.0 respond with 404.
+    /// Reads `GET /v1/chain/parameters`.
     pub async fn chain_parameters(&self) -> Result<crate::node::ChainParameters, ClientError> {
         let request = self.http.get(&["v1", "chain", "parameters"], &[]);
         self.http.json(request).await
@@ -192,7 +186,7 @@ impl NodeClient {
     }
 
     /// Posts a raw transaction to `POST /v1/transactions?hold_orphan=false`: if its parents are missing, the node
-    /// does not keep it. Nodes of earlier releases ignore the option.
+    /// does not keep it.
     pub async fn submit_transaction_unless_orphan(
         &self,
         transaction: impl Into<Bytes>,
@@ -282,11 +276,6 @@ impl NodeClient {
 
     /// Reads `GET /v1/duties` (token), waiting up to the query's timeout.
     pub async fn duties(&self, query: &DutiesQuery) -> Result<Duties, ClientError> {
-        Ok(self.duties_and_tip(query).await?.duties)
-    }
-
-    /// Reads `GET /v1/duties` (token) like [`Self::duties`], with the node's tip.
-    pub async fn duties_and_tip(&self, query: &DutiesQuery) -> Result<DutiesAnswer, ClientError> {
         let after = query.after.map(|it| it.to_string());
         let wait = query.wait_ms.map(|it| it.to_string());
         let mut pairs = vec![("keys", query.keys.as_str())];
@@ -309,21 +298,6 @@ impl NodeClient {
 
     /// Reads a page of `GET /v1/validators`.
     pub async fn validators(&self, query: &ValidatorsQuery) -> Result<ValidatorPage, ClientError> {
-        self.validator_page(query).await
-    }
-
-    /// Reads `GET /v1/validators` with each validator's state and rewards.
-    pub async fn validator_details(
-        &self,
-        query: &ValidatorsQuery,
-    ) -> Result<ValidatorPage<ValidatorDetails>, ClientError> {
-        self.validator_page(query).await
-    }
-
-    async fn validator_page<V: serde::de::DeserializeOwned>(
-        &self,
-        query: &ValidatorsQuery,
-    ) -> Result<ValidatorPage<V>, ClientError> {
         let limit = query.limit.map(|it| it.to_string());
         let mut pairs = Vec::new();
         pairs.extend(query.cursor.as_deref().map(|it| ("cursor", it)));
@@ -405,30 +379,7 @@ impl NodeClient {
         self.http.json(request).await
     }
 
-    /// Approves a change of the members by `POST /v1/members/changes` (token).
-    ///
-    /// # Errors
-    /// The request failed, or the change cannot be.
-    pub async fn change_members(
-        &self,
-        change: &ChangeMembers,
-    ) -> Result<MemberStatus, ClientError> {
-        Ok(self.approve_change(change, false).await?.status)
-    }
-
-    /// Approves a membership change even if it leaves no live quorum, by `POST /v1/members/changes?force=true` (token).
-    ///
-    /// # Errors
-    /// The request failed, or the change is invalid.
-    pub async fn force_change_members(
-        &self,
-        change: &ChangeMembers,
-    ) -> Result<MemberStatus, ClientError> {
-        Ok(self.approve_change(change, true).await?.status)
-    }
-
-    /// Approves a membership change like [`Self::change_members`] or [`Self::force_change_members`], and also returns the
-    /// node's warnings.
+    /// Approves a change of the members by `POST /v1/members/changes` (token); with `force`, even if it leaves no live quorum.
     ///
     /// # Errors
     /// The request failed, or the change is invalid.

@@ -4,9 +4,7 @@ use reqwest::Method;
 
 use super::ClientError;
 use super::http::{Http, constructors};
-use crate::validator::{
-    SignSeal, SignVote, SignatureBody, SignerKeys, ValidatorReport, ValidatorStatus,
-};
+use crate::validator::{SignSeal, SignVote, SignatureBody, SignerKeys, ValidatorStatus};
 
 /// A client of the validator's routes, and of a signer's.
 #[derive(Clone)]
@@ -21,11 +19,6 @@ constructors!(ValidatorClient, "validator");
 impl ValidatorClient {
     /// Reads `GET /v1/status`.
     pub async fn status(&self) -> Result<ValidatorStatus, ClientError> {
-        self.http.json(self.http.get(&["v1", "status"], &[])).await
-    }
-
-    /// Reads `GET /v1/status` with the state of the keys.
-    pub async fn report(&self) -> Result<ValidatorReport, ClientError> {
         self.http.json(self.http.get(&["v1", "status"], &[])).await
     }
 

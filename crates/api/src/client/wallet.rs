@@ -3,7 +3,6 @@
 mod accounts;
 mod backups;
 mod contracts;
-mod deprecated;
 mod messages;
 mod payments;
 mod payouts;
@@ -27,8 +26,8 @@ use super::{ClientError, SLOW_TIMEOUT};
 use crate::HashHex;
 use crate::wallet::{
     AddressBody, AddressPage, AddressRequest, BalanceBody, CoinPage, ConsolidateCoins,
-    ConsolidationReport, CreateWallet, FeeBumpKind, HistoryPage, MendPayment, NameCoins,
-    PaymentBody, PsbtBody, RescanWallet, UnlockWallet, WalletBody, WalletList,
+    ConsolidationReport, CreateWallet, FeeBumpKind, MendPayment, NameCoins, PaymentBody, PsbtBody,
+    RescanWallet, UnlockWallet, WalletBody, WalletList,
 };
 
 /// A client of the wallet service's routes; all of them need the token.
@@ -108,18 +107,6 @@ impl WalletClient {
     pub async fn balance(&self, name: &str) -> Result<BalanceBody, ClientError> {
         self.http
             .json(self.http.get(&["v1", "wallets", name, "balance"], &[]))
-            .await
-    }
-
-    /// Reads a page of `GET /v1/wallets/{name}/history`.
-    pub async fn history(
-        &self,
-        name: &str,
-        cursor: Option<&str>,
-    ) -> Result<HistoryPage, ClientError> {
-        let query: Vec<_> = cursor.map(|it| ("cursor", it)).into_iter().collect();
-        self.http
-            .json(self.http.get(&["v1", "wallets", name, "history"], &query))
             .await
     }
 
@@ -222,24 +209,7 @@ impl WalletClient {
         let mut fields: serde_json::Map<_, _> =
             fields.map_err(|error| ClientError::Body(error.to_string()))?;
         fields.insert("dry_run".to_owned(), true.into());
-        if route.ends_with("/flush") || route.ends_with("/retry") {
-            self.require_dry_runs(name).await?;
-        }
         self.post(name, route, &fields, None).await
-    }
-
-    /// Fails for a 0.5.0 service, which ignores the body of a flush or retry and would pay.
-    ///
-    /// That version refuses an empty payment because of `dry_run`; later ones refuse it because it has no recipients.
-    async fn require_dry_runs(&self, name: &str) -> Result<(), ClientError> {
-        let probe = serde_json::json!({"recipients": [], "dry_run": true});
-        match self
-            .post::<serde_json::Value>(name, "payments", &probe, None)
-            .await
-        {
-            Err(ClientError::Problem(problem)) if problem.code == "recipients" => Ok(()),
-            other => other.map(drop),
-        }
     }
 
     async fn post<T: DeserializeOwned>(

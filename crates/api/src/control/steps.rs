@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ReplacedBlocks, SendLoad, one};
+use super::{ReplacedBlocks, one};
 use crate::HashHex;
 
 /// The highest fee rate of a step, in sat/vB.
@@ -136,31 +136,4 @@ pub struct AdvanceTime {
 pub struct StopNetwork {
     /// Whether to delete the network's files, including its wallets and snapshots.
     pub delete: bool,
-}
-
-/// Payments to send at a steady rate: `POST /control/v1/load`.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SendLoad, examples(json!({"tps": 10, "duration_ms": 1000})))]
-pub struct SendLoadWithFee {
-    /// Payments per second, over all nodes.
-    #[schema(minimum = 1, maximum = 20_000)]
-    pub tps: u32,
-    /// The duration in milliseconds; at most three million payments in total.
-    #[schema(minimum = 1)]
-    pub duration_ms: u64,
-    /// The fee rate of the payments in sat/vB; about 2 by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 1, maximum = 900)]
-    pub sat_per_vb: Option<f64>,
-}
-
-impl From<SendLoad> for SendLoadWithFee {
-    fn from(load: SendLoad) -> Self {
-        Self {
-            tps: load.tps,
-            duration_ms: load.duration_ms,
-            sat_per_vb: None,
-        }
-    }
 }

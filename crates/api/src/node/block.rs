@@ -103,6 +103,7 @@ pub struct SubmitBlock {
 
 /// The proof that a block is final: `GET /v1/blocks/{hash}/finality`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullFinalityProof)]
 pub struct FinalityProof {
     /// The block's hash.
     pub hash: HashHex,
@@ -115,27 +116,8 @@ pub struct FinalityProof {
     /// The decoded proof, in a permissioned network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<super::CertificateBody>,
-}
-
-/// A proof of finality with the membership changes before it: `GET /v1/blocks/{hash}/finality`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct FullFinalityProof {
-    /// The proof.
-    #[serde(flatten)]
-    pub finality: FinalityProof,
-    /// The changes that lead from the chain spec's members to those who signed the certificate.
+    /// The changes that lead from the chain spec's members to those who signed the certificate. A proof that
+    /// contains this one lists them itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub member_changes: Vec<super::DecidedChange>,
-}
-
-impl FullFinalityProof {
-    /// Adds the membership changes to a proof.
-    #[must_use]
-    pub fn new(finality: FinalityProof, member_changes: Vec<super::DecidedChange>) -> Self {
-        Self {
-            finality,
-            member_changes,
-        }
-    }
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::HeaderBody;
+use super::{HeaderBody, NodeWarning, WarningCode};
 use crate::{AmountSat, BitsHex, HashHex, NumberHex};
 
 /// A block by height and hash.
@@ -20,6 +20,7 @@ pub type Finalized = BlockRef;
 
 /// The node's view of its chain: `GET /v1/chain`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = ChainReport)]
 pub struct ChainStatus {
     /// The name in the chain spec.
     #[schema(examples("devnet"))]
@@ -29,9 +30,8 @@ pub struct ChainStatus {
     /// The engine that decides who may add a block.
     #[schema(examples("pow"))]
     pub engine: String,
-    /// How blocks are made; absent from nodes of earlier releases.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub block_production: Option<BlockProduction>,
+    /// How blocks are made.
+    pub block_production: BlockProduction,
     /// The tip's height.
     pub height: u32,
     /// The tip's hash.
@@ -77,16 +77,23 @@ pub struct ChainStatus {
     #[serde(default)]
     #[schema(required, examples(json!(["Unknown new rules activated (versionbit 27)"])))]
     pub warnings: Vec<String>,
+    /// The `warnings` with their codes; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub coded_warnings: Vec<NodeWarning>,
 }
 
 impl ChainStatus {
+    /// Returns the message of the first warning with a code.
+    #[must_use]
+    pub fn warning(&self, code: WarningCode) -> Option<String> {
+        let found = self.coded_warnings.iter().find(|it| it.code == code);
+        found.map(|it| it.message.clone())
+    }
+
     /// Returns whether miners make the blocks; else validators seal them.
     #[must_use]
     pub fn is_mined(&self) -> bool {
-        match self.block_production {
-            Some(production) => production == BlockProduction::Mining,
-            None => self.engine == "pow",
-        }
+        self.block_production == BlockProduction::Mining
     }
 }
 

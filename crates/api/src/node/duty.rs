@@ -33,8 +33,9 @@ pub struct DutiesQuery {
     pub wait_ms: Option<u64>,
 }
 
-/// The current duties of some keys.
+/// The current duties of some keys: `GET /v1/duties`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = DutiesAnswer)]
 pub struct Duties {
     /// SHA-256 of the consensus part of the chain spec.
     pub chain_id: HashHex,
@@ -50,17 +51,8 @@ pub struct Duties {
     pub seals: Vec<SealDuty>,
     /// Checkpoint votes to sign.
     pub votes: Vec<VoteDuty>,
-}
-
-/// Duties of some keys and the node's tip: the response of `GET /v1/duties`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct DutiesAnswer {
-    /// The duties.
-    #[serde(flatten)]
-    pub duties: Duties,
-    /// The node's tip; nodes of earlier releases leave it out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tip: Option<DutiesTip>,
+    /// The node's tip.
+    pub tip: DutiesTip,
 }
 
 /// The tip of a node's chain, for a validator.

@@ -16,19 +16,9 @@ pub struct Event {
     pub kind: EventKind,
 }
 
-/// The newest event: `GET /v1/events/newest`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct NewestEvent {
-    /// Its id. The events up to it cover everything that the node had acknowledged or shown at the time
-    /// of the request.
-    pub id: u64,
-}
-
 /// The newest event, with fee estimates on request: `GET /v1/events/newest`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[schema(as = NewestEvent)]
-#[non_exhaustive]
-pub struct NewestEventWithFees {
+pub struct NewestEvent {
     /// Its id. The events up to it cover everything that the node had acknowledged or shown at the time
     /// of the request.
     pub id: u64,

@@ -53,9 +53,6 @@ pub enum EvidenceKind {
     Votes,
 }
 
-/// The released name of [`EvidenceKind`].
-pub use EvidenceKind as Contradiction;
-
 /// The status of a piece of evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]

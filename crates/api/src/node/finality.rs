@@ -3,14 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{BlockRef, CheckpointBody};
+use super::{BlockRef, CheckpointBody, Handover, VoterSet};
 use crate::AmountSat;
 
 /// The most epochs whose votes one response lists, the latest ones.
 pub const MAX_EPOCHS: usize = 16;
 
-/// The last final block, and the progress of the votes for the next checkpoint.
+/// The last final block, the votes for later ones, and the keys that finality depends on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FinalityDetails)]
 pub struct FinalityStatus {
     /// The engine whose rule makes blocks final.
     pub engine: String,
@@ -30,6 +31,15 @@ pub struct FinalityStatus {
     pub published_lag: PublishedLag,
     /// The checkpoint votes that the node knows, the latest epoch first; only under `pos`.
     pub epochs: Vec<EpochVotes>,
+    /// Under `pos` and `dpos`, the sets of which finality needs a quorum each, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub voter_sets: Vec<VoterSet>,
+    /// How many more voters can fail, the heaviest first, before finality stops; absent if a set has no quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spare_voters: Option<usize>,
+    /// The change of voters that is under way; absent while there is only one set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handover: Option<Handover>,
 }
 
 /// A checkpoint with its height.
@@ -42,10 +52,6 @@ pub struct CheckpointWithHeight {
     /// The block's height; null for one that the node does not have.
     pub height: Option<u32>,
 }
-
-/// The former name of [`CheckpointWithHeight`].
-#[deprecated(note = "renamed to `CheckpointWithHeight`")]
-pub type CheckpointPlace = CheckpointWithHeight;
 
 /// The lag of finality when every validator votes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -37,10 +37,10 @@ pub struct ChainParameters {
     /// The hardest target of a development network, whose miners keep the block time by waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardest_bits: Option<crate::hex::BitsHex>,
-    /// The first balances, allocation and emission; absent from nodes up to 0.6.0.
+    /// The first balances, allocation and emission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuance: Option<super::Issuance>,
-    /// The longest `OP_RETURN` script that this node relays, in bytes; absent from nodes up to 0.7.0.
+    /// The longest `OP_RETURN` script that this node relays, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_data_bytes: Option<u32>,
 }

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::{BlockRef, OutputRef, ValidatorDetails};
-use crate::{AmountSat, HashHex, KeyHashHex};
+use super::{BlockRef, ValidatorDetails};
+use crate::{AmountSat, KeyHashHex};
 
 /// The code of the problem document that routes of stake return with 409 under an engine
 /// without stake.
@@ -36,8 +36,8 @@ pub struct ValidatorsQuery {
 
 /// The validators (candidates under `dpos`) as of a block, the greatest amounts first, of equal
 /// ones the smaller delegate hash.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ValidatorPage<V = ValidatorBody> {
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ValidatorPage {
     /// The engine: `pos` or `dpos`.
     pub engine: String,
     /// The tip that all of this is as of.
@@ -63,8 +63,7 @@ pub struct ValidatorPage<V = ValidatorBody> {
     /// The next slots and the validators assigned to them, as far as that is decided; 256 at most.
     pub turns: Vec<Turn>,
     /// The validators of this page.
-    #[schema(value_type = Vec<ValidatorDetails>)]
-    pub validators: Vec<V>,
+    pub validators: Vec<ValidatorDetails>,
     /// The `cursor` of the next page; null on the last.
     pub next_cursor: Option<String>,
 }
@@ -95,48 +94,6 @@ pub struct Turn {
     pub delegate: KeyHashHex,
 }
 
-/// A validator or candidate.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ValidatorBody {
-    /// HASH160 of `02 || X-only sealing key`.
-    pub delegate: KeyHashHex,
-    /// The X-only sealing key; null until it has signed something.
-    pub key: Option<HashHex>,
-    /// The candidate's name, if it has registered one.
-    pub name: Option<String>,
-    /// Superseded by `state`: a jailed validator is `benched` here, and an excluded one `standby`.
-    pub status: DelegateStatus,
-    /// Its rank by amount, from 1.
-    pub rank: u32,
-    /// Its seat in this epoch or round, from 0; null without a seat.
-    pub seat: Option<u32>,
-    /// HASH160 of the key that can take the registering bond back; null when that is gone.
-    pub owner: Option<KeyHashHex>,
-    /// The bond that registers it; null when that is gone.
-    pub bond: Option<OutputRef>,
-    /// The amount of that bond.
-    pub bond_sat: AmountSat,
-    /// Other bonded outputs for the same key.
-    pub delegated_sat: AmountSat,
-    /// Its weight: in this epoch's votes under `pos`, the votes for it as of the tip under `dpos`;
-    /// 0 without a seat.
-    pub active_sat: AmountSat,
-    /// The height of the block with the registering bond.
-    pub since_height: Option<u32>,
-    /// The former name of `jailed_until`.
-    pub benched_until: Option<u64>,
-    /// Its blocks among the counted slots.
-    pub sealed: u64,
-    /// Its counted slots that stayed empty.
-    pub missed: u64,
-    /// The slot of its last block on this chain that the node remembers.
-    pub last_slot: Option<u64>,
-    /// The target epoch of its last vote that the node has seen; only under `pos`.
-    pub last_vote_epoch: Option<u64>,
-    /// Its next slot among `turns` and the rest of what is decided.
-    pub next_slot: Option<u64>,
-}
-
 /// The current status of a validator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -155,10 +112,6 @@ pub enum DelegateStatus {
     /// Evidence proved it guilty; it never seals again.
     Slashed,
 }
-
-/// The former name of [`DelegateStatus`].
-#[deprecated(note = "renamed to `DelegateStatus`")]
-pub type ValidatorStanding = DelegateStatus;
 
 impl DelegateStatus {
     /// Returns its name on the wire.

@@ -1,24 +1,55 @@
-//! The state and rewards of a validator in `GET /v1/validators`.
+//! A validator in `GET /v1/validators`.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{DelegateStatus, ValidatorBody, ValidatorHistory};
-use crate::AmountSat;
+use super::{DelegateStatus, OutputRef, ValidatorHistory};
+use crate::{AmountSat, HashHex, KeyHashHex};
 
 /// A validator or candidate, with its state and rewards.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ValidatorDetails {
-    /// Its key, stake and blocks.
-    #[serde(flatten)]
-    pub body: ValidatorBody,
-    /// Its state; nodes of earlier releases leave it out.
-    state: Option<KeyState>,
+    /// HASH160 of `02 || X-only sealing key`.
+    pub delegate: KeyHashHex,
+    /// The X-only sealing key; null until it has signed something.
+    pub key: Option<HashHex>,
+    /// The candidate's name, if it has registered one.
+    pub name: Option<String>,
+    /// Superseded by `state`: a jailed validator is `benched` here, and an excluded one `standby`.
+    pub status: DelegateStatus,
+    /// Its rank by amount, from 1.
+    pub rank: u32,
+    /// Its seat in this epoch or round, from 0; null without a seat.
+    pub seat: Option<u32>,
+    /// HASH160 of the key that can take the registering bond back; null when that is gone.
+    pub owner: Option<KeyHashHex>,
+    /// The bond that registers it; null when that is gone.
+    pub bond: Option<OutputRef>,
+    /// The amount of that bond.
+    pub bond_sat: AmountSat,
+    /// Other bonded outputs for the same key.
+    pub delegated_sat: AmountSat,
+    /// Its weight: in this epoch's votes under `pos`, the votes for it as of the tip under `dpos`;
+    /// 0 without a seat.
+    pub active_sat: AmountSat,
+    /// The height of the block with the registering bond.
+    pub since_height: Option<u32>,
+    /// Its blocks among the counted slots.
+    pub sealed: u64,
+    /// Its counted slots that stayed empty.
+    pub missed: u64,
+    /// The slot of its last block on this chain that the node remembers.
+    pub last_slot: Option<u64>,
+    /// The target epoch of its last vote that the node has seen; only under `pos`.
+    pub last_vote_epoch: Option<u64>,
+    /// Its next slot among `turns` and the rest of what is decided.
+    pub next_slot: Option<u64>,
+    /// Its state.
+    pub state: KeyState,
     /// The name that the chain spec or `synod up` has given it. Unlike `name`, it cannot be registered or changed, so it selects this key in stake requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founder_name: Option<String>,
-    /// Whether finality counts on its votes, whatever its state. If so, its validator must keep running. Absent from nodes up to 0.8.0.
+    /// Whether finality counts on its votes, whatever its state. If so, its validator must keep running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_voter: Option<bool>,
     /// Whether it performs its duties; absent if it has none, or if the node has seen no recent sign of either.
@@ -50,36 +81,6 @@ pub struct ValidatorDetails {
     /// Its totals over the whole chain; only explorers report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<ValidatorHistory>,
-}
-
-impl ValidatorDetails {
-    /// Describes a validator without its rewards.
-    #[must_use]
-    pub fn new(body: ValidatorBody, state: KeyState) -> Self {
-        Self {
-            jailed_until: body.benched_until,
-            body,
-            state: Some(state),
-            founder_name: None,
-            is_voter: None,
-            is_online: None,
-            votes_above_height: None,
-            is_renewed: None,
-            commission_percent: None,
-            next_commission_percent: None,
-            next_commission_height: None,
-            owner_proven: None,
-            rewards_sat: None,
-            yield_percent: None,
-            history: None,
-        }
-    }
-
-    /// Returns its state, also if an earlier release has reported it.
-    #[must_use]
-    pub fn state(&self) -> KeyState {
-        self.state.unwrap_or(self.body.status.into())
-    }
 }
 
 /// Whether a sealing key validates, and if not, why. The states that are closest to sealing come first.

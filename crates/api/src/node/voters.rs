@@ -3,37 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::FinalityStatus;
 use crate::KeyHashHex;
-
-/// The state of finality, with the keys that it depends on.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct FinalityDetails {
-    /// The last final block, and the votes for later ones.
-    #[serde(flatten)]
-    pub status: FinalityStatus,
-    /// Under `pos` and `dpos`, the sets of which finality needs a quorum each, the oldest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub voter_sets: Vec<VoterSet>,
-    /// How many more voters can fail, the heaviest first, before finality stops; absent if a set has no quorum.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub spare_voters: Option<usize>,
-    /// The change of voters that is under way; absent while there is only one set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub handover: Option<Handover>,
-}
-
-impl From<FinalityStatus> for FinalityDetails {
-    fn from(status: FinalityStatus) -> Self {
-        Self {
-            status,
-            voter_sets: Vec::new(),
-            spare_voters: None,
-            handover: None,
-        }
-    }
-}
 
 /// Keys of which finality needs a quorum.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,8 +3,6 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::ChainStatus;
-
 /// What a warning of a node or a validator is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -73,21 +71,6 @@ pub enum WarningCode {
     Unknown,
 }
 
-/// The words by which the warnings of 0.8.0 and earlier are recognized, since those have no codes.
-const FORMER_PHRASES: [(&str, WarningCode); 11] = [
-    ("Conflicting finality", WarningCode::Conflict),
-    ("chain is abandoned", WarningCode::MissingRecovery),
-    (" is overdue by ", WarningCode::Halted),
-    ("No block for ", WarningCode::Halted),
-    (" blocks are not final", WarningCode::FinalityLag),
-    ("cut off from its peers", WarningCode::Isolated),
-    ("date and time", WarningCode::Clock),
-    ("a time in the future", WarningCode::SignedAhead),
-    ("votes only above", WarningCode::WithheldVotes),
-    (" cannot seal:", WarningCode::BlockedKey),
-    ("stake rules version ", WarningCode::LegacyRules),
-];
-
 impl WarningCode {
     /// Returns its name on the wire and in metrics, such as `finality_lag`.
     #[must_use]
@@ -95,68 +78,14 @@ impl WarningCode {
         let name = serde_json::json!(self);
         name.as_str().unwrap_or_default().to_owned()
     }
-
-    pub(crate) fn of_former_release(message: &str) -> Self {
-        let mut phrases = FORMER_PHRASES.iter();
-        let found = phrases.find(|(phrase, _)| message.contains(phrase));
-        found.map_or(Self::Unknown, |(_, code)| *code)
-    }
 }
 
 /// A warning for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct NodeWarning {
     /// What it is about, such as `finality_lag`. Later releases may add codes.
     #[schema(value_type = String)]
     pub code: WarningCode,
     /// The cause and the remedy in English. The wording may change.
     pub message: String,
-}
-
-/// The state of the chain, with the codes of its warnings: `GET /v1/chain`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct ChainReport {
-    /// The state of the chain.
-    #[serde(flatten)]
-    pub status: ChainStatus,
-    /// The `warnings` with their codes; absent if there are none, and from nodes up to 0.8.0.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    coded_warnings: Vec<NodeWarning>,
-}
-
-impl ChainReport {
-    /// Combines a state with warnings, which replace those that it has.
-    #[must_use]
-    pub fn new(mut status: ChainStatus, warnings: Vec<(WarningCode, String)>) -> Self {
-        status.warnings = Vec::from_iter(warnings.iter().map(|(_, message)| message.clone()));
-        let warnings = warnings.into_iter();
-        Self {
-            status,
-            coded_warnings: warnings
-                .map(|(code, message)| NodeWarning { code, message })
-                .collect(),
-        }
-    }
-
-    /// Returns the warnings with their codes, also if an earlier release has reported them.
-    #[must_use]
-    pub fn warnings(&self) -> Vec<NodeWarning> {
-        let recognize = |message: &String| {
-            let coded = self.coded_warnings.iter().find(|it| it.message == *message);
-            NodeWarning {
-                code: coded.map_or_else(|| WarningCode::of_former_release(message), |it| it.code),
-                message: message.clone(),
-            }
-        };
-        self.status.warnings.iter().map(recognize).collect()
-    }
-
-    /// Returns the message of the first warning with a code.
-    #[must_use]
-    pub fn warning(&self, code: WarningCode) -> Option<String> {
-        let found = self.warnings().into_iter().find(|it| it.code == code);
-        found.map(|it| it.message)
-    }
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Consistency, RecordPage, RecordStore};
+use super::{Consistency, RecordPage};
 use crate::HashHex;
 
 /// The query of `GET /v1/stores/{store}`.
@@ -16,31 +16,6 @@ pub struct StoreQuery {
     pub consistency: Option<Consistency>,
     /// Lists the pending batches, which only `latest` includes.
     pub pending: Option<bool>,
-}
-
-/// A store, on request with its pending batches: `GET /v1/stores/{store}`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct StoreDetails {
-    /// The store.
-    #[serde(flatten)]
-    pub store: RecordStore,
-    /// The batches of its writers in the mempool, oldest first; only with `pending=true`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub pending: Vec<PendingBatch>,
-    /// Whether the mempool has more writes than reads include; only with `pending=true`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_more_pending: bool,
-}
-
-impl From<RecordStore> for StoreDetails {
-    fn from(store: RecordStore) -> Self {
-        Self {
-            store,
-            pending: Vec::new(),
-            has_more_pending: false,
-        }
-    }
 }
 
 /// A batch in the mempool. Its block may apply it, whatever its provisional outcome is.

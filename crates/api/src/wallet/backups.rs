@@ -1,29 +1,14 @@
-//! Backups, sweeps, and what a wallet controls beside its coins.
+//! Backups and sweeps.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::BalanceBody;
 use crate::{AmountSat, HashHex};
 
 /// The request header of `POST /v1/wallets/{name}/restore/file` with the percent-encoded passphrase.
 pub const BACKUP_PASSPHRASE_HEADER: &str = "backup-passphrase";
 /// The response header of `POST /v1/wallets/{name}/backup/file` with one warning.
 pub const BACKUP_WARNING_HEADER: &str = "backup-warning";
-
-/// A wallet's coins, stake and contracts: `GET /v1/wallets/{name}/balance`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct FullBalance {
-    /// The balance of its coins.
-    #[serde(flatten)]
-    pub coins: BalanceBody,
-    /// Bonded and unbonding stake that it owns; not part of `total_sat`.
-    #[serde(default)]
-    pub stake_sat: AmountSat,
-    /// What is in the contracts that it has a key in, whichever party may spend it; not part of `total_sat`.
-    #[serde(default)]
-    pub contracts_sat: AmountSat,
-}
 
 /// Requests a backup: `POST /v1/wallets/{name}/backup`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -12,6 +12,7 @@ pub const MAX_NAMED_COINS: usize = 1000;
 
 /// An unspent output of a wallet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullCoinBody)]
 pub struct CoinBody {
     /// Its outpoint, `TXID:VOUT`.
     pub outpoint: String,
@@ -34,6 +35,9 @@ pub struct CoinBody {
     /// Its label, else that of its address or transaction.
     #[serde(default)]
     pub label: Option<String>,
+    /// The payer's text; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
 }
 
 /// A wallet's coins, the oldest first: `GET /v1/wallets/{name}/coins`.

@@ -177,6 +177,10 @@ pub struct SpendContract {
     /// The fee rate in sat/vB; the network's estimate, when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fee_rate_sat_vb: Option<f64>,
+    /// Addresses that get given amounts, such as an arbiter's ruling. `to` gets the rest, and pays the fee.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 100)]
+    pub recipients: Vec<super::Recipient>,
 }
 
 /// Security: serde's own messages repeat what they refuse.
@@ -216,6 +220,9 @@ pub struct SpentContract {
     pub must_sign: Vec<Vec<String>>,
     /// The coins that stay in the contract for now: repeat the request to spend them.
     pub coins_left: u32,
+    /// Of a claim with a secret: that the other party's refund is open. A repeated request has none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl fmt::Debug for SpentContract {

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{OutputReference, PaymentBody, WalletEvent};
+use super::OutputReference;
 use crate::{AmountSat, HashHex};
 
-/// A payment to or from a wallet: `GET /v1/wallets/{name}/payments/{txid}`.
+/// A payment to or from a wallet, as the attempts of a withdrawal show it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WalletPayment {
     /// The transaction's id.
@@ -48,7 +48,7 @@ pub struct WalletPayment {
     pub request_id: Option<String>,
 }
 
-/// A payment to or from a wallet, with its stable id.
+/// A payment to or from a wallet, with its stable id: `GET /v1/wallets/{name}/payments/{txid}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct FullWalletPayment {
@@ -90,46 +90,6 @@ impl std::ops::Deref for FullWalletPayment {
 
     fn deref(&self) -> &WalletPayment {
         &self.payment
-    }
-}
-
-/// A payment that was made, with its stable id.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct FullPaymentBody {
-    /// The txid of the payment's first attempt. Its retries and fee bumps have the same id.
-    pub payment_id: HashHex,
-    /// This attempt.
-    #[serde(flatten)]
-    pub payment: PaymentBody,
-}
-
-impl FullPaymentBody {
-    /// Adds the id to an attempt.
-    #[must_use]
-    pub fn new(payment_id: HashHex, payment: PaymentBody) -> Self {
-        Self {
-            payment_id,
-            payment,
-        }
-    }
-}
-
-/// A wallet's payments with their stable ids, newest first: `GET /v1/wallets/{name}/payments`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct FullWalletPaymentPage {
-    /// The payments.
-    pub items: Vec<FullWalletPayment>,
-    /// The `cursor` of the next page; null on the last.
-    pub next_cursor: Option<String>,
-}
-
-impl FullWalletPaymentPage {
-    /// Creates a page.
-    #[must_use]
-    pub fn new(items: Vec<FullWalletPayment>, next_cursor: Option<String>) -> Self {
-        Self { items, next_cursor }
     }
 }
 
@@ -186,20 +146,10 @@ pub enum WalletPaymentState {
 
 /// A wallet's payments, newest first: `GET /v1/wallets/{name}/payments`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullWalletPaymentPage)]
 pub struct WalletPaymentPage {
     /// The payments.
-    pub items: Vec<WalletPayment>,
+    pub items: Vec<FullWalletPayment>,
     /// The `cursor` of the next page; null on the last.
     pub next_cursor: Option<String>,
-}
-
-/// An event of a wallet with the payment that it is about: `GET /v1/wallets/{name}/events`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct FullWalletEvent {
-    /// The event.
-    #[serde(flatten)]
-    pub event: WalletEvent,
-    /// The payment after the event; present in `payment`, `confirmed`, `unconfirmed` and `replaced`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub payment: Option<WalletPayment>,
 }

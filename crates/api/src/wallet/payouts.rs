@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use super::{FullPaymentBody, PsbtBody, TokenName};
+use super::{PaymentBody, PsbtBody, TokenName};
 use crate::{AmountSat, HashHex};
 
 /// Queues a payout: `POST /v1/wallets/{name}/payouts`.
@@ -316,7 +316,7 @@ pub struct PayoutBatch {
     /// The ids of its payouts; empty if there was nothing to pay.
     pub payouts: Vec<i64>,
     /// Its payment, if the wallet has signed it.
-    pub payment: Option<FullPaymentBody>,
+    pub payment: Option<PaymentBody>,
     /// Its PSBT, if the wallet is watch-only or has several signers.
     pub draft: Option<PsbtBody>,
     /// Its transaction, with `dry_run`.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{BalanceBody, WalletBody};
+use super::{BalanceBody, FullWalletPayment, WalletBody};
 use crate::{AmountSat, HashHex};
 
 /// A new wallet: the response of `POST /v1/wallets`.
@@ -112,12 +112,16 @@ pub struct ImportedLabels {
 
 /// One event of a wallet: `GET /v1/wallets/{name}/events`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = FullWalletEvent)]
 pub struct WalletEvent {
     /// Grows with each event; the header `Last-Event-ID` resumes after it.
     pub id: u64,
     /// The event type and its data.
     #[serde(flatten)]
     pub kind: WalletEventKind,
+    /// The payment after the event; present in `payment`, `confirmed`, `unconfirmed` and `replaced`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payment: Option<FullWalletPayment>,
 }
 
 /// The type of a wallet event, with its data.

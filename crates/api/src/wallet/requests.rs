@@ -15,7 +15,6 @@ use super::Recipient;
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, from = "PaymentBody")]
 #[schema(as = CreatePayment)]
-#[non_exhaustive]
 pub struct PaymentRequest {
     /// The recipients, at most 250.
     #[schema(max_items = 250, value_type = Vec<RecipientBody>)]

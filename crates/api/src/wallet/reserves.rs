@@ -102,24 +102,6 @@ pub struct PrivateReservesProof {
     pub notice: String,
 }
 
-/// What a private proof shows of its block.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct PrivateReservesVerification {
-    /// True when the proof holds for the challenge, its block is on the active chain, `lost` is empty, and a required amount is
-    /// met. This describes that block: see `status` for what holds now.
-    pub valid: bool,
-    /// What the proof claims; null when it does not hold for the challenge.
-    pub claim: Option<PrivateReservesClaim>,
-    /// The height of its block; null when that is not on the active chain.
-    pub height: Option<u32>,
-    /// The coins, as `TXID:VOUT`, that were not unspent at the block with the claimed key and amount.
-    pub lost: Vec<String>,
-    /// The number of coins spent after the block, or in the mempool. The prover's may be one of them.
-    pub spent_since: u32,
-    /// The proof library and its audit status.
-    pub notice: String,
-}
-
 /// Verifies a private proof: `POST /v1/reserves/private/verify`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -154,22 +136,20 @@ pub enum PrivateReservesStatus {
 
 /// The result of `POST /v1/reserves/private/verify`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PrivateReservesReport {
     /// What the proof shows now.
     pub status: PrivateReservesStatus,
-    /// What it shows of its block.
-    #[serde(flatten)]
-    pub verification: PrivateReservesVerification,
-}
-
-impl PrivateReservesReport {
-    /// Adds the status to a verification.
-    #[must_use]
-    pub fn new(status: PrivateReservesStatus, verification: PrivateReservesVerification) -> Self {
-        Self {
-            status,
-            verification,
-        }
-    }
+    /// True when the proof holds for the challenge, its block is on the active chain, `lost` is empty, and a required amount is
+    /// met. This describes that block: see `status` for what holds now.
+    pub valid: bool,
+    /// What the proof claims; null when it does not hold for the challenge.
+    pub claim: Option<PrivateReservesClaim>,
+    /// The height of its block; null when that is not on the active chain.
+    pub height: Option<u32>,
+    /// The coins, as `TXID:VOUT`, that were not unspent at the block with the claimed key and amount.
+    pub lost: Vec<String>,
+    /// The number of coins spent after the block, or in the mempool. The prover's may be one of them.
+    pub spent_since: u32,
+    /// The proof library and its audit status.
+    pub notice: String,
 }

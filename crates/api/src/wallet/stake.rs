@@ -5,38 +5,6 @@ use utoipa::ToSchema;
 
 use crate::{AmountSat, HashHex, HexBytes, KeyHashHex};
 
-/// A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct WalletStakeReport {
-    /// The stake.
-    #[serde(flatten)]
-    pub stake: WalletStake,
-    /// The rewards of delegated stake that are not withdrawn yet.
-    #[serde(default)]
-    pub rewards_sat: AmountSat,
-    /// The first block that can withdraw the oldest of them.
-    pub rewards_free_height: Option<u32>,
-    /// The rewards that have accrued to its delegations and to its own validators, and are not yet in `earned_sat`; absent where
-    /// each block pays its own, or if the node is unreachable.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub accrued_sat: Option<AmountSat>,
-    /// The first block that can pay some of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub accrued_due_height: Option<u32>,
-    /// The hash of the key that owns the stake, for `synod-validator key prove`.
-    pub owner: Option<KeyHashHex>,
-    /// Whether the network's stake amendment is in force.
-    #[serde(default)]
-    pub is_amended: bool,
-    /// What may need the owner's action.
-    #[serde(default)]
-    pub notices: Vec<StakeNotice>,
-    /// Why other stake earns nothing for now, and which of the wallet's validators finality still needs.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<StakeNotice>,
-}
-
 /// Something that may need the action of a stake owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -62,24 +30,9 @@ impl StakeNotice {
     }
 }
 
-impl From<WalletStake> for WalletStakeReport {
-    fn from(stake: WalletStake) -> Self {
-        Self {
-            stake,
-            rewards_sat: AmountSat::default(),
-            rewards_free_height: None,
-            accrued_sat: None,
-            accrued_due_height: None,
-            owner: None,
-            is_amended: false,
-            notices: Vec::new(),
-            notes: Vec::new(),
-        }
-    }
-}
-
-/// A wallet's stake.
+/// A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = WalletStakeReport)]
 pub struct WalletStake {
     /// The height of the chain.
     pub height: u32,
@@ -99,6 +52,29 @@ pub struct WalletStake {
     pub stake: Vec<WalletStakeOutput>,
     /// The slashed stake outputs, oldest first.
     pub slashed: Vec<WalletSlashedStake>,
+    /// The rewards of delegated stake that are not withdrawn yet.
+    #[serde(default)]
+    pub rewards_sat: AmountSat,
+    /// The first block that can withdraw the oldest of them.
+    pub rewards_free_height: Option<u32>,
+    /// The rewards that have accrued to its delegations and to its own validators, and are not yet in `earned_sat`; absent where
+    /// each block pays its own, or if the node is unreachable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_sat: Option<AmountSat>,
+    /// The first block that can pay some of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accrued_due_height: Option<u32>,
+    /// The hash of the key that owns the stake, for `synod-validator key prove`.
+    pub owner: Option<KeyHashHex>,
+    /// Whether the network's stake amendment is in force.
+    #[serde(default)]
+    pub is_amended: bool,
+    /// What may need the owner's action.
+    #[serde(default)]
+    pub notices: Vec<StakeNotice>,
+    /// Why other stake earns nothing for now, and which of the wallet's validators finality still needs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<StakeNotice>,
 }
 
 /// The staking parameters that a wallet applies.

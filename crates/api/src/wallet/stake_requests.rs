@@ -10,7 +10,6 @@ use crate::AmountSat;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BondStake)]
-#[non_exhaustive]
 pub struct BondRequest {
     /// The amount, at least the network's `min_bond_sat`.
     pub amount_sat: AmountSat,
@@ -50,7 +49,6 @@ impl BondRequest {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = UnbondStake)]
-#[non_exhaustive]
 pub struct UnbondRequest {
     /// Stake outputs as `TXID:VOUT`, all of one delegate.
     #[schema(max_items = 100)]

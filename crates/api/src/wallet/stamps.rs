@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::FullPaymentBody;
+use super::PaymentBody;
 use crate::HashHex;
 
 /// The most documents of one request.
@@ -28,7 +28,7 @@ pub struct CreateStamp {
 pub struct StampBody {
     /// The transaction.
     #[serde(flatten)]
-    pub payment: FullPaymentBody,
+    pub payment: PaymentBody,
     /// The receipts, in the order of the request. The service does not store them.
     pub receipts: Vec<StampReceipt>,
 }
@@ -36,7 +36,7 @@ pub struct StampBody {
 impl StampBody {
     /// Adds the receipts to their transaction.
     #[must_use]
-    pub fn new(payment: FullPaymentBody, receipts: Vec<StampReceipt>) -> Self {
+    pub fn new(payment: PaymentBody, receipts: Vec<StampReceipt>) -> Self {
         Self { payment, receipts }
     }
 }

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use bytes::{Buf as _, Bytes};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use synod_api::node::{
-    BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityDetails, FinalityProof,
-    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, NodeWarning, PackageResult, Template,
-    TemplateQuery, Topic, ValidatorDetails, ValidatorPage, ValidatorsQuery,
+    BlockRef, ChainStatus, ChainTip, DevClock, EvidencePage, FinalityProof, FinalityStatus,
+    MemberHistory, MemberStatus, MemberVotes, MempoolStatus, PackageResult, Template,
+    TemplateQuery, Topic, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_primitives::{Block, BlockHash, Transaction, Txid, Work};
@@ -47,8 +47,6 @@ pub enum NodeError {
 pub struct NodeChain {
     /// The node's response.
     pub status: ChainStatus,
-    /// Its warnings, with their codes.
-    pub warnings: Vec<NodeWarning>,
     /// The last block.
     pub tip: Tip,
     /// The work up to it.
@@ -156,21 +154,15 @@ impl Node {
 
     /// Reads the node's chain status.
     pub async fn chain(&self) -> Result<NodeChain, NodeError> {
-        let report = self
-            .request(|node| async move { node.chain_report().await })
+        let status = self
+            .request(|node| async move { node.chain().await })
             .await?;
-        let (warnings, status) = (report.warnings(), report.status);
         let tip = Tip {
             height: status.height,
             hash: block_hash(status.best_block_hash),
         };
         let work = Work::from_be_bytes(status.chainwork.to_bytes());
-        Ok(NodeChain {
-            status,
-            warnings,
-            tip,
-            work,
-        })
+        Ok(NodeChain { status, tip, work })
     }
 
     /// Reads the same with a short timeout.
@@ -271,7 +263,7 @@ impl Node {
     }
 
     /// As [`Self::fees_soon`], with the id of the newest event.
-    pub async fn newest_event_with_fees(&self) -> Option<synod_api::node::NewestEventWithFees> {
+    pub async fn newest_event_with_fees(&self) -> Option<synod_api::node::NewestEvent> {
         let client = self.client();
         let newest = tokio::time::timeout(PAGE_TIMEOUT, client.newest_event_with_fees());
         newest.await.ok()?.ok()
@@ -438,11 +430,8 @@ impl Node {
     }
 
     /// Reads a page of validators.
-    pub async fn validators(
-        &self,
-        query: &ValidatorsQuery,
-    ) -> Result<ValidatorPage<ValidatorDetails>, ClientError> {
-        self.request(|node| async move { node.validator_details(query).await })
+    pub async fn validators(&self, query: &ValidatorsQuery) -> Result<ValidatorPage, ClientError> {
+        self.request(|node| async move { node.validators(query).await })
             .await
     }
 
@@ -459,8 +448,8 @@ impl Node {
     }
 
     /// Reads the finality status.
-    pub async fn finality(&self) -> Result<FinalityDetails, ClientError> {
-        self.request(|node| async move { node.finality_details().await })
+    pub async fn finality(&self) -> Result<FinalityStatus, ClientError> {
+        self.request(|node| async move { node.finality_status().await })
             .await
     }
 

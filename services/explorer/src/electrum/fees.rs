@@ -27,13 +27,12 @@ impl Session {
 
     pub(super) async fn mempool_info(&self) -> RpcResult {
         let node = &self.explorer.node;
-        let status = node.mempool_limits().await;
-        let status = status.ok_or_else(|| RpcError::new(Code::Busy, "the node is unreachable"))?;
-        // Nodes before 0.3.0 report only the current minimum, which is the same unless the mempool is full.
-        let relay = node.min_relay_fee_sat_kvb().await;
+        let unreachable = || RpcError::new(Code::Busy, "the node is unreachable");
+        let status = node.mempool_limits().await.ok_or_else(unreachable)?;
+        let relay = node.min_relay_fee_sat_kvb().await.ok_or_else(unreachable)?;
         Ok(json!({
             "mempoolminfee": coins(status.minimum_fee_sat_kvb as f64),
-            "minrelaytxfee": coins(relay.unwrap_or(status.minimum_fee_sat_kvb) as f64),
+            "minrelaytxfee": coins(relay as f64),
             "incrementalrelayfee": coins(status.incremental_fee_sat_kvb as f64),
         }))
     }

@@ -201,14 +201,11 @@ impl NodeSample {
         mut key: Option<HashHex>,
         has_members: bool,
     ) -> Self {
-        let (mut report, mut members) = (None, None);
+        let (mut chain, mut members) = (None, None);
         if listed.state != NodeState::Stopped {
-            report = promptly(client.chain_report()).await;
+            chain = promptly(client.chain()).await;
         }
-        let health = report
-            .as_ref()
-            .and_then(|it| reported_health(&it.status, &it.warnings()));
-        let chain = report.map(|it| it.status);
+        let health = chain.as_ref().and_then(reported_health);
         if has_members && chain.is_some() && listed.state == NodeState::Running {
             members = promptly(client.members()).await;
         }

@@ -16,15 +16,15 @@ pub(super) async fn assess(sample: &Sample, side: &[usize], node: &NodeSample) -
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
     };
-    let page = promptly(node.client.validator_details(&query)).await?;
-    let sets = promptly(node.client.finality_details()).await?.voter_sets;
-    let signs = |it: &ValidatorDetails| match producer(sample, it.body.delegate) {
-        _ if matches!(it.state(), KeyState::Slashed | KeyState::Excluded) => false,
+    let page = promptly(node.client.validators(&query)).await?;
+    let sets = promptly(node.client.finality_status()).await?.voter_sets;
+    let signs = |it: &ValidatorDetails| match producer(sample, it.delegate) {
+        _ if matches!(it.state, KeyState::Slashed | KeyState::Excluded) => false,
         // The chain shows only after some slots that a validator of this network has stopped or returned.
         Some(own) => own.works_on(side) && !(own.has_error && it.is_online == Some(false)),
         None => it.is_online == Some(true),
     };
-    let seated = page.validators.iter().filter(|it| it.body.seat.is_some());
+    let seated = page.validators.iter().filter(|it| it.seat.is_some());
     if !seated.clone().any(signs) {
         return Some(Progress::Stalled(Halt::NoValidator));
     }
@@ -32,7 +32,7 @@ pub(super) async fn assess(sample: &Sample, side: &[usize], node: &NodeSample) -
         .validators
         .iter()
         .filter(|it| signs(it) && it.votes_above_height.is_none());
-    let able = BTreeSet::from_iter(able.map(|it| it.body.delegate));
+    let able = BTreeSet::from_iter(able.map(|it| it.delegate));
     let votes = |it: &Voter| {
         able.contains(&it.delegate) && (it.is_voting || producer(sample, it.delegate).is_some())
     };

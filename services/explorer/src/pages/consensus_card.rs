@@ -90,7 +90,7 @@ impl ConsensusCard {
     }
 }
 
-/// Only Byzantine protocols have voting rounds, and nodes before 0.3.0 report none.
+/// Only Byzantine protocols have voting rounds.
 async fn latest_round(explorer: &Explorer, status: Option<&MemberStatus>) -> Option<VotingRound> {
     status.filter(|it| it.tolerates_lies)?;
     let votes = timeout(NODE_TIMEOUT, explorer.node.member_votes()).await;

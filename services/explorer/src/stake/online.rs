@@ -1,4 +1,4 @@
-//! Decides from the index whether a validator is online, where its node does not say so. Nodes up to 0.8.0 never do, and a
+//! Decides from the index whether a validator is online, where its node does not say so. A
 //! restart makes a node forget most missed slots.
 
 use synod_api::node::{KeyState, ValidatorDetails, ValidatorHistory};
@@ -12,7 +12,7 @@ const MISSED_SLOTS: u64 = 2;
 const SILENT_EPOCHS: u64 = 2;
 
 /// Returns the slots in which every online validator signs: an epoch, or under `dpos` at least one for each seat.
-fn cycle_slots<V>(page: &synod_api::node::ValidatorPage<V>) -> u64 {
+fn cycle_slots(page: &ValidatorPage) -> u64 {
     let seats = if page.engine == "dpos" {
         page.seats.into()
     } else {
@@ -50,11 +50,11 @@ impl Observation {
         history: &ValidatorHistory,
     ) -> Option<bool> {
         if details.is_online.is_some()
-            || !matches!(details.state(), KeyState::Active | KeyState::Unbonding)
+            || !matches!(details.state, KeyState::Active | KeyState::Unbonding)
         {
             return details.is_online;
         }
-        let voted = details.body.last_vote_epoch;
+        let voted = details.last_vote_epoch;
         let missed = history.last_missed_slot.map(|slot| self.epoch(slot));
         if history.missed_in_a_row >= MISSED_SLOTS && voted <= missed {
             return Some(false);

@@ -110,7 +110,7 @@ pub(crate) async fn ranked_validators(
             query.limit.unwrap_or(DEFAULT_LIMIT) as usize,
         );
         order.sort(listed);
-        let id = |details: &ValidatorDetails| details.body.delegate.to_string();
+        let id = |details: &ValidatorDetails| details.delegate.to_string();
         let last = listed
             .iter()
             .position(|details| Some(id(details)) == query.cursor);

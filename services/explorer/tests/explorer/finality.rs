@@ -17,7 +17,7 @@ async fn with_final_payment() -> (FakeNode, Transaction) {
     chain.mine_many(1, &p2wpkh(1));
     let node = FakeNode::serve(chain).await;
     node.set_stake(stake("pos", &[], 4));
-    node.set_warnings(&["no quorum"]);
+    node.set_warning("halted", "no quorum");
     (node, payment)
 }
 
@@ -87,7 +87,7 @@ async fn a_recovery_is_followed_once_another_branch_is_final_or_a_quorum_confirm
         let has_banner = |_| async { explorer.text("/blocks").await.contains(BANNER) };
         explorer.wait_until("the banner", has_banner).await;
         if has_quorum {
-            node.set_warnings(&[]);
+            node.clear_warnings();
         } else {
             node.set_stake(stake("pos", &[], 3));
             node.set_chain(recovered.clone());

@@ -44,10 +44,11 @@ pub(crate) fn members(engine: &str, roles: &[&str]) -> Value {
 pub(crate) fn validator(delegate: &str, name: Option<&str>, status: &str) -> Value {
     json!({
         "delegate": delegate, "key": "79".repeat(32), "name": name, "status": status, "rank": 1,
+        "state": if status == "benched" { "jailed" } else { status },
         "seat": 0, "owner": "11".repeat(20),
         "bond": { "txid": "22".repeat(32), "vout": 1 }, "bond_sat": 5_000_000_000_u64,
         "delegated_sat": 1_000_000_000, "active_sat": 6_000_000_000_u64, "since_height": 1,
-        "benched_until": null, "sealed": 40, "missed": 2, "last_slot": 41, "last_vote_epoch": 3,
+        "jailed_until": null, "sealed": 40, "missed": 2, "last_slot": 41, "last_vote_epoch": 3,
         "next_slot": 43, "commission_percent": 7, "rewards_sat": 4_000, "yield_percent": 12.25,
     })
 }

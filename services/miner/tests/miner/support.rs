@@ -10,7 +10,8 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use synod_api::miner::MinerStatus;
 use synod_api::node::{
-    ChainStatus, SubmitBlock, SubmitStatus, SubmitWork, Template, TemplateQuery,
+    BlockProduction, ChainParameters, ChainStatus, SubmitBlock, SubmitStatus, SubmitWork, Template,
+    TemplateQuery,
 };
 use synod_api::{AmountSat, BitsHex, HashHex, HexBytes, MinerClient, NumberHex};
 use synod_harness::until_some;
@@ -133,6 +134,10 @@ impl FakeNode {
     pub(crate) fn start_on(&self, listener: TcpListener) -> Service<std::io::Error> {
         let router = Router::new()
             .route("/v1/chain", get(chain))
+            .route(
+                "/v1/chain/parameters",
+                get(async || Json(ChainParameters::default())),
+            )
             .route("/v1/mining/template", get(template))
             .route("/v1/mining/submit", post(submit))
             .with_state(self.clone());
@@ -146,6 +151,10 @@ async fn chain(State(node): State<FakeNode>) -> Json<ChainStatus> {
         network: chain.network.to_owned(),
         chain_id: chain.chain_id,
         engine: chain.engine.to_owned(),
+        block_production: match chain.engine {
+            "pow" => BlockProduction::Mining,
+            _ => BlockProduction::Sealing,
+        },
         height: chain.height,
         best_block_hash: chain.tip,
         ..synod_service_testing::chain_status()

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use synod_api::HexBytes;
-use synod_api::node::{DecidedChange, FinalityProof, FullFinalityProof};
+use synod_api::node::{DecidedChange, FinalityProof};
 use synod_api::problem::Problem;
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
@@ -26,7 +26,7 @@ const MAX_BYTES: u64 = 1 << 20;
 /// The file is none, or what it holds proves nothing under the network of the configuration.
 pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
     let checked = read_response(file, MAX_BYTES).and_then(|text| {
-        let response: FullFinalityProof =
+        let response: FinalityProof =
             serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
         let changes = decode_changes(&response.member_changes)?;
         let spec = config.spec()?;
@@ -35,9 +35,9 @@ pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
             named_members(config)?
                 .as_deref()
                 .map_or(TrustedMembers::FromSpec(&changes), TrustedMembers::Named),
-            &response.finality,
+            &response,
         )?;
-        Ok(summary + recovery_caveat(&spec, response.finality.height))
+        Ok(summary + recovery_caveat(&spec, response.height))
     });
     checked.with_context(|| file.display().to_string())
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use synod_api::node::{ValidatorBody, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{ValidatorDetails, ValidatorPage, ValidatorsQuery};
 use synod_api::validator::ValidatorStatus;
 use synod_api::{HashHex, KeyHashHex, NodeClient, Payout, ValidatorClient};
 use synod_chainspec::ChainSpec;
@@ -270,7 +270,7 @@ impl TestNode {
         self.open_client.validators(&query).await.expect("a page")
     }
 
-    pub(crate) async fn validator(&self, number: u8) -> ValidatorBody {
+    pub(crate) async fn validator(&self, number: u8) -> ValidatorDetails {
         let page = self.validators().await;
         let mut all = page.validators.into_iter();
         all.find(|it| it.delegate == delegate(number))
@@ -348,7 +348,7 @@ impl Validator {
 
     pub(crate) async fn wait_for_state(&self, state: &str) {
         until(state, async || {
-            self.client.report().await.expect("a report").state == state
+            self.client.status().await.expect("a report").state == state
         })
         .await;
     }

@@ -187,7 +187,7 @@ impl Wallet {
     }
 
     /// Tells the account of a transaction that this wallet has built and that may reach the network without it, so that it does
-    /// not suspect stolen keys. A failure is only logged, because an older wallet service refuses the report.
+    /// not suspect stolen keys. A failure is only logged.
     pub(super) async fn report_funded(&self, transaction: &Transaction) {
         if !self.ledger.flags.has_account {
             return;

@@ -95,7 +95,8 @@ impl Wallet {
     async fn confirmed_in_account(&self) -> Result<BTreeMap<u32, Vec<Txid>>> {
         let (mut confirmed, mut cursor) = (BTreeMap::<u32, Vec<Txid>>::new(), None);
         for _ in 0..MAX_PAGES {
-            let page = self.client.history(&self.name, cursor.as_deref()).await?;
+            let query = Vec::from_iter(cursor.as_deref().map(|it| ("cursor", it)));
+            let page = self.client.history(&self.name, &query).await?;
             for entry in page.items {
                 if let Some(height) = entry.height {
                     confirmed

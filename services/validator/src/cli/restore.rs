@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{
-    ChainStatus, KeyState, ValidatorBody, ValidatorPage, ValidatorsQuery, WarningCode,
+    ChainStatus, KeyState, ValidatorDetails, ValidatorPage, ValidatorsQuery, WarningCode,
 };
 use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
@@ -325,14 +325,14 @@ impl Network {
 
     /// Returns whether the keys have a third or more of the seats, or under `pos` of the active stake.
     fn has_third(&self, page: &ValidatorPage, keys: &[ValidatorKey]) -> bool {
-        let weight = |validator: &ValidatorBody| {
+        let weight = |validator: &ValidatorDetails| {
             if self.has_heights {
                 u64::from(validator.seat.is_some())
             } else {
                 validator.active_sat.to_sat()
             }
         };
-        let is_own = |it: &&ValidatorBody| {
+        let is_own = |it: &&ValidatorDetails| {
             keys.iter()
                 .any(|key| key.delegate == it.delegate.to_string())
         };
@@ -360,7 +360,7 @@ impl Network {
 }
 
 async fn check_clock(node: &NodeClient) -> Result<()> {
-    if let Some(warning) = node.chain_report().await?.warning(WarningCode::Clock) {
+    if let Some(warning) = node.chain().await?.warning(WarningCode::Clock) {
         bail!("a restore needs the right time, but the node warns: {warning}");
     }
     Ok(())

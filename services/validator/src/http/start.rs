@@ -1,7 +1,7 @@
 //! `POST /v1/start`.
 
 use axum::extract::State as Extract;
-use synod_api::validator::ValidatorReport;
+use synod_api::validator::ValidatorStatus;
 use synod_service::Json;
 
 use crate::state::State;
@@ -16,10 +16,10 @@ use crate::state::State;
     tag = "validator",
     security(("bearer" = [])),
     responses(
-        (status = 200, description = "The state afterwards.", body = ValidatorReport),
+        (status = 200, description = "The state afterwards.", body = ValidatorStatus),
     ),
 )]
-pub(crate) async fn start(Extract(state): Extract<State>) -> Json<ValidatorReport> {
+pub(crate) async fn start(Extract(state): Extract<State>) -> Json<ValidatorStatus> {
     state.is_running.send_replace(true);
-    Json(state.report())
+    Json(state.status())
 }

@@ -2,7 +2,7 @@
 
 use axum::extract::State as Extract;
 use serde::Deserialize;
-use synod_api::validator::ValidatorReport;
+use synod_api::validator::ValidatorStatus;
 use synod_service::{ApiError, Json, Query};
 use utoipa::IntoParams;
 
@@ -29,14 +29,14 @@ pub(crate) struct StatusQuery {
     operation_id = "getStatus",
     tag = "validator",
     params(StatusQuery),
-    responses((status = 200, description = "The state.", body = ValidatorReport), VotingProblem),
+    responses((status = 200, description = "The state.", body = ValidatorStatus), VotingProblem),
 )]
 pub(crate) async fn status(
     Extract(state): Extract<State>,
     Query(query): Query<StatusQuery>,
-) -> Result<Json<ValidatorReport>, ApiError> {
-    let report = state.report();
-    match voting::objection(report.status.phase, &state.progress()) {
+) -> Result<Json<ValidatorStatus>, ApiError> {
+    let report = state.status();
+    match voting::objection(report.phase, &state.progress()) {
         Some(cause) if query.voting => Err(VotingProblem::NotVoting.error(format!(
             "This validator does not count toward the quorum: {cause}. GET /v1/status has its state."
         ))),

@@ -1,5 +1,5 @@
 use synod_api::HexBytes;
-use synod_api::node::SealDuty;
+use synod_api::node::{DutiesTip, SealDuty};
 use synod_primitives::Height;
 use synod_seal::{SealKey, Sections, Slot};
 
@@ -88,6 +88,11 @@ impl Start {
                 cursor: 0,
                 seals: vec![duty(leader.key, self.mode, *slot)],
                 votes: Vec::new(),
+                tip: DutiesTip {
+                    height: 0,
+                    hash: HashHex::from_bytes([0; 32]),
+                    initial_sync: false,
+                },
             };
             // Every response repeats the open duties.
             for offset_ms in [0, SLOT_MS / 2] {

@@ -350,7 +350,7 @@ async fn a_key_without_a_reveal_is_reported_as_exhausted() {
     validator
         .wait_for(|status| status.last_error.is_some())
         .await;
-    let report = validator.client.report().await.expect("a report");
+    let report = validator.client.status().await.expect("a report");
     assert_eq!(report.state, "exhausted");
     validator.stop().await;
 }

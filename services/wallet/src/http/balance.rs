@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/balance`.
 
 use axum::extract::State;
-use synod_api::wallet::FullBalance;
+use synod_api::wallet::BalanceBody;
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::responses::{amount, balance_body};
 
@@ -18,19 +18,19 @@ use crate::{AppState, problems::WalletProblem};
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name.")),
     responses(
-        (status = 200, description = "The balance.", body = FullBalance),
+        (status = 200, description = "The balance.", body = BalanceBody),
         WalletProblem,
     ),
 )]
 pub(crate) async fn show(
     State(state): State<AppState>,
     Path(name): Path<String>,
-) -> Result<Json<FullBalance>, ApiError> {
+) -> Result<Json<BalanceBody>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let (balance, holdings) = state.wallets.balance(&wallet).await?;
-    Ok(Json(FullBalance {
-        coins: balance_body(&balance)?,
-        stake_sat: amount(holdings.stake_sat.unwrap_or_default())?,
-        contracts_sat: amount(holdings.contracts_sat.unwrap_or_default())?,
+    Ok(Json(BalanceBody {
+        stake_sat: Some(amount(holdings.stake_sat.unwrap_or_default())?),
+        contracts_sat: Some(amount(holdings.contracts_sat.unwrap_or_default())?),
+        ..balance_body(&balance)?
     }))
 }

@@ -3,7 +3,6 @@
 mod compile;
 mod key;
 mod spend;
-pub(super) mod split;
 mod status;
 
 pub(crate) use self::{compile::*, key::*, spend::*, status::*};

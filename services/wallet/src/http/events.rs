@@ -10,9 +10,7 @@ use synod_api::wallet::{WalletEvent, WalletEventKind};
 use synod_service::{ApiError, EventRequest, Path};
 use synod_wallet_hot::responses::balance_body;
 
-use crate::{
-    AppState, OpenWallet, error::of_hot, problems::WalletProblem, wallets::events::EventBody,
-};
+use crate::{AppState, OpenWallet, error::of_hot, problems::WalletProblem};
 
 /// Stream a wallet's events
 ///
@@ -32,7 +30,7 @@ use crate::{
         ("last_event_id" = Option<u64>, Query, description = "Alternative to the header Last-Event-ID."),
     ),
     responses(
-        (status = 200, description = "The stream; each event's data is one object.", body = EventBody, content_type = "text/event-stream"),
+        (status = 200, description = "The stream; each event's data is one object.", body = WalletEvent, content_type = "text/event-stream"),
         WalletProblem,
     ),
 )]
@@ -78,6 +76,11 @@ async fn state_event(wallet: &OpenWallet, id: u64) -> Result<String, ApiError> {
         balance: balance_body(&balance)?,
     };
     let name = kind.name();
-    let json = serde_json::to_string(&WalletEvent { id, kind }).map_err(ApiError::internal)?;
+    let json = serde_json::to_string(&WalletEvent {
+        id,
+        kind,
+        payment: None,
+    })
+    .map_err(ApiError::internal)?;
     Ok(format!("event: {name}\ndata: {json}\n\n"))
 }

@@ -2,8 +2,7 @@
 
 use std::collections::HashMap;
 
-use serde::Serialize;
-use synod_api::wallet::{FullWalletPayment, WalletEvent, WalletEventKind as Kind};
+use synod_api::wallet::{WalletEvent, WalletEventKind as Kind};
 use synod_service::{ApiError, EventLog};
 use synod_wallet_core::{
     bitcoin::Txid,
@@ -13,24 +12,11 @@ use synod_wallet_hot::{
     explorer::Explorer,
     responses::{amount, balance_body, txid_hex},
 };
-use utoipa::ToSchema;
 
 use super::OpenWallet;
 
 /// Events that a listener can be behind before it has to read everything again.
 const MAX_EVENTS: usize = 10_000;
-
-/// An event of a wallet with the payment that it is about: `GET /v1/wallets/{name}/events`.
-#[derive(Serialize, ToSchema)]
-#[schema(as = FullWalletEvent)]
-pub(crate) struct EventBody {
-    /// The event.
-    #[serde(flatten)]
-    event: WalletEvent,
-    /// The payment after the event; present in `payment`, `confirmed`, `unconfirmed` and `replaced`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payment: Option<FullWalletPayment>,
-}
 
 /// The state that the published events describe.
 #[derive(Debug, Default)]
@@ -107,10 +93,7 @@ impl OpenWallet {
         for (txid, kind) in events {
             let payment = txid.and_then(|txid| payments.get(&txid).cloned());
             let name = kind.name();
-            let event = |id| EventBody {
-                event: WalletEvent { id, kind },
-                payment,
-            };
+            let event = |id| WalletEvent { id, kind, payment };
             log.publish("wallet", name, event)
                 .map_err(ApiError::internal)?;
         }

@@ -114,7 +114,7 @@ pub(in crate::up) async fn fund(
     for (name, amount) in args.wallet.iter().filter(|(_, it)| it.to_sat() > 0) {
         let wallet = services.wallets.find(name).await?;
         wallet.refresh(services.wallets.explorer()).await?;
-        if client.history(name, None).await?.items.is_empty() {
+        if client.history(name, &[]).await?.items.is_empty() {
             let address = wallet.hot().unused_address().await?.address.to_string();
             let amount_sat = *amount;
             unpaid.insert(

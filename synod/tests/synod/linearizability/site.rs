@@ -100,7 +100,7 @@ impl Site {
             consistency: Some(consistency),
             proof: Some(proof),
         };
-        self.explorer.record(&key.store, &query).await
+        Ok(self.explorer.record(&key.store, &query).await?.record)
     }
 
     pub(super) async fn read(&self, key: &Key, consistency: Consistency) -> Option<Outcome> {
@@ -185,12 +185,7 @@ impl Site {
         let mut query = StoreQuery::default();
         query.consistency = Some(Consistency::Linearizable);
         let read = async {
-            let store = self
-                .explorer
-                .store_details(&key.store, &query)
-                .await
-                .ok()?
-                .store;
+            let store = self.explorer.store(&key.store, &query).await.ok()?;
             let may_write =
                 |address: &String| store.owner == *address || store.writers.contains(address);
             Some(Outcome::Access(addresses.each_ref().map(may_write)))

@@ -1,5 +1,7 @@
 //! The order of writes by different wallets, and of changes of writers.
 
+use synod_api::records::StoreQuery;
+
 use super::*;
 
 /// Gives a write a fee rate with which it would be the first in its block.
@@ -33,7 +35,7 @@ impl Registry {
     async fn writers(&self) -> Vec<String> {
         self.network
             .explorer()
-            .store(STORE)
+            .store(STORE, &StoreQuery::default())
             .await
             .expect("a store")
             .writers
@@ -104,7 +106,7 @@ async fn concurrent_changes_to_the_writer_list_lose_no_update() {
     let version = registry
         .network
         .explorer()
-        .store(STORE)
+        .store(STORE, &StoreQuery::default())
         .await
         .expect("a store")
         .version;

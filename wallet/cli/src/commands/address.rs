@@ -1,11 +1,7 @@
 //! `address new|unused|list|verify|qr|show`.
 
 use clap::Subcommand;
-use serde_json::json;
-use synod_wallet_hot::{
-    hot::SyncScope,
-    responses::{address_body, with_fields},
-};
+use synod_wallet_hot::{hot::SyncScope, responses::address_body};
 use synod_wallet_offline::{
     commands::{Session, address as offline, label::shown, message, signer},
     exit::Failure,
@@ -151,8 +147,7 @@ async fn list(hot: &HotSession) -> Result<Output, Failure> {
     for at in &addresses {
         let address = at.address.to_string();
         let label = labels.get(&address).map(String::as_str);
-        let body = address_body(at, label);
-        data.push(with_fields(body, json!({"is_used": at.is_used})));
+        data.push(address_body(at, label));
         let state = if at.is_used { "used" } else { "unused" };
         let label = label.map(shown).unwrap_or_default();
         rows.push([at.index.to_string(), address, state.to_owned(), label]);

@@ -12,7 +12,7 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
-use synod_api::wallet::{FullHistoryEntry, FullWalletPayment};
+use synod_api::wallet::FullWalletPayment;
 use synod_wallet_core::{
     amount::format_btc,
     bitcoin::Txid,
@@ -247,12 +247,10 @@ impl Listing<'_> {
                 "direction": payment.map(|it| it.direction),
                 "recipients": payment.map(|it| &it.recipients),
             });
-            let entry = history_entry(entry, &self.labels, self.final_height).map_err(failure)?;
             let references = payment.map(|it| it.references.clone()).unwrap_or_default();
-            Ok(with_fields(
-                FullHistoryEntry::new(entry, references),
-                fields,
-            ))
+            let entry = history_entry(entry, &self.labels, self.final_height, references)
+                .map_err(failure)?;
+            Ok(with_fields(entry, fields))
         });
         rows.collect()
     }

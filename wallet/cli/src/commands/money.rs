@@ -3,9 +3,8 @@
 use std::io::IsTerminal as _;
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
-use synod_api::wallet::FullCoinBody;
-use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, text::counted, wallet::Balance};
+use serde_json::json;
+use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, text::counted};
 use synod_wallet_hot::{
     holdings::Holdings,
     hot::{ConsolidationRun, SyncScope},
@@ -76,7 +75,7 @@ pub(crate) async fn balance(hot: &HotSession) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
     let balance = wallet.balance().await.map_err(failure)?;
     let height = wallet.height().await.map_err(failure)?;
-    let mut data = balance_json(&balance)?;
+    let mut data = json!(balance_body(&balance).map_err(failure)?);
     data["height"] = json!(height);
     data["synced_at"] = json!(wallet.synced_at().await.map_err(failure)?);
     let mut rows = vec![("spendable", format_btc(balance.spendable_sat))];
@@ -104,14 +103,6 @@ pub(crate) async fn balance(hot: &HotSession) -> Result<Output, Failure> {
     rows.push(("height", height.to_string()));
     let text = table(rows.iter().map(|(name, value)| [name, value.as_str()]));
     Ok(Output::new(data, text))
-}
-
-fn balance_json(balance: &Balance) -> Result<Value, Failure> {
-    let fields = json!({
-        "pending_change_sat": balance.pending_change_sat,
-        "pending_sat": balance.pending_sat,
-    });
-    Ok(with_fields(balance_body(balance).map_err(failure)?, fields))
 }
 
 pub(crate) async fn utxo(hot: &HotSession, command: &UtxoCommand) -> Result<Output, Failure> {
@@ -199,15 +190,8 @@ async fn list(hot: &HotSession, with_references: bool) -> Result<Output, Failure
             line.push_str(&format!("  {}", shown_reference(reference)));
         }
         text.push(line);
-        let fields = json!({
-            "is_change": coin.is_change,
-            "is_spendable": coin.is_spendable,
-            "is_frozen": coin.is_frozen,
-        });
-        data.push(with_fields(
-            FullCoinBody::new(coin_body(held, &labels).map_err(failure)?, reference),
-            fields,
-        ));
+        let body = coin_body(held, &labels, reference).map_err(failure)?;
+        data.push(with_fields(body, json!({"is_change": coin.is_change})));
     }
     Ok(Output::new(data, text.join("\n")))
 }
@@ -244,7 +228,7 @@ pub(crate) async fn sync(hot: &HotSession, args: &SyncArgs) -> Result<Output, Fa
         format_btc(balance.spendable_sat)
     );
     Ok(Output::new(
-        json!({"height": height, "balance": balance_json(&balance)?, "scan": scan}),
+        json!({"height": height, "balance": balance_body(&balance).map_err(failure)?, "scan": scan}),
         text,
     ))
 }

@@ -23,7 +23,7 @@ use synod_wallet_hot::{
         private::{prove as prove_private, verify as verify_private},
         prove,
     },
-    responses::{amount, with_fields},
+    responses::amount,
 };
 use synod_wallet_offline::{
     commands::message::TextArgs,
@@ -191,7 +191,7 @@ fn output(
     seen: &ReservesVerdict,
     required: Option<AmountSat>,
 ) -> Result<Output, Failure> {
-    let data = with_fields(seen, json!({"is_valid": seen.valid}));
+    let data = json!(seen);
     let (sum, lost) = (format_btc(seen.sum_sat.to_sat()), &seen.lost);
     let height = seen.height.unwrap_or_default();
     let text = format!("{sum} in {} coins at height {height}", seen.coins);

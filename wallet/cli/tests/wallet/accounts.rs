@@ -65,7 +65,7 @@ impl Reader {
     async fn pay(&self) -> HashHex {
         self.running
             .client()
-            .pay("faucet", &payment(300_000), Some("order"))
+            .send_payment("faucet", &payment(300_000), Some("order"))
             .await
             .expect("paid")
             .txid
@@ -219,7 +219,7 @@ async fn a_withdrawal_that_another_program_has_partly_paid_is_never_safe_to_refu
     let id = reader
         .running
         .client()
-        .pay("faucet", &both, None)
+        .send_payment("faucet", &both, None)
         .await
         .expect("paid")
         .txid;
@@ -336,11 +336,16 @@ async fn a_rejected_request_is_retried_only_until_its_withdrawal_is_reported_as_
     let (retried, refunded) = (payment(300_000), payment(200_000));
     reader.running.mock.chain().rejects = Some("min relay fee not met");
     assert_eq!(
-        code(client.pay("faucet", &retried, Some("order")).await).0,
+        code(client.send_payment("faucet", &retried, Some("order")).await).0,
         422
     );
     assert_eq!(
-        code(client.pay("faucet", &refunded, Some("refunded")).await).0,
+        code(
+            client
+                .send_payment("faucet", &refunded, Some("refunded"))
+                .await
+        )
+        .0,
         422
     );
     reader.running.mock.chain().rejects = None;
@@ -349,7 +354,11 @@ async fn a_rejected_request_is_retried_only_until_its_withdrawal_is_reported_as_
         reader.events().await,
         "withdrawal.pending withdrawal.cancelled"
     );
-    let refusal = code(client.pay("faucet", &refunded, Some("refunded")).await);
+    let refusal = code(
+        client
+            .send_payment("faucet", &refunded, Some("refunded"))
+            .await,
+    );
     assert_eq!(refusal.1, "payment-failed");
     assert_eq!(reader.events().await, "");
     reader.running.stop().await;
@@ -382,13 +391,18 @@ async fn an_equal_payment_does_not_take_over_the_id_of_a_rejected_withdrawal() {
     everything.fee_from_amount = true;
     reader.running.mock.chain().rejects = Some("min relay fee not met");
     assert_eq!(
-        code(client.pay("faucet", &everything, Some("alice")).await).0,
+        code(
+            client
+                .send_payment("faucet", &everything, Some("alice"))
+                .await
+        )
+        .0,
         422
     );
     assert_eq!(reader.events().await, "withdrawal.cancelled");
     reader.running.mock.chain().rejects = None;
     client
-        .pay("faucet", &everything, Some("bob"))
+        .send_payment("faucet", &everything, Some("bob"))
         .await
         .expect("paid");
     let listed = client

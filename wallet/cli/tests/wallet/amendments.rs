@@ -475,7 +475,7 @@ fn coins_are_chosen_on_the_command_line() {
     let coin = |place: usize| coins[place]["outpoint"].as_str().expect("coin").to_owned();
     let pasted = format!(" {} ", coin(0).to_uppercase());
     program.ok(&["utxo", "freeze", &pasted]);
-    assert_eq!(program.ok(&["utxo", "list"])[0]["is_frozen"], true);
+    assert_eq!(program.ok(&["utxo", "list"])[0]["frozen"], true);
     assert_eq!(program.ok(&["balance"])["frozen_sat"], 100_000);
     let to = format!("{ELSEWHERE}:50000");
     let dry = [

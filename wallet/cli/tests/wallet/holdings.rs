@@ -139,10 +139,10 @@ async fn the_service_lists_stake_and_contracts_and_names_them_before_a_deletion(
     let program = invested();
     let mut service = Served::start(&program, &[]);
     let client = service.client(&program).await.expect("it serves");
-    let balance = client.full_balance("shop").await.expect("a balance");
+    let balance = client.balance("shop").await.expect("a balance");
     assert_eq!(
-        (balance.stake_sat.to_sat(), balance.contracts_sat.to_sat()),
-        (BOND, VAULT)
+        [balance.stake_sat, balance.contracts_sat].map(|it| it.expect("listed").to_sat()),
+        [BOND, VAULT]
     );
     let refused = client
         .delete("shop", false)

@@ -3,7 +3,7 @@
 use std::fs;
 
 use futures_util::future::join_all;
-use synod_api::wallet::{CreatePayment, CreateWallet, Recipient, UnlockWallet};
+use synod_api::wallet::{CreateWallet, PaymentRequest, Recipient, UnlockWallet};
 use synod_wallet_core::{
     NETWORK,
     bdk_wallet::KeychainKind,
@@ -129,18 +129,18 @@ async fn k21_passphrases_cannot_be_guessed_quickly_over_rest() {
     }
     // What is unlocked stays so: the owner's programs go on.
     let payment = payment();
-    let paid = client.pay("shop", &payment, None).await;
+    let paid = client.send_payment("shop", &payment, None).await;
     assert_eq!(code(paid), (422, "insufficient-funds".to_owned()));
     running.stop().await;
 }
 
-fn payment() -> CreatePayment {
-    CreatePayment {
+fn payment() -> PaymentRequest {
+    PaymentRequest {
         recipients: vec![Recipient {
             address: ELSEWHERE.to_owned(),
             amount_sat: synod_api::AmountSat::new(5_000).expect("an amount"),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     }
 }
 
@@ -154,7 +154,7 @@ async fn a_wallet_that_is_unlocked_for_a_time_locks_itself() {
         ..CreateWallet::default()
     };
     client.create(&wanted).await.expect("made");
-    let pay = async || code(client.pay("shop", &payment(), None).await).1;
+    let pay = async || code(client.send_payment("shop", &payment(), None).await).1;
     let unlock = async |timeout_s| {
         let passphrase = "right".to_owned();
         let unlock = UnlockWallet {
@@ -202,7 +202,7 @@ async fn k23_a_watch_only_service_has_no_key_to_sign_with() {
     let watch = wanted("watch", public.external(), public.internal());
     assert!(client.create(&watch).await.expect("made").watch_only);
     let payment = payment();
-    let paid = client.pay("watch", &payment, None).await;
+    let paid = client.send_payment("watch", &payment, None).await;
     assert_eq!(code(paid), (409, "wallet-locked".to_owned()));
     let passphrase = "any".to_owned();
     let unlocked = client

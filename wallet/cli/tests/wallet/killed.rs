@@ -11,7 +11,7 @@ use std::{
 
 use synod_api::{
     AmountSat, WalletClient,
-    wallet::{CreatePayment, Recipient},
+    wallet::{PaymentRequest, Recipient},
 };
 use synod_faults::FaultyDisk;
 use synod_wallet_service::{Config, open_wallets};
@@ -42,15 +42,18 @@ fn payments_over_rest_and_from_the_command_line_never_share_a_coin() {
         .map(|_| {
             let client = client.clone();
             runtime.spawn(async move {
-                let payment = CreatePayment {
+                let payment = PaymentRequest {
                     recipients: vec![Recipient {
                         address: ELSEWHERE.to_owned(),
                         amount_sat: AmountSat::new(SENT_SAT).expect("an amount"),
                     }],
                     fee_rate_sat_vb: Some(2.0),
-                    ..CreatePayment::default()
+                    ..PaymentRequest::default()
                 };
-                let paid = client.pay("shop", &payment, None).await.expect("paid");
+                let paid = client
+                    .send_payment("shop", &payment, None)
+                    .await
+                    .expect("paid");
                 paid.txid.to_string()
             })
         })

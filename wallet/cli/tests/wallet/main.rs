@@ -1,7 +1,5 @@
 //! The wallet as a library, a program and a service, against a mock explorer.
 
-#![allow(deprecated, reason = "the released client calls must keep working")]
-
 mod accounts;
 mod amendments;
 mod arrows;

@@ -11,7 +11,7 @@ use std::{
 use serde_json::Value;
 use synod_api::{
     AmountSat, ClientError,
-    wallet::{CreatePayment, Recipient, TransactionState},
+    wallet::{PaymentRequest, Recipient, TransactionState},
 };
 use synod_faults::{FaultyDisk, SYNC_ERROR};
 use synod_wallet_core::{bitcoin::Txid, psbt};
@@ -31,13 +31,13 @@ pub(crate) fn txid(paid: &Value) -> Txid {
     text(&paid["txid"]).parse().expect("a txid")
 }
 
-pub(crate) fn payment(sat: u64) -> CreatePayment {
-    CreatePayment {
+pub(crate) fn payment(sat: u64) -> PaymentRequest {
+    PaymentRequest {
         recipients: vec![Recipient {
             address: ELSEWHERE.to_owned(),
             amount_sat: AmountSat::new(sat).expect("an amount"),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     }
 }
 
@@ -92,7 +92,8 @@ async fn a_lack_of_funds_names_unconfirmed_incoming_coins_over_rest() {
         .await
         .expect("an address");
     running.mock.pay(&address(&own.address), &[700_000]);
-    let Err(ClientError::Problem(problem)) = client.pay("faucet", &payment(50_000), None).await
+    let Err(ClientError::Problem(problem)) =
+        client.send_payment("faucet", &payment(50_000), None).await
     else {
         panic!("not refused");
     };
@@ -280,7 +281,7 @@ async fn a_rest_payment_whose_fsync_fails_is_uncertain_and_its_retry_pays_once()
     client.balance("shop").await.expect("a balance");
     switch.expect("set").fail(SYNC_ERROR).expect("switched");
     let order = payment(50_000);
-    let outcome = client.pay("shop", &order, Some("order")).await;
+    let outcome = client.send_payment("shop", &order, Some("order")).await;
     let Err(ClientError::Problem(problem)) = outcome else {
         panic!("no problem document: {outcome:?}");
     };
@@ -294,7 +295,7 @@ async fn a_rest_payment_whose_fsync_fails_is_uncertain_and_its_retry_pays_once()
     drop(service);
     let mut service = Served::start(&program, &["shop"]);
     let client = service.client(&program).await.expect("it serves");
-    let paid = client.pay("shop", &order, Some("order")).await;
+    let paid = client.send_payment("shop", &order, Some("order")).await;
     let paid = paid.expect("paid").txid.to_string();
     assert_eq!(problem.more["txid"], paid);
     assert_eq!(program.mock.chain().posted, [paid.parse().expect("a txid")]);
@@ -312,7 +313,8 @@ async fn a_broadcast_that_hangs_over_rest_ends_with_the_txid_before_the_request_
     let (arrived, arrival) = mpsc::channel();
     running.mock.chain().hangs = Some((arrived, false));
     let client = running.client();
-    let request = tokio::spawn(async move { client.pay("faucet", &payment(50_000), None).await });
+    let request =
+        tokio::spawn(async move { client.send_payment("faucet", &payment(50_000), None).await });
     let wait = Duration::from_secs(120);
     arrival.recv_timeout(wait).expect("the request broadcasts");
     // A new block starts a sync, which sends the stored payment too and hangs as well.

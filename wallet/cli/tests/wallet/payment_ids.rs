@@ -32,10 +32,10 @@ async fn retries_and_bumped_deposits_keep_their_id_and_are_found_by_filters() {
     let pay = async |rate| {
         let mut request = payment(50_000);
         request.fee_rate_sat_vb = rate;
-        client.pay("faucet", &request, Some("order")).await
+        client.send_payment("faucet", &request, Some("order")).await
     };
     let list = async |query: &[(&str, &str)]| -> Vec<(HashHex, HashHex)> {
-        let page = client.full_payments("faucet", query).await.expect("a page");
+        let page = client.payments("faucet", query).await.expect("a page");
         page.items
             .iter()
             .map(|full| (full.payment_id, full.txid))

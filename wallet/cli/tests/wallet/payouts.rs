@@ -132,11 +132,16 @@ async fn concurrent_and_repeated_requests_fill_one_batch_with_an_output_each() {
         409
     );
     assert_eq!(
-        code(client.pay("faucet", &payment(10_000), Some("0")).await).0,
+        code(
+            client
+                .send_payment("faucet", &payment(10_000), Some("0"))
+                .await
+        )
+        .0,
         409
     );
     client
-        .pay("faucet", &payment(10_000), Some("paid"))
+        .send_payment("faucet", &payment(10_000), Some("paid"))
         .await
         .expect("paid");
     assert_eq!(

@@ -226,10 +226,10 @@ async fn a_private_proof_is_created_and_verified_over_rest() {
     ] {
         required.amount_sat = AmountSat::new(sat).ok();
         let report = client
-            .check_private_reserves(&required)
+            .verify_private_reserves(&required)
             .await
             .expect("a result");
-        assert_eq!((report.verification.valid, report.status), expected);
+        assert_eq!((report.valid, report.status), expected);
     }
     let refused = code(client.prove_private_reserves("faucet", &request).await);
     assert_eq!(refused, (422, "not-taproot".to_owned()));
@@ -237,14 +237,16 @@ async fn a_private_proof_is_created_and_verified_over_rest() {
     let refused = code(client.prove_private_reserves("vault", &request).await);
     assert_eq!(refused, (422, "anonymity-set-size".to_owned()));
 
-    let mut proof = VerifyReserves {
-        message: made.message,
-        proof: made.proof,
-    };
+    let mut proof = required;
+    proof.amount_sat = None;
     let result = client.verify_private_reserves(&proof).await;
     let result = result.expect("a result");
     assert_eq!((result.valid, result.claim), (true, Some(made.claim)));
-    let refused = code(client.verify_reserves(&proof).await);
+    let public = VerifyReserves {
+        message: made.message,
+        proof: made.proof,
+    };
+    let refused = code(client.verify_reserves(&public).await);
     assert_eq!(refused, (422, "proof-is-private".to_owned()));
     proof.message.push('!');
     let result = client.verify_private_reserves(&proof).await;

@@ -229,7 +229,7 @@ async fn a_replacement_that_is_repeated_with_its_key_gets_the_first_response() {
     running.faucet(&[2_000_000]).await;
     let paid = running
         .client()
-        .pay("faucet", &payment(300_000), None)
+        .send_payment("faucet", &payment(300_000), None)
         .await;
     let mut last = paid.expect("paid").txid.to_string();
     for (verb, rate) in [("bump", 5), ("cancel", 10), ("cpfp", 20)] {

@@ -49,7 +49,7 @@ async fn a_repeat_returns_a_psbt_fee_bump_from_a_locked_wallet_without_its_explo
     let client = service.client(&program).await.expect("it serves");
     program.mock.chain().broken = Some(502);
     let repeated = client
-        .pay("shop", &payment(50_000), Some("order"))
+        .send_payment("shop", &payment(50_000), Some("order"))
         .await
         .expect("repeated");
     assert_eq!(bumped["txid"], repeated.txid.to_string());
@@ -195,7 +195,7 @@ async fn the_pages_of_outputs_add_up_to_one_balance() {
     let pay = async {
         running
             .client()
-            .pay("faucet", &payment(50_000), None)
+            .send_payment("faucet", &payment(50_000), None)
             .await
             .expect("paid")
     };
@@ -290,7 +290,7 @@ async fn the_change_of_a_payment_in_flight_is_not_reported_as_held() {
     let pay = async {
         for _ in 0..10 {
             client
-                .pay("faucet", &payment(50_000), None)
+                .send_payment("faucet", &payment(50_000), None)
                 .await
                 .expect("paid");
         }

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use synod_api::{
     AmountSat, WalletClient,
-    wallet::{CreatePayment, CreateWallet, Recipient, UnlockWallet},
+    wallet::{CreateWallet, PaymentRequest, Recipient, UnlockWallet},
 };
 use synod_wallet_core::mnemonic::SeedWords;
 
@@ -80,14 +80,17 @@ async fn use_service(url: &str, token: &str) -> String {
             .await;
         assert_eq!(unlocked.is_ok(), fits);
     }
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![Recipient {
             address: ELSEWHERE.to_owned(),
             amount_sat: AmountSat::new(50_000).expect("an amount"),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    client.pay("shop", &payment, None).await.expect("paid");
+    client
+        .send_payment("shop", &payment, None)
+        .await
+        .expect("paid");
     // A body that is no JSON, as a program with an error sends it.
     let broken = format!(r#"{{"passphrase": "{PASSWORD}", "name": "#);
     let request = synod_service_testing::http_client().post(format!("{url}/v1/wallets"));

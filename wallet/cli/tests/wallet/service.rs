@@ -2,10 +2,7 @@
 
 use synod_api::{
     AmountSat, WalletClient,
-    wallet::{
-        CreatePayment, CreatePsbt, CreateWallet, FeeBumpKind, MendPayment, Recipient,
-        TransactionState,
-    },
+    wallet::{CreateWallet, FeeBumpKind, MendPayment, PaymentRequest, Recipient, TransactionState},
 };
 use synod_wallet_core::{
     keys::{AccountKeys, ScriptKind},
@@ -17,17 +14,17 @@ use crate::{
     support::ELSEWHERE,
 };
 
-fn payment(sat: u64) -> CreatePayment {
+fn payment(sat: u64) -> PaymentRequest {
     let amount_sat = AmountSat::new(sat).expect("amount");
     let recipients = vec![Recipient {
         address: ELSEWHERE.to_owned(),
         amount_sat,
     }];
-    CreatePayment {
+    PaymentRequest {
         recipients,
         fee_rate_sat_vb: Some(2.0),
         label: Some("rent".to_owned()),
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     }
 }
 
@@ -46,18 +43,20 @@ async fn a_seeded_wallet_pays_once_per_idempotency_key() {
         2_000_000
     );
     let first = client
-        .pay("faucet", &payment(300_000), Some("k-1"))
+        .send_payment("faucet", &payment(300_000), Some("k-1"))
         .await
         .expect("paid");
     let again = client
-        .pay("faucet", &payment(300_000), Some("k-1"))
+        .send_payment("faucet", &payment(300_000), Some("k-1"))
         .await
         .expect("repeated");
     assert_eq!(first, again);
     assert_eq!(running.mock.chain().posted.len(), 1);
-    let other = client.pay("faucet", &payment(300_001), Some("k-1")).await;
+    let other = client
+        .send_payment("faucet", &payment(300_001), Some("k-1"))
+        .await;
     assert_eq!(code(other), (409, "request-id-taken".to_owned()));
-    let history = client.history("faucet", None).await.expect("history").items;
+    let history = client.history("faucet", &[]).await.expect("history").items;
     assert!(history.iter().all(|entry| !entry.is_final));
     let entry = history
         .iter()
@@ -68,7 +67,7 @@ async fn a_seeded_wallet_pays_once_per_idempotency_key() {
         (Some("rent"), Some(first.fee_sat))
     );
     running.mock.chain().final_height = Some(u32::MAX);
-    for entry in client.history("faucet", None).await.expect("history").items {
+    for entry in client.history("faucet", &[]).await.expect("history").items {
         assert_eq!(entry.is_final, entry.height.is_some(), "{entry:?}");
     }
     running.stop().await;
@@ -133,24 +132,12 @@ async fn a_watch_only_wallet_makes_psbts_and_does_not_pay() {
         .refresh(running.wallets.explorer())
         .await
         .expect("synced");
-    let CreatePayment {
-        recipients,
-        fee_rate_sat_vb,
-        ..
-    } = payment(100_000);
     let made = client
-        .create_psbt(
-            "watch",
-            &CreatePsbt {
-                recipients,
-                fee_rate_sat_vb,
-                ..CreatePsbt::default()
-            },
-        )
+        .draft_payment("watch", &payment(100_000), None)
         .await
         .expect("made");
     assert!(psbt::decode(made.psbt.as_bytes()).is_ok());
-    let refused = client.pay("watch", &payment(1000), None).await;
+    let refused = client.send_payment("watch", &payment(1000), None).await;
     assert!(matches!(code(refused).0, 409 | 422));
     wanted.name = "both".to_owned();
     wanted.passphrase = Some("x".to_owned());
@@ -171,22 +158,22 @@ async fn refusals_are_problem_documents() {
         (404, "wallet-not-found".to_owned())
     );
     assert_eq!(
-        code(client.pay("faucet", &payment(200_000), None).await),
+        code(client.send_payment("faucet", &payment(200_000), None).await),
         (422, "insufficient-funds".to_owned())
     );
     assert_eq!(
-        code(client.pay("faucet", &payment(100), None).await),
+        code(client.send_payment("faucet", &payment(100), None).await),
         (422, "dust".to_owned())
     );
     let mut foreign = payment(5000);
     foreign.recipients[0].address = "bc1qar0srrr7xfkvy5l643lydnw9re59gtzzwf5mdq".to_owned();
     assert_eq!(
-        code(client.pay("faucet", &foreign, None).await),
+        code(client.send_payment("faucet", &foreign, None).await),
         (422, "wrong-network".to_owned())
     );
     foreign.recipients.clear();
     assert_eq!(
-        code(client.pay("faucet", &foreign, None).await),
+        code(client.send_payment("faucet", &foreign, None).await),
         (422, "recipients".to_owned())
     );
     assert_eq!(
@@ -222,7 +209,10 @@ async fn coins_are_chosen_and_frozen() {
     let mut wanted = payment(50_000);
     wanted.from = named.to_vec();
     wanted.fee_from_amount = true;
-    let paid = client.pay("faucet", &wanted, None).await.expect("paid");
+    let paid = client
+        .send_payment("faucet", &wanted, None)
+        .await
+        .expect("paid");
     let left = client.coins("faucet", None).await.expect("coins").items;
     assert!(left.iter().all(|coin| coin.outpoint != first.outpoint));
     let change = left.iter().find(|coin| coin.confirmations == 0);
@@ -230,12 +220,12 @@ async fn coins_are_chosen_and_frozen() {
     assert_eq!(change, first.amount_sat.to_sat() - 50_000);
     assert!(paid.fee_sat.to_sat() > 0);
     assert_eq!(
-        code(client.pay("faucet", &wanted, None).await),
+        code(client.send_payment("faucet", &wanted, None).await),
         (404, "coin-unknown".to_owned())
     );
     wanted.from = vec!["x".to_owned()];
     assert_eq!(
-        code(client.pay("faucet", &wanted, None).await),
+        code(client.send_payment("faucet", &wanted, None).await),
         (422, "coin-malformed".to_owned())
     );
     client
@@ -250,7 +240,7 @@ async fn unconfirmed_payments_are_fee_bumped_and_cancelled_over_rest() {
     let running = Running::start().await;
     running.faucet(&[1_000_000]).await;
     let client = running.client();
-    let first = client.pay("faucet", &payment(300_000), None).await;
+    let first = client.send_payment("faucet", &payment(300_000), None).await;
     let first = first.expect("paid");
     let rate = |rate| MendPayment {
         fee_rate_sat_vb: Some(rate),

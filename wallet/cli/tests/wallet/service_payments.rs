@@ -4,8 +4,9 @@ use serde_json::Value;
 use synod_api::{
     AmountSat, HashHex, WalletClient,
     wallet::{
-        CreatePayment, CreatePsbt, CreateWallet, FeeBumpKind, FinalizePsbt, MendPayment,
-        PaymentDirection as Direction, SignPsbt, WalletPayment, WalletPaymentState as State,
+        CreateWallet, FeeBumpKind, FinalizePsbt, FullWalletPayment, MendPayment,
+        PaymentDirection as Direction, PaymentRequest, SignPsbt, WalletPayment,
+        WalletPaymentState as State,
     },
 };
 use synod_wallet_core::bitcoin::Txid;
@@ -20,7 +21,7 @@ fn hex(txid: Txid) -> HashHex {
     txid.to_string().parse().expect("a txid")
 }
 
-async fn look(client: &WalletClient, txid: HashHex) -> WalletPayment {
+async fn look(client: &WalletClient, txid: HashHex) -> FullWalletPayment {
     client.payment("faucet", txid).await.expect("a payment")
 }
 
@@ -108,16 +109,16 @@ async fn an_outgoing_payment_shows_its_recipient_and_its_replacements_also_in_ev
         loop {
             let event = events.next().await.expect("an event");
             if let Some(payment) = event.payment {
-                return (event.event.kind.name(), payment);
+                return (event.kind.name(), payment);
             }
         }
     };
-    let request = CreatePayment {
+    let request = PaymentRequest {
         label: Some("rent".to_owned()),
         ..payment(50_000)
     };
     let paid = client
-        .pay("faucet", &request, Some("rent-1"))
+        .send_payment("faucet", &request, Some("rent-1"))
         .await
         .expect("paid");
     let first = look(&client, paid.txid).await;
@@ -172,12 +173,13 @@ async fn an_outgoing_payment_shows_its_recipient_and_its_replacements_also_in_ev
     );
     running.mock.chain().rejects = Some("mempool full");
     assert_eq!(
-        code(client.pay("faucet", &request, None).await).1,
+        code(client.send_payment("faucet", &request, None).await).1,
         "tx-rejected"
     );
     let failed = look(&client, listed(&client, &[("limit", "1")]).await[0]).await;
     assert_eq!(failed.state, State::Failed);
-    assert!(failed.error.is_some_and(|it| it.contains("mempool full")));
+    let error = failed.payment.error;
+    assert!(error.is_some_and(|it| it.contains("mempool full")));
     running.stop().await;
 }
 
@@ -193,17 +195,21 @@ async fn a_psbt_is_a_payment_from_its_creation_and_its_broadcast_can_be_repeated
     let first = client.create(&wallet).await.expect("created").first_address;
     running.mock.fund(&address(&first), &[1_000_000]);
     let draft = async |sat| {
-        let request = CreatePsbt {
+        let request = PaymentRequest {
             recipients: payment(sat).recipients,
-            ..CreatePsbt::default()
+            ..PaymentRequest::default()
         };
         client
-            .create_psbt("faucet", &request)
+            .draft_payment("faucet", &request, None)
             .await
             .expect("a PSBT")
     };
     let unwanted = draft(40_000).await.txid;
-    let number = look(&client, unwanted).await.payment.expect("a number");
+    let number = look(&client, unwanted)
+        .await
+        .payment
+        .payment
+        .expect("a number");
     client
         .release_psbt("faucet", number)
         .await

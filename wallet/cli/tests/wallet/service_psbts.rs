@@ -3,8 +3,8 @@
 use synod_api::{
     AmountSat, ClientError, WalletClient,
     wallet::{
-        CodeFormat, CombinePsbts, CreatePayment, CreatePsbt, CreateWallet, DrawPsbt, FinalizePsbt,
-        ImageFormat, ProveReserves, Recipient, ScanPsbt, SignPsbt, TransactionState,
+        CodeFormat, CombinePsbts, CreateWallet, DrawPsbt, FinalizePsbt, ImageFormat,
+        PaymentRequest, ProveReserves, Recipient, ScanPsbt, SignPsbt, TransactionState,
         VerifyReserves,
     },
 };
@@ -41,12 +41,15 @@ fn recipients(sat: u64) -> Vec<Recipient> {
 }
 
 async fn draft(client: &WalletClient, name: &str, sat: u64) -> SignPsbt {
-    let wanted = CreatePsbt {
+    let wanted = PaymentRequest {
         recipients: recipients(sat),
         fee_rate_sat_vb: Some(2.0),
-        ..CreatePsbt::default()
+        ..PaymentRequest::default()
     };
-    let made = client.create_psbt(name, &wanted).await.expect("a PSBT");
+    let made = client
+        .draft_payment(name, &wanted, None)
+        .await
+        .expect("a PSBT");
     SignPsbt { psbt: made.psbt }
 }
 
@@ -129,19 +132,25 @@ async fn coins_of_what_is_given_up_are_free_at_once() {
     // The explorer never says whether the payment has arrived, and it has not.
     let (arrived, _arrival) = std::sync::mpsc::channel();
     running.mock.chain().hangs = Some((arrived, false));
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: recipients(50_000),
         fee_rate_sat_vb: Some(2.0),
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    let kept = client.pay("faucet", &payment, None).await.expect("kept");
+    let kept = client
+        .send_payment("faucet", &payment, None)
+        .await
+        .expect("kept");
     assert_eq!(kept.state, TransactionState::Unsent);
     running.mock.chain().hangs = None;
     let dropped = client.drop_payment("faucet", kept.txid).await;
     dropped.expect("given up");
     let balance = client.balance("faucet").await.expect("a balance");
     assert_eq!(balance.spendable_sat.to_sat(), 100_000);
-    let paid = client.pay("faucet", &payment, None).await.expect("paid");
+    let paid = client
+        .send_payment("faucet", &payment, None)
+        .await
+        .expect("paid");
     let arrived = client.drop_payment("faucet", paid.txid).await;
     assert_eq!(code(arrived), (404, "not-found".to_owned()));
     running.stop().await;
@@ -239,12 +248,13 @@ async fn two_signers_pay_from_the_wallet_that_they_share() {
     let shown = client.wallet("shared").await.expect("shown");
     assert_eq!(shown.multisig, made.multisig);
 
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: recipients(300_000),
         fee_rate_sat_vb: Some(2.0),
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    let Err(ClientError::Problem(refused)) = client.pay("shared", &payment, None).await else {
+    let Err(ClientError::Problem(refused)) = client.send_payment("shared", &payment, None).await
+    else {
         panic!("paid without the signers");
     };
     assert_eq!(refused.code, "several-signers");
@@ -274,7 +284,7 @@ async fn two_signers_pay_from_the_wallet_that_they_share() {
     let sent = client.finalize_psbt(&finalize(&joined.psbt, true)).await;
     assert_eq!(sent.expect("sent").txid, joined.txid);
     running.mock.mine();
-    let history = client.history("shared", None).await.expect("history");
+    let history = client.history("shared", &[]).await.expect("history");
     assert_eq!(history.items[0].txid, joined.txid);
     running.stop().await;
 }
@@ -300,13 +310,16 @@ async fn a_proof_of_reserves_holds_until_a_coin_is_spent() {
     assert_eq!((verdict.coins, verdict.sum_sat), (2, made.sum_sat));
 
     let coins = client.coins("faucet", None).await.expect("coins");
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: recipients(50_000),
         fee_rate_sat_vb: Some(2.0),
         from: vec![coins.items[1].outpoint.clone()],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
-    client.pay("faucet", &payment, None).await.expect("paid");
+    client
+        .send_payment("faucet", &payment, None)
+        .await
+        .expect("paid");
     running.mock.mine();
     let verdict = client.verify_reserves(&proof).await.expect("judged");
     assert!(!verdict.valid && verdict.signed);

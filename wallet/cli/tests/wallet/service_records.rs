@@ -71,7 +71,7 @@ async fn labels_are_set_listed_moved_and_shown() {
     let running = Running::start().await;
     running.faucet(&[100_000]).await;
     let client = running.client();
-    let entry = client.history("faucet", None).await.expect("history").items[0].clone();
+    let entry = client.history("faucet", &[]).await.expect("history").items[0].clone();
     assert_eq!(entry.date.as_deref(), Some("2023-11-14T22:13:21Z"));
     let mut label = SetLabel {
         reference: entry.txid.to_string(),
@@ -99,7 +99,7 @@ async fn labels_are_set_listed_moved_and_shown() {
         .await
         .expect("imported");
     assert_eq!((done.imported, done.foreign), (1, 1));
-    let history = client.history("faucet", None).await.expect("history");
+    let history = client.history("faucet", &[]).await.expect("history");
     assert_eq!(history.items[0].label.as_deref(), Some("first"));
     let coins = client.coins("faucet", None).await.expect("coins");
     assert_eq!(coins.items[0].label.as_deref(), Some("first"));
@@ -129,7 +129,7 @@ async fn history_is_exported_as_csv_with_formulas_escaped() {
     running.faucet(&[100_000]).await;
     running.faucet(&[200_000]).await;
     let client = running.client();
-    let history = client.history("faucet", None).await.expect("history").items;
+    let history = client.history("faucet", &[]).await.expect("history").items;
     let label = SetLabel {
         reference: history[0].txid.to_string(),
         label: "=HYPERLINK(\"é\")".to_owned(),
@@ -177,7 +177,7 @@ async fn a_renamed_wallet_stays_unlocked_and_a_deleted_one_is_gone() {
     );
     assert_eq!(code(client.wallet("shop").await).0, 404);
     let till = running.wallets.find("till").await.expect("open");
-    let payment = synod_api::wallet::CreatePayment {
+    let payment = synod_api::wallet::PaymentRequest {
         recipients: vec![synod_api::wallet::Recipient {
             address: client
                 .new_address("till", None)
@@ -190,7 +190,7 @@ async fn a_renamed_wallet_stays_unlocked_and_a_deleted_one_is_gone() {
         label: None,
         ..Default::default()
     };
-    let unlocked = code(client.pay("till", &payment, None).await);
+    let unlocked = code(client.send_payment("till", &payment, None).await);
     assert_eq!(
         unlocked,
         (422, "insufficient-funds".to_owned()),
@@ -237,7 +237,7 @@ async fn requests_that_need_no_private_key_work_while_the_wallet_is_locked() {
             .to_sat(),
         50_000
     );
-    let history = client.history("shop", None).await.expect("history");
+    let history = client.history("shop", &[]).await.expect("history");
     assert_eq!(history.items[0].label.as_deref(), Some("till"));
     let file = client.export_labels("shop").await.expect("exported");
     assert_eq!(
@@ -340,7 +340,7 @@ async fn a_payment_that_is_first_seen_in_a_block_is_also_confirmed() {
     let mut names = Vec::new();
     loop {
         let event = events.next().await.expect("an event");
-        match event.event.kind {
+        match event.kind {
             Kind::Balance { balance } if balance.confirmed_sat.to_sat() == 107_000 => break,
             Kind::Balance { .. } => {}
             kind => names.push((kind.name(), event.payment.is_some())),

@@ -3,7 +3,7 @@
 use synod_api::{
     AmountSat,
     wallet::{
-        BondStake, DelegateStake, PaymentBody, PaymentDirection, TransactionState, UnbondStake,
+        BondRequest, DelegateStake, PaymentBody, PaymentDirection, TransactionState, UnbondRequest,
         WalletPaymentState as State, WithdrawStake,
     },
 };
@@ -12,12 +12,12 @@ use crate::running::{Running, code};
 
 const BOND: u64 = 2_000_000;
 
-fn bond(sat: u64) -> BondStake {
-    BondStake {
+fn bond(sat: u64) -> BondRequest {
+    BondRequest {
         amount_sat: AmountSat::new(sat).expect("an amount"),
         delegate: "07".repeat(20),
         anchor: "ab".repeat(32),
-        ..BondStake::default()
+        ..BondRequest::default()
     }
 }
 
@@ -29,23 +29,28 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
     let no_stake = (409, "no-stake".to_owned());
     assert_eq!(code(client.stake("faucet").await), no_stake);
     assert_eq!(
-        code(client.bond("faucet", &bond(BOND), None).await),
+        code(client.bond_stake("faucet", &bond(BOND), None).await),
         no_stake
     );
     mock.chain().has_stake = true;
     let bonded = client
-        .bond("faucet", &bond(BOND), Some("bond"))
+        .bond_stake("faucet", &bond(BOND), Some("bond"))
         .await
         .expect("bonded");
     assert_eq!(
         client
-            .bond("faucet", &bond(BOND), Some("bond"))
+            .bond_stake("faucet", &bond(BOND), Some("bond"))
             .await
             .expect("repeated"),
         bonded
     );
     assert_eq!(
-        code(client.bond("faucet", &bond(BOND + 1), Some("bond")).await).1,
+        code(
+            client
+                .bond_stake("faucet", &bond(BOND + 1), Some("bond"))
+                .await
+        )
+        .1,
         "request-id-taken"
     );
     let delegation = DelegateStake {
@@ -65,14 +70,14 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
         (kinds, stake.bonded_sat.to_sat()),
         (vec!["bond", "delegation"], 2 * BOND)
     );
-    let mut all = UnbondStake::default();
+    let mut all = UnbondRequest::default();
     assert_eq!(
-        code(client.unbond("faucet", &all, None).await).1,
+        code(client.unbond_stake("faucet", &all, None).await).1,
         "stake-selection"
     );
     all.delegate = Some(delegation.delegate);
     let unbonded = client
-        .unbond("faucet", &all, Some("unbond"))
+        .unbond_stake("faucet", &all, Some("unbond"))
         .await
         .expect("unbonded");
     let look = async |txid| client.payment("faucet", txid).await.expect("a payment");
@@ -80,7 +85,7 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
     let height = mock.mine();
     assert_eq!(
         client
-            .unbond("faucet", &all, Some("unbond"))
+            .unbond_stake("faucet", &all, Some("unbond"))
             .await
             .expect("repeated"),
         PaymentBody {
@@ -89,7 +94,7 @@ async fn stake_is_bonded_unbonded_and_withdrawn_once_per_key() {
         }
     );
     assert_eq!(
-        code(client.unbond("faucet", &all, None).await).1,
+        code(client.unbond_stake("faucet", &all, None).await).1,
         "stake-unknown"
     );
     let free = WithdrawStake::default();
@@ -144,7 +149,7 @@ async fn the_retry_of_an_abandoned_bond_conflicts_with_it() {
     mock.chain().has_stake = true;
     mock.chain().has_no_node = true;
     let first = client
-        .bond("faucet", &bond(BOND), Some("bond"))
+        .bond_stake("faucet", &bond(BOND), Some("bond"))
         .await
         .expect("stored");
     client
@@ -161,7 +166,7 @@ async fn the_retry_of_an_abandoned_bond_conflicts_with_it() {
     mock.fund(&crate::support::address(&large.address), &[BOND + 500]);
     mock.chain().has_no_node = false;
     let retry = client
-        .bond("faucet", &bond(BOND), Some("bond"))
+        .bond_stake("faucet", &bond(BOND), Some("bond"))
         .await
         .expect("bonded");
     let retry = mock.transaction(retry.txid.to_string().parse().expect("a txid"));

@@ -6,7 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use assert_cmd::{Command, cargo::cargo_bin};
 use synod_api::{
     AmountSat, ClientError, WalletClient,
-    wallet::{CreatePsbt, CreateWallet, Recipient, ShowAddress, SignPsbt},
+    wallet::{CreateWallet, PaymentRequest, Recipient, ShowAddress, SignPsbt},
 };
 
 use crate::hot_program::{HotProgram, text};
@@ -223,14 +223,14 @@ async fn draft(program: &HotProgram, client: &WalletClient) -> SignPsbt {
     assert_eq!(address.address, ELSEWHERE);
     let address = crate::support::address(&address.address);
     program.mock.fund(&address, &[500_000]);
-    let wanted = CreatePsbt {
+    let wanted = PaymentRequest {
         recipients: vec![Recipient {
             address: ELSEWHERE.to_owned(),
             amount_sat: AmountSat::new(100_000).expect("an amount"),
         }],
-        ..CreatePsbt::default()
+        ..PaymentRequest::default()
     };
-    let made = client.create_psbt("ledger", &wanted).await;
+    let made = client.draft_payment("ledger", &wanted, None).await;
     SignPsbt {
         psbt: made.expect("a PSBT").psbt,
     }

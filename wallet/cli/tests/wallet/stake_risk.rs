@@ -13,9 +13,8 @@ fn staking_wallet() -> HotProgram {
     program
 }
 
-fn list_key(program: &HotProgram, status: &str) {
-    program.mock.chain().validators =
-        vec![json!({"delegate": KEY, "name": "bob", "status": status})];
+fn list_key(program: &HotProgram, state: &str) {
+    program.mock.chain().validators = vec![json!({"delegate": KEY, "name": "bob", "state": state})];
 }
 
 fn first_output(program: &HotProgram) -> String {
@@ -46,7 +45,7 @@ fn unknown_and_slashed_keys_are_refused_unless_forced() {
 #[test]
 fn the_review_names_the_validator_its_state_and_the_risk() {
     let program = staking_wallet();
-    list_key(&program, "benched");
+    list_key(&program, "jailed");
     let output = program
         .command(&[&DELEGATE[..], &["--dry-run"]].concat())
         .output();
@@ -206,8 +205,8 @@ fn the_wallet_pays_for_an_unbonding_of_several_outputs_above_the_fee_cap() {
     }
 }
 
-fn listed(delegate: &str, status: &str, is_voter: bool) -> serde_json::Value {
-    json!({"delegate": delegate, "name": null, "status": status, "is_voter": is_voter})
+fn listed(delegate: &str, state: &str, is_voter: bool) -> serde_json::Value {
+    json!({"delegate": delegate, "name": null, "state": state, "is_voter": is_voter})
 }
 
 #[test]

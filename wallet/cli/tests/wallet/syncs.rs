@@ -2,7 +2,7 @@
 
 use synod_api::{
     AmountSat,
-    wallet::{CreatePayment, Recipient, TransactionState},
+    wallet::{PaymentRequest, Recipient, TransactionState},
 };
 
 use crate::{
@@ -22,23 +22,26 @@ async fn with_the_node_down_a_wallet_with_an_unsent_payment_is_read_and_sends_it
     let running = Running::start().await;
     running.faucet(&[500_000]).await;
     running.mock.chain().has_no_node = true;
-    let payment = CreatePayment {
+    let payment = PaymentRequest {
         recipients: vec![Recipient {
             address: ELSEWHERE.to_owned(),
             amount_sat: AmountSat::new(100_000).expect("an amount"),
         }],
-        ..CreatePayment::default()
+        ..PaymentRequest::default()
     };
     let client = running.client();
-    let paid = client.pay("faucet", &payment, None).await.expect("stored");
+    let paid = client
+        .send_payment("faucet", &payment, None)
+        .await
+        .expect("stored");
     assert_eq!(paid.state, TransactionState::Unsent);
     client.balance("faucet").await.expect("a balance");
-    let history = client.history("faucet", None).await.expect("a history");
+    let history = client.history("faucet", &[]).await.expect("a history");
     assert_eq!(history.items[0].state, TransactionState::Unsent);
     running.mock.chain().has_no_node = false;
     // Longer than the service takes a wallet as synced without asking.
     tokio::time::sleep(synod_wallet_service::SYNC_AGE).await;
-    let history = client.history("faucet", None).await.expect("a history");
+    let history = client.history("faucet", &[]).await.expect("a history");
     assert_eq!(history.items[0].state, TransactionState::Pending);
     running.stop().await;
 }

@@ -37,11 +37,7 @@ impl Explorer {
         } else {
             ""
         };
-        let mut response = self.http.send(&format!("{path}{fees}"), None).await?;
-        // Explorers up to 0.4 refuse the parameter.
-        if matches!(response.status, 400 | 422) && !fees.is_empty() {
-            response = self.http.send(&path, None).await?;
-        }
+        let response = self.http.send(&format!("{path}{fees}"), None).await?;
         let page: changes::ChainChanges = match response.status {
             404 | 405 => return Ok(FeedPage::Unsupported),
             410 => return Ok(FeedPage::Gone),

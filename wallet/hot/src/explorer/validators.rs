@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use synod_api::{
     AmountSat, KeyHashHex,
-    node::{DelegateStatus, KeyState, ValidatorHistory},
+    node::{KeyState, ValidatorHistory},
     stake::OwnerRewards,
     wallet::UnspentRewards,
 };
@@ -24,9 +24,8 @@ pub struct Validator {
     /// The name that the chain spec or `synod up` has given it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub founder_name: Option<String>,
-    #[serde(skip_serializing)]
-    status: DelegateStatus,
-    state: Option<KeyState>,
+    /// Whether it validates, and if not, why.
+    pub state: KeyState,
     #[serde(skip_serializing)]
     seat: Option<u32>,
     /// Whether finality counts on its votes.
@@ -68,14 +67,9 @@ pub struct Validator {
 }
 
 impl Validator {
-    /// Returns its state, also if an earlier release has reported it.
-    pub fn state(&self) -> KeyState {
-        self.state.unwrap_or(self.status.into())
-    }
-
     /// Returns whether it gets slots, which it may for a while after it is jailed or unbonds.
     pub fn has_seat(&self) -> bool {
-        self.seat.is_some() && !matches!(self.state(), KeyState::Slashed | KeyState::Excluded)
+        self.seat.is_some() && !matches!(self.state, KeyState::Slashed | KeyState::Excluded)
     }
 
     /// Returns whether it has stopped performing its duties.
@@ -90,7 +84,7 @@ impl Validator {
 
     /// Describes its part in finality, where its state suggests otherwise.
     pub fn finality_note(&self) -> Option<String> {
-        let is_leaving = self.state() != KeyState::Active || !self.has_seat();
+        let is_leaving = self.state != KeyState::Active || !self.has_seat();
         match (self.is_voter?, self.votes_above_height) {
             (is_voter, Some(height)) if is_voter || !is_leaving => {
                 Some(format!("it votes on finality only above height {height}"))

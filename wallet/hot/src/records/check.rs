@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use synod_api::{
     HashHex,
     records::{
-        Consistency, RecordListQuery, RecordPage, RecordQuery, RecordState, StoreDetails,
+        Consistency, RecordListQuery, RecordPage, RecordQuery, RecordState, RecordStore,
         StoreQuery, WriteOutcome,
     },
 };
@@ -41,8 +41,8 @@ impl Writing<'_> {
                 details = self.read_store().await?;
                 let consistency = match (self.wait, &details) {
                     (RecordState::Pending, _) => Consistency::Latest,
-                    (_, Some(details)) if details.store.state == RecordState::Pending => {
-                        return Ok(Step::Wait(EarlierWrites::grant(details.store.version)));
+                    (_, Some(details)) if details.state == RecordState::Pending => {
+                        return Ok(Step::Wait(EarlierWrites::grant(details.version)));
                     }
                     _ => Consistency::Confirmed,
                 };
@@ -54,14 +54,14 @@ impl Writing<'_> {
             let Some(details) = details else {
                 return Ok(Step::Send);
             };
-            self.apply_edit(&details.store).await?;
+            self.apply_edit(&details).await?;
             Ok(self
                 .earlier_writes(&details, has_waited)?
                 .map_or(Step::Send, Step::Wait))
         })
     }
 
-    pub(super) async fn read_store(&self) -> Result<Option<StoreDetails>, RecordError> {
+    pub(super) async fn read_store(&self) -> Result<Option<RecordStore>, RecordError> {
         let mut query = StoreQuery::default();
         query.pending = Some(true);
         Ok(found(
@@ -70,9 +70,9 @@ impl Writing<'_> {
     }
 
     /// Refuses to wait for finality under an engine without it. A final store saves the request.
-    async fn check_finality(&self, details: Option<&StoreDetails>) -> Result<(), RecordError> {
+    async fn check_finality(&self, details: Option<&RecordStore>) -> Result<(), RecordError> {
         if self.wait != RecordState::Final
-            || details.is_some_and(|details| details.store.state == RecordState::Final)
+            || details.is_some_and(|details| details.state == RecordState::Final)
         {
             return Ok(());
         }
@@ -107,10 +107,9 @@ impl Writing<'_> {
     /// Returns what the write would do to a store whose keys are read with a consistency.
     async fn predict(
         &self,
-        details: Option<&StoreDetails>,
+        store: Option<&RecordStore>,
         consistency: Consistency,
     ) -> Result<WriteOutcome, RecordError> {
-        let store = details.map(|details| &details.store);
         let access = match store {
             Some(store) => Some(Access {
                 owner: scripts(std::slice::from_ref(&store.owner))?.concat(),

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use synod_api::{
     HashHex,
-    records::{PendingBatch, RecordState, StoreDetails, WriteOutcome},
+    records::{PendingBatch, RecordState, RecordStore, WriteOutcome},
 };
 use synod_records::Payload;
 
@@ -39,10 +39,10 @@ impl Writing<'_> {
     /// Returns the pending writes that this one must not overtake, if there are any.
     pub(super) fn earlier_writes(
         &self,
-        details: &StoreDetails,
+        store: &RecordStore,
         has_waited: bool,
     ) -> Result<Option<EarlierWrites>, RecordError> {
-        let (store, author) = (&details.store, writer(self.wallet)?.to_string());
+        let author = writer(self.wallet)?.to_string();
         let grant =
             (store.state == RecordState::Pending && store.owner != author).then_some(store.version);
         // What arrived during a wait is concurrent, and waiting for it too could starve the write. But a condition that is
@@ -51,16 +51,16 @@ impl Writing<'_> {
             self.wait == RecordState::Pending && !self.payload.conditions().is_empty();
         let batches = if self.edit.force || (has_waited && !is_provisional) {
             Vec::new()
-        } else if details.has_more_pending {
-            details.pending.iter().map(|batch| batch.version).collect()
+        } else if store.has_more_pending {
+            store.pending.iter().map(|batch| batch.version).collect()
         } else {
-            conflicting(&self.payload, &author, &details.pending)
+            conflicting(&self.payload, &author, &store.pending)
         };
         Ok(
             (grant.is_some() || !batches.is_empty()).then_some(EarlierWrites {
                 grant,
                 batches,
-                is_complete: !details.has_more_pending,
+                is_complete: !store.has_more_pending,
             }),
         )
     }

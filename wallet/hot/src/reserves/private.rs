@@ -6,7 +6,7 @@ use synod_api::{
     AmountSat, HashHex,
     wallet::{
         PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport,
-        PrivateReservesStatus as Status, PrivateReservesVerification, ProvePrivateReserves,
+        PrivateReservesStatus as Status, ProvePrivateReserves,
     },
 };
 use synod_wallet_core::{
@@ -73,7 +73,7 @@ pub async fn verify(
     required: Option<AmountSat>,
 ) -> Result<PrivateReservesReport, ReservesError> {
     let mut result = verify_claim(explorer, proof, challenges).await?;
-    let status = match result.claim.as_ref().filter(|_| result.valid) {
+    result.status = match result.claim.as_ref().filter(|_| result.valid) {
         None => Status::Invalid,
         Some(claim) if required.is_some_and(|required| claim.amount_sat < required) => {
             Status::Insufficient
@@ -82,26 +82,31 @@ pub async fn verify(
         Some(_) if result.spent_since > 0 => Status::PartlySpent,
         Some(_) => Status::Unspent,
     };
-    if required.is_some() && matches!(status, Status::Insufficient | Status::Spent) {
+    if required.is_some() && matches!(result.status, Status::Insufficient | Status::Spent) {
         result.valid = false;
     }
-    Ok(PrivateReservesReport::new(status, result))
+    Ok(result)
 }
 
 async fn verify_claim(
     explorer: &Explorer,
     proof: String,
     challenges: Vec<String>,
-) -> Result<PrivateReservesVerification, ReservesError> {
+) -> Result<PrivateReservesReport, ReservesError> {
     let verified = blocking(move || {
         let outcomes = challenges.iter();
         let mut outcomes = outcomes.map(|text| private_reserves::verify(&proof, text.as_bytes()));
         let decisive = outcomes.find(|outcome| *outcome != Err(PrivateProofError::Invalid));
         decisive.transpose()
     });
-    let mut result = PrivateReservesVerification {
+    let mut result = PrivateReservesReport {
+        status: Status::Invalid,
+        valid: false,
+        claim: None,
+        height: None,
+        lost: Vec::new(),
+        spent_since: 0,
         notice: LIBRARY_NOTICE.to_owned(),
-        ..PrivateReservesVerification::default()
     };
     let Some(claim) = verified.await? else {
         return Ok(result);

@@ -194,7 +194,7 @@ fn registration(stake: &Stake, delegate: [u8; 20]) -> Option<&StakeEntry> {
 
 /// Says why the stake with a validator earns nothing, or soon will not.
 fn earnings(validator: &Validator, own: Option<&StakeEntry>) -> Option<(&'static str, String)> {
-    let state = validator.state();
+    let state = validator.state;
     let income = if validator.has_seat() && !validator.is_offline() {
         "its stake earns only until it loses its seat"
     } else {

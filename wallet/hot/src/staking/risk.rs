@@ -28,7 +28,7 @@ impl Staking<'_> {
         let validator = validators
             .iter()
             .find(|listed| listed.delegate.to_string() == key);
-        let status = validator.map(Validator::state);
+        let status = validator.map(|it| it.state);
         if !self.is_forced {
             self.check(action, delegate, status).await?;
             self.check_owner(action, validator).await?;
@@ -131,8 +131,7 @@ impl Staking<'_> {
     ) -> Result<(), StakingError> {
         if let StakeAction::Bond { registration, .. } = action
             && registration.proof_script().is_none()
-            && listed
-                .is_some_and(|it| it.bond_sat.to_sat() > 0 && it.state() != KeyState::Unbonding)
+            && listed.is_some_and(|it| it.bond_sat.to_sat() > 0 && it.state != KeyState::Unbonding)
             && !self.has_registered(registration.delegate()).await?
         {
             return Err(StakingError::OwnedValidator(registration.delegate()));
@@ -209,7 +208,7 @@ fn check_last_validator(
 ) -> Result<(), StakingError> {
     let active = validators
         .iter()
-        .filter(|listed| listed.state() == KeyState::Active);
+        .filter(|listed| listed.state == KeyState::Active);
     if is_leaving(action) && state == Some(KeyState::Active) && active.count() == 1 {
         return Err(StakingError::LastValidator);
     }

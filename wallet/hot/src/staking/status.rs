@@ -1,9 +1,7 @@
 //! A wallet's stake as REST returns it and `stake status --json` prints it.
 
 use synod_api::KeyHashHex;
-use synod_api::wallet::{
-    WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeReport, WalletStakeTerms,
-};
+use synod_api::wallet::{WalletSlashedStake, WalletStake, WalletStakeOutput, WalletStakeTerms};
 use synod_wallet_core::stake::{Delegate, StakeKind};
 
 use super::{Staking, StakingError, notices::NOTES};
@@ -14,50 +12,13 @@ use crate::{
 
 impl Staking<'_> {
     /// Looks up the wallet's stake and rewards.
-    pub async fn status(&self) -> Result<WalletStakeReport, StakingError> {
+    pub async fn status(&self) -> Result<WalletStake, StakingError> {
         let mut stake = self.find().await?;
         self.add_own_shares(&mut stake).await?;
-        let mut report = WalletStakeReport::from(self.summary(&stake)?);
-        report.owner = Some(KeyHashHex::from_bytes(self.owner.hash()));
-        report.is_amended = self.terms.is_amended;
-        let notices = self.notices(&stake).await.into_iter();
-        (report.notes, report.notices) = notices.partition(|it| NOTES.contains(&it.code.as_str()));
-        report.rewards_sat = amount(stake.rewards_sat)?;
-        report.accrued_sat = stake.accrued_sat.map(amount).transpose()?;
-        report.accrued_due_height = stake.accrued_due_height;
-        report.rewards_free_height = self
-            .reward_releases(&stake)
-            .await?
-            .first()
-            .map(|(_, height)| *height);
-        Ok(report)
-    }
-
-    /// Adds what has accrued to the validators that the wallet has bonded. It goes to their payout addresses, which may be
-    /// of another wallet, so the balance does not count it.
-    async fn add_own_shares(&self, stake: &mut Stake) -> Result<(), StakingError> {
-        let Some(accrued_sat) = &mut stake.accrued_sat else {
-            return Ok(());
-        };
-        let own = KeyHashHex::from_bytes(self.owner.hash());
-        for &delegate in &stake.validators {
-            let share = self.explorer.own_share(delegate).await?;
-            // Anyone can bond for a key, but only one registration counts. After unbonding there is none, and the share is still owed.
-            if let Some(share) = share
-                && share
-                    .current
-                    .and_then(|it| it.owner)
-                    .is_none_or(|owner| owner == own)
-            {
-                *accrued_sat += share.accrued_sat.unwrap_or_default().to_sat();
-                let heights = [stake.accrued_due_height, share.accrued_due_height];
-                stake.accrued_due_height = heights.into_iter().flatten().min();
-            }
-        }
-        Ok(())
-    }
-
-    fn summary(&self, stake: &Stake) -> Result<WalletStake, StakingError> {
+        let stake = &stake;
+        let notices = self.notices(stake).await.into_iter();
+        let (notes, notices) = notices.partition(|it| NOTES.contains(&it.code.as_str()));
+        let releases = self.reward_releases(stake).await?;
         let sum = |counts: &dyn Fn(&StakeEntry) -> bool| {
             let entries = stake.entries.iter().filter(|it| counts(it));
             amount(
@@ -90,7 +51,39 @@ impl Staking<'_> {
                 .iter()
                 .map(slashed)
                 .collect::<Result<_, _>>()?,
+            rewards_sat: amount(stake.rewards_sat)?,
+            rewards_free_height: releases.first().map(|(_, height)| *height),
+            accrued_sat: stake.accrued_sat.map(amount).transpose()?,
+            accrued_due_height: stake.accrued_due_height,
+            owner: Some(KeyHashHex::from_bytes(self.owner.hash())),
+            is_amended: self.terms.is_amended,
+            notices,
+            notes,
         })
+    }
+
+    /// Adds what has accrued to the validators that the wallet has bonded. It goes to their payout addresses, which may be
+    /// of another wallet, so the balance does not count it.
+    async fn add_own_shares(&self, stake: &mut Stake) -> Result<(), StakingError> {
+        let Some(accrued_sat) = &mut stake.accrued_sat else {
+            return Ok(());
+        };
+        let own = KeyHashHex::from_bytes(self.owner.hash());
+        for &delegate in &stake.validators {
+            let share = self.explorer.own_share(delegate).await?;
+            // Anyone can bond for a key, but only one registration counts. After unbonding there is none, and the share is still owed.
+            if let Some(share) = share
+                && share
+                    .current
+                    .and_then(|it| it.owner)
+                    .is_none_or(|owner| owner == own)
+            {
+                *accrued_sat += share.accrued_sat.unwrap_or_default().to_sat();
+                let heights = [stake.accrued_due_height, share.accrued_due_height];
+                stake.accrued_due_height = heights.into_iter().flatten().min();
+            }
+        }
+        Ok(())
     }
 
     fn output(&self, stake: &Stake, entry: &StakeEntry) -> Result<WalletStakeOutput, OutOfRange> {

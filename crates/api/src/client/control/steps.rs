@@ -8,7 +8,7 @@ use super::{ControlClient, LONG_WORK_TIMEOUT};
 use crate::client::SLOW_TIMEOUT;
 use crate::control::{
     AdvanceTime, DoubleSpend, DoubleSpendReport, DoubleSpent, DroppedTransactions, FeeLevel,
-    FillMempool, FilledMempool, LoadReport, NetworkTime, SendLoadWithFee, StopNetwork,
+    FillMempool, FilledMempool, LoadReport, NetworkTime, SendLoad, StopNetwork,
 };
 use crate::{ClientError, HashHex};
 
@@ -73,8 +73,8 @@ impl ControlClient {
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
 
-    /// Sends payments at a steady rate and a fee rate, and returns at the end: `POST /control/v1/load`.
-    pub async fn load_with_fee(&self, load: SendLoadWithFee) -> Result<LoadReport, ClientError> {
+    /// Sends payments at a steady rate, and returns at the end: `POST /control/v1/load` (token).
+    pub async fn load(&self, load: SendLoad) -> Result<LoadReport, ClientError> {
         let longest = Duration::from_millis(load.duration_ms).saturating_add(LONG_WORK_TIMEOUT);
         let request = self.http.post(&["control", "v1", "load"], &load);
         self.http.json(request.timeout(longest)).await

@@ -11,9 +11,9 @@ use crate::HashHex;
 use crate::client::{ClientError, LONG_POLL_GRACE};
 use crate::proof::PaymentProof;
 use crate::records::{
-    FullRecord, MAX_WAIT_MS, Record, RecordChanges, RecordHistoryQuery, RecordListQuery,
-    RecordListing, RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery,
-    RecordWrite, StoreDetails, StoreQuery, WriteQuery,
+    FullRecord, MAX_WAIT_MS, RecordChanges, RecordHistoryQuery, RecordListQuery, RecordListing,
+    RecordPage, RecordQuery, RecordStore, RecordStorePage, RecordWatchQuery, RecordWrite,
+    StoreQuery, WriteQuery,
 };
 
 /// # Errors
@@ -27,27 +27,12 @@ impl ExplorerClient {
     }
 
     /// Reads `GET /v1/stores/{store}`.
-    pub async fn store(&self, store: &str) -> Result<RecordStore, ClientError> {
-        self.read(&["v1", "stores", store], &(), None).await
-    }
-
-    /// Reads `GET /v1/stores/{store}` with a consistency, or with its pending batches.
-    pub async fn store_details(
-        &self,
-        store: &str,
-        query: &StoreQuery,
-    ) -> Result<StoreDetails, ClientError> {
+    pub async fn store(&self, store: &str, query: &StoreQuery) -> Result<RecordStore, ClientError> {
         self.read(&["v1", "stores", store], query, None).await
     }
 
     /// Reads a key: `GET /v1/stores/{store}/record`. An absent key is the problem `record-not-found`.
-    pub async fn record(&self, store: &str, query: &RecordQuery) -> Result<Record, ClientError> {
-        let path = ["v1", "stores", store, "record"];
-        self.read(&path, query, None).await
-    }
-
-    /// Like [`Self::record`], with the membership changes that a proof needs.
-    pub async fn full_record(
+    pub async fn record(
         &self,
         store: &str,
         query: &RecordQuery,
@@ -62,18 +47,8 @@ impl ExplorerClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Reads a page of keys: `GET /v1/stores/{store}/records`.
+    /// Reads a page of keys, with the position to watch from: `GET /v1/stores/{store}/records`.
     pub async fn records(
-        &self,
-        store: &str,
-        query: &RecordListQuery,
-    ) -> Result<RecordPage, ClientError> {
-        let path = ["v1", "stores", store, "records"];
-        self.read(&path, query, None).await
-    }
-
-    /// Like [`Self::records`], with the position to watch from.
-    pub async fn record_listing(
         &self,
         store: &str,
         query: &RecordListQuery,

@@ -2,7 +2,7 @@
 
 use super::NodeClient;
 use crate::ClientError;
-use crate::node::{NewestEvent, NewestEventWithFees};
+use crate::node::NewestEvent;
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
@@ -14,8 +14,8 @@ impl NodeClient {
             .await
     }
 
-    /// Reads `GET /v1/events/newest?fees=true`. Nodes up to 0.4 leave the estimates out.
-    pub async fn newest_event_with_fees(&self) -> Result<NewestEventWithFees, ClientError> {
+    /// Reads `GET /v1/events/newest?fees=true`.
+    pub async fn newest_event_with_fees(&self) -> Result<NewestEvent, ClientError> {
         let request = self
             .http
             .get(&["v1", "events", "newest"], &[("fees", "true")]);

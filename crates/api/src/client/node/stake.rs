@@ -1,24 +1,17 @@
 //! The node's voters, missed slots, accrued rewards and amendments.
 
-use crate::node::{Amendments, FinalityDetails, MissedSlots, RewardPool, RewardPoolQuery};
+use crate::node::{Amendments, MissedSlots, RewardPool, RewardPoolQuery};
 use crate::{ClientError, NodeClient};
 
 impl NodeClient {
-    /// Reads `GET /v1/finality` with the voters, which nodes up to 0.8.0 leave out.
-    pub async fn finality_details(&self) -> Result<FinalityDetails, ClientError> {
-        self.http
-            .json(self.http.get(&["v1", "finality"], &[]))
-            .await
-    }
-
-    /// Reads `GET /v1/amendments`; nodes up to 0.5.0 respond with 404.
+    /// Reads `GET /v1/amendments`.
     pub async fn amendments(&self) -> Result<Amendments, ClientError> {
         self.http
             .json(self.http.get(&["v1", "amendments"], &[]))
             .await
     }
 
-    /// Reads `GET /v1/reward-pool`; nodes up to 0.5.0 respond with 404.
+    /// Reads `GET /v1/reward-pool`.
     pub async fn reward_pool(&self, query: &RewardPoolQuery) -> Result<RewardPool, ClientError> {
         let given = [("owner", query.owner), ("delegate", query.delegate)];
         let query = Vec::from_iter(
@@ -32,7 +25,7 @@ impl NodeClient {
             .await
     }
 
-    /// Reads `GET /v1/missed-slots`; nodes of earlier releases respond with 404.
+    /// Reads `GET /v1/missed-slots`.
     pub async fn missed_slots(&self) -> Result<MissedSlots, ClientError> {
         self.http
             .json(self.http.get(&["v1", "missed-slots"], &[]))

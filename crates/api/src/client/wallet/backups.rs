@@ -11,8 +11,8 @@ use super::{WalletClient, once};
 use crate::client::http::{OCTETS, check};
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
-    BACKUP_PASSPHRASE_HEADER, BACKUP_WARNING_HEADER, BackupBody, CreateBackup, FullBalance,
-    NewWalletBody, RestoreBackup, SweepBody, SweepKeys,
+    BACKUP_PASSPHRASE_HEADER, BACKUP_WARNING_HEADER, BackupBody, CreateBackup, NewWalletBody,
+    RestoreBackup, SweepBody, SweepKeys,
 };
 
 /// As long as the service allows for a backup or restore.
@@ -44,12 +44,6 @@ impl BackupDownload {
 /// # Errors
 /// Each request fails with the service's problem document, or with what broke on the way.
 impl WalletClient {
-    /// Reads `GET /v1/wallets/{name}/balance` with stake and contracts.
-    pub async fn full_balance(&self, name: &str) -> Result<FullBalance, ClientError> {
-        let path = ["v1", "wallets", name, "balance"];
-        self.http.json(self.http.get(&path, &[])).await
-    }
-
     /// Makes a backup by `POST /v1/wallets/{name}/backup`. One above 48 MiB needs a higher `max_response_bytes` than the default,
     /// or [`Self::download_backup`].
     pub async fn backup(&self, name: &str, body: &CreateBackup) -> Result<BackupBody, ClientError> {

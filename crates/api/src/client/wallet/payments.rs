@@ -7,15 +7,19 @@ use super::{WalletClient, once};
 use crate::HashHex;
 use crate::client::{ClientError, EventStream};
 use crate::wallet::{
-    FeeBumpKind, FullHistoryPage, FullPaymentBody, FullWalletEvent, FullWalletPaymentPage,
-    MendPayment, PaymentBody, PaymentRequest, PsbtBody, WalletPayment, WalletPaymentPage,
+    FeeBumpKind, FullWalletPayment, HistoryPage, MendPayment, PaymentBody, PaymentRequest,
+    PsbtBody, WalletEvent, WalletPaymentPage,
 };
 
 /// # Errors
 /// Each request fails with the service's problem document, or with what broke on the way.
 impl WalletClient {
     /// Reads `GET /v1/wallets/{name}/payments/{txid}`.
-    pub async fn payment(&self, name: &str, txid: HashHex) -> Result<WalletPayment, ClientError> {
+    pub async fn payment(
+        &self,
+        name: &str,
+        txid: HashHex,
+    ) -> Result<FullWalletPayment, ClientError> {
         let path = ["v1", "wallets", name, "payments", &txid.to_string()];
         self.http.json(self.http.get(&path, &[])).await
     }
@@ -30,22 +34,12 @@ impl WalletClient {
         self.http.json(self.http.get(&path, query)).await
     }
 
-    /// As [`WalletClient::payments`], with the stable id of each payment.
-    pub async fn full_payments(
+    /// Reads a page of `GET /v1/wallets/{name}/history`; `query` has its filters, `limit` and `cursor`.
+    pub async fn history(
         &self,
         name: &str,
         query: &[(&str, &str)],
-    ) -> Result<FullWalletPaymentPage, ClientError> {
-        let path = ["v1", "wallets", name, "payments"];
-        self.http.json(self.http.get(&path, query)).await
-    }
-
-    /// As [`WalletClient::history`], with the references of each transaction; `query` has `limit` and `cursor`.
-    pub async fn full_history(
-        &self,
-        name: &str,
-        query: &[(&str, &str)],
-    ) -> Result<FullHistoryPage, ClientError> {
+    ) -> Result<HistoryPage, ClientError> {
         let path = ["v1", "wallets", name, "history"];
         self.http.json(self.http.get(&path, query)).await
     }
@@ -66,7 +60,7 @@ impl WalletClient {
 
     /// Follows `GET /v1/wallets/{name}/events`, after an event or from the current state on.
     #[must_use]
-    pub fn events(&self, name: &str, last_event_id: Option<u64>) -> EventStream<FullWalletEvent> {
+    pub fn events(&self, name: &str, last_event_id: Option<u64>) -> EventStream<WalletEvent> {
         let path = ["v1", "wallets", name, "events"];
         EventStream::at(self.http.clone(), &path, last_event_id)
     }
@@ -94,7 +88,7 @@ impl WalletClient {
         name: &str,
         body: &PaymentRequest,
         idempotency_key: Option<&str>,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         self.post(name, "payments", body, idempotency_key).await
     }
 
@@ -114,7 +108,7 @@ impl WalletClient {
         name: &str,
         body: &PaymentRequest,
         idempotency_key: &str,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         let path = ["v1", "wallets", name, "payments"];
         let request = self
             .http

@@ -7,9 +7,9 @@ use crate::HashHex;
 use crate::client::{ClientError, SLOW_TIMEOUT};
 use crate::wallet::{
     CombinePsbts, CombinedPsbt, DrawPsbt, DrawnPsbt, FinalizePsbt, FinalizedPsbt,
-    PrivateReservesProof, PrivateReservesReport, PrivateReservesVerification, ProvePrivateReserves,
-    ProveReserves, ReservesProof, ReservesVerdict, ScanPsbt, ScannedPsbt, SignPsbt, SignedPsbt,
-    SignerKeyBody, VerifyPrivateReserves, VerifyReserves,
+    PrivateReservesProof, PrivateReservesReport, ProvePrivateReserves, ProveReserves,
+    ReservesProof, ReservesVerdict, ScanPsbt, ScannedPsbt, SignPsbt, SignedPsbt, SignerKeyBody,
+    VerifyPrivateReserves, VerifyReserves,
 };
 
 /// # Errors
@@ -115,16 +115,6 @@ impl WalletClient {
 
     /// Verifies such a proof by `POST /v1/reserves/private/verify`.
     pub async fn verify_private_reserves(
-        &self,
-        proof: &VerifyReserves,
-    ) -> Result<PrivateReservesVerification, ClientError> {
-        let path = ["v1", "reserves", "private", "verify"];
-        let request = self.http.post(&path, proof);
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
-    }
-
-    /// Like [`Self::verify_private_reserves`], with a required amount and the status of the coins.
-    pub async fn check_private_reserves(
         &self,
         proof: &VerifyPrivateReserves,
     ) -> Result<PrivateReservesReport, ClientError> {

@@ -3,8 +3,8 @@
 use super::{WalletClient, once};
 use crate::client::ClientError;
 use crate::wallet::{
-    BondRequest, CreateStakePsbts, DelegateStake, FullPaymentBody, PaymentBody, RedelegateStake,
-    RenewStake, StakePsbts, UnbondRequest, WalletStake, WalletStakeReport, WithdrawStake,
+    BondRequest, CreateStakePsbts, DelegateStake, PaymentBody, RedelegateStake, RenewStake,
+    StakePsbts, UnbondRequest, WalletStake, WithdrawStake,
 };
 
 /// # Errors
@@ -12,11 +12,6 @@ use crate::wallet::{
 impl WalletClient {
     /// Reads `GET /v1/wallets/{name}/stake`.
     pub async fn stake(&self, name: &str) -> Result<WalletStake, ClientError> {
-        Ok(self.stake_report(name).await?.stake)
-    }
-
-    /// Reads `GET /v1/wallets/{name}/stake` with the rewards.
-    pub async fn stake_report(&self, name: &str) -> Result<WalletStakeReport, ClientError> {
         let path = ["v1", "wallets", name, "stake"];
         self.http.json(self.http.get(&path, &[])).await
     }
@@ -53,7 +48,7 @@ impl WalletClient {
         name: &str,
         body: &BondRequest,
         idempotency_key: Option<&str>,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         self.post(name, "stake/bond", body, idempotency_key).await
     }
 
@@ -63,7 +58,7 @@ impl WalletClient {
         name: &str,
         body: &UnbondRequest,
         idempotency_key: Option<&str>,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         self.post(name, "stake/unbond", body, idempotency_key).await
     }
 
@@ -73,7 +68,7 @@ impl WalletClient {
         name: &str,
         body: &RedelegateStake,
         idempotency_key: Option<&str>,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         self.post(name, "stake/redelegate", body, idempotency_key)
             .await
     }
@@ -84,7 +79,7 @@ impl WalletClient {
         name: &str,
         body: &RenewStake,
         idempotency_key: Option<&str>,
-    ) -> Result<FullPaymentBody, ClientError> {
+    ) -> Result<PaymentBody, ClientError> {
         self.post(name, "stake/renew", body, idempotency_key).await
     }
 

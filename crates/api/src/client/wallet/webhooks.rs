@@ -56,20 +56,7 @@ impl WalletClient {
         id: i64,
         sequence: u64,
     ) -> Result<Delivery, ClientError> {
-        let (id, sequence) = (id.to_string(), sequence.to_string());
-        let path = [
-            "v1",
-            "wallets",
-            name,
-            "webhooks",
-            &id,
-            "deliveries",
-            &sequence,
-            "resend",
-        ];
-        self.http
-            .json(self.http.request(Method::POST, &path, &[]))
-            .await
+        self.change_delivery(name, id, sequence, "resend").await
     }
 
     /// Gives up a pending message, so that the later ones are sent.
@@ -78,6 +65,16 @@ impl WalletClient {
         name: &str,
         id: i64,
         sequence: u64,
+    ) -> Result<Delivery, ClientError> {
+        self.change_delivery(name, id, sequence, "skip").await
+    }
+
+    async fn change_delivery(
+        &self,
+        name: &str,
+        id: i64,
+        sequence: u64,
+        action: &str,
     ) -> Result<Delivery, ClientError> {
         let (id, sequence) = (id.to_string(), sequence.to_string());
         let path = [
@@ -88,7 +85,7 @@ impl WalletClient {
             &id,
             "deliveries",
             &sequence,
-            "skip",
+            action,
         ];
         self.http
             .json(self.http.request(Method::POST, &path, &[]))

@@ -20,16 +20,13 @@ const MAX_TERM_BYTES: usize = 64;
 /// The longest address (BIP173).
 const MAX_ADDRESS_BYTES: usize = 90;
 
-/// Returns a peer's amendments, including the one that earlier releases state as `amendment_height`.
+/// Returns a peer's amendments.
 fn amendments(response: &HandshakeResponse) -> BTreeSet<AmendedTerm> {
-    let older = response
-        .amendment_height
-        .map(|height| AmendedTerm::new(height, AmendedTerm::STAKE_HISTORY.to_owned()));
     let listed = response
         .amendments
         .iter()
         .filter(|it| it.term.len() <= MAX_TERM_BYTES);
-    listed.take(MAX_AMENDMENTS).cloned().chain(older).collect()
+    listed.take(MAX_AMENDMENTS).cloned().collect()
 }
 
 /// Security: a warning repeats the peer's fee address, so it must look like one.

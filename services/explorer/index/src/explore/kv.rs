@@ -11,8 +11,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use synod_api::HashHex;
 use synod_api::records::{
-    PendingBatch, RecordState, RecordStore, RecordStorePage, RecordWrite, StoreDetails,
-    WriteOutcome,
+    PendingBatch, RecordState, RecordStore, RecordStorePage, RecordWrite, WriteOutcome,
 };
 use synod_primitives::Txid;
 use synod_records::Outcome;
@@ -50,8 +49,8 @@ impl OpenStore {
     }
 
     /// Returns the store with its pending batches.
-    pub fn details(&self) -> StoreDetails {
-        let mut details = StoreDetails::from(self.body.clone());
+    pub fn details(&self) -> RecordStore {
+        let mut details = self.body.clone();
         details.has_more_pending = self.has_more_pending();
         for write in &self.pending.writes {
             if !write.changes().is_empty() {
@@ -188,6 +187,8 @@ impl Snapshot {
             writers: writers.map(|it| writer_name(it)).collect(),
             version: version_of(grant.txid),
             state: self.record_state(grant.number),
+            pending: Vec::new(),
+            has_more_pending: false,
         }
     }
 

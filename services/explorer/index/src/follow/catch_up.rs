@@ -59,7 +59,7 @@ async fn read_batch(node: &Node, from: u32, tip: u32) -> Result<Vec<Block>, Node
     Ok(blocks)
 }
 
-/// Reads a batch with a request for each block. Older nodes need that, and a pruned block gets its own error.
+/// Reads a batch with a request for each block. A pruned block then gets its own error.
 async fn read_by_hash(node: &Node, from: u32) -> Result<Vec<Block>, NodeError> {
     let hashes: Vec<BlockHash> = node
         .hashes(from, BATCH_BLOCKS)

@@ -111,9 +111,7 @@ pub(super) fn check_reset(
 impl Network {
     /// Returns whether the network is permissioned.
     pub fn has_members(&self) -> bool {
-        // Nodes of earlier releases do not report the staking parameters.
-        let has_stake = self.stake.is_some() || matches!(self.engine.as_str(), "pos" | "dpos");
-        self.is_sealed && !has_stake
+        self.is_sealed && self.stake.is_none()
     }
 
     /// Returns whether validators with stake seal the blocks.
@@ -169,12 +167,15 @@ mod tests {
 
     #[test]
     fn a_network_with_sealed_blocks_and_no_stake_is_permissioned() {
-        for (engine, is_sealed, has_members) in [
-            ("pow", false, false),
-            ("pos", true, false),
-            ("dpos", true, false),
-            ("raft", true, true),
-            ("other", true, true),
+        let terms = r#"{"min_bond_sat": 1, "min_delegation_sat": 1, "unbonding_blocks": 1,
+            "slash_percent": 1, "reporter_divisor": 1, "fee_cap_sat": 1}"#;
+        let terms: Option<StakeTerms> = serde_json::from_str(terms).expect("valid terms");
+        for (engine, is_sealed, stake, has_members) in [
+            ("pow", false, None, false),
+            ("pos", true, terms, false),
+            ("dpos", true, terms, false),
+            ("raft", true, None, true),
+            ("other", true, None, true),
         ] {
             let network = Network {
                 name: String::new(),
@@ -182,7 +183,7 @@ mod tests {
                 engine: engine.to_owned(),
                 is_sealed,
                 coinbase_maturity: None,
-                stake: None,
+                stake,
             };
             assert_eq!(network.has_members(), has_members, "{engine}");
         }

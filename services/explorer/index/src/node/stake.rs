@@ -30,14 +30,9 @@ impl Node {
         missed.await.ok()?.ok()
     }
 
-    /// Reads the parameters of the chain spec; nodes before 0.3.0 report none.
+    /// Reads the parameters of the chain spec.
     pub async fn parameters(&self) -> Result<ChainParameters, ClientError> {
-        match self
-            .request(|node| async move { node.chain_parameters().await })
+        self.request(|node| async move { node.chain_parameters().await })
             .await
-        {
-            Err(error) if error.status() == Some(404) => Ok(ChainParameters::default()),
-            parameters => parameters,
-        }
     }
 }

@@ -44,10 +44,10 @@ pub(crate) struct BackendBody {
     /// The coinbase outputs that are first balances; absent until the index knows them.
     #[serde(skip_serializing_if = "Option::is_none")]
     allocation: Option<Allocation>,
-    /// The coins issued so far, including burned ones; absent if the node is of 0.6.0 or earlier.
+    /// The coins issued so far, including burned ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     supply_sat: Option<u64>,
-    /// The longest `OP_RETURN` script that the node relays, in bytes; absent if the node is of 0.7.0 or earlier.
+    /// The longest `OP_RETURN` script that the node relays, in bytes.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_data_bytes: Option<u32>,
     /// The height of the last block.

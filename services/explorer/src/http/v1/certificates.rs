@@ -45,8 +45,6 @@ pub(super) async fn changes_below(
             .into_iter()
             .filter(|change| change.height < height)
             .collect()),
-        // Nodes of earlier releases lack the route.
-        Err(error) if error.status() == Some(404) => Ok(Vec::new()),
         Err(_) => Err(ApiError::unavailable(
             "The node has not returned the membership changes; try again.",
         )),

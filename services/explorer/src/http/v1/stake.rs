@@ -3,9 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use synod_api::ClientError;
-use synod_api::node::{
-    EvidencePage, FinalityDetails, MemberStatus, ValidatorDetails, ValidatorPage,
-};
+use synod_api::node::{EvidencePage, FinalityStatus, MemberStatus, ValidatorPage};
 use synod_api::problem::code;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
@@ -51,20 +49,17 @@ synod_service::problems! {
 pub(crate) async fn validators(
     State(explorer): State<Explorer>,
     Query(query): Query<RankingQuery>,
-) -> Result<Json<ValidatorPage<ValidatorDetails>>, ApiError> {
+) -> Result<Json<ValidatorPage>, ApiError> {
     let mut page = ranked_validators(&explorer, query)
         .await
         .map_err(|error| refusal(&error, NO_STAKE))?;
-    for ValidatorDetails {
-        body, founder_name, ..
-    } in &mut page.validators
-    {
-        let delegate = body.delegate.to_string();
-        if body.name.is_none() {
-            body.name = explorer.names.of(&delegate);
+    for validator in &mut page.validators {
+        let delegate = validator.delegate.to_string();
+        if validator.name.is_none() {
+            validator.name = explorer.names.of(&delegate);
         }
-        if founder_name.is_none() {
-            *founder_name = explorer.names.of_founder(&delegate);
+        if validator.founder_name.is_none() {
+            validator.founder_name = explorer.names.of_founder(&delegate);
         }
     }
     Ok(Json(page))
@@ -99,13 +94,13 @@ pub(crate) async fn members(
     operation_id = "getFinality",
     tag = "synod",
     responses(
-        (status = 200, description = "The last final block, the votes for later ones, and the voters.", body = FinalityDetails),
+        (status = 200, description = "The last final block, the votes for later ones, and the voters.", body = FinalityStatus),
         StakeProblem,
     ),
 )]
 pub(crate) async fn finality(
     State(explorer): State<Explorer>,
-) -> Result<Json<FinalityDetails>, ApiError> {
+) -> Result<Json<FinalityStatus>, ApiError> {
     let found = explorer.node.finality().await;
     found
         .map(Json)

@@ -93,11 +93,7 @@ async fn pay(
         amount_sat,
     }]);
     payment.unconfirmed = true;
-    Ok(wallets
-        .send_payment(payer, &payment, None)
-        .await?
-        .payment
-        .txid)
+    Ok(wallets.send_payment(payer, &payment, None).await?.txid)
 }
 
 /// Creates, names and funds the wallets that do not exist yet.
@@ -164,9 +160,11 @@ async fn stake(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), 
             wallets.delegate(wallet, &stake, None).await?
         }
         "unbond" => {
-            let mut stake = UnbondRequest::default();
-            stake.outputs = outputs;
-            wallets.unbond_stake(wallet, &stake, None).await?.payment
+            let stake = UnbondRequest {
+                outputs,
+                ..UnbondRequest::default()
+            };
+            wallets.unbond_stake(wallet, &stake, None).await?
         }
         "withdraw" => {
             let stake = WithdrawStake {

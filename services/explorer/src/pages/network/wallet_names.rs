@@ -58,7 +58,7 @@ async fn name_stake_owners(explorer: &Explorer, client: &WalletClient) {
         return;
     }
     for (wallet, name) in shown_accounts(explorer) {
-        match client.stake_report(wallet).await {
+        match client.stake(wallet).await {
             Ok(report) => {
                 if let Some(owner) = report.owner {
                     explorer.names.add_stake_owner(&owner.to_string(), name);

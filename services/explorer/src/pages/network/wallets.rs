@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use synod_api::node::ValidatorsQuery;
 use synod_api::wallet::{
-    BalanceBody, PaymentDirection, WalletPayment, WalletPaymentState, WalletStakeOutput,
-    WalletStakeReport,
+    BalanceBody, FullWalletPayment, PaymentDirection, WalletPayment, WalletPaymentState,
+    WalletStake, WalletStakeOutput,
 };
 use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
 use synod_explorer_index::pool::PoolView;
@@ -107,7 +107,7 @@ struct Report {
     wallet: &'static str,
     name: &'static str,
     balance: BalanceBody,
-    payments: Vec<WalletPayment>,
+    payments: Vec<FullWalletPayment>,
     stake: Vec<WalletStakeOutput>,
     rewards: Option<Html>,
 }
@@ -116,8 +116,8 @@ fn coins(amount: AmountSat) -> Html {
     html::amount(amount.to_sat().cast_signed())
 }
 
-fn rewards_link(report: &WalletStakeReport, page: &Page) -> Option<Html> {
-    let earned = report.stake.earned_sat;
+fn rewards_link(report: &WalletStake, page: &Page) -> Option<Html> {
+    let earned = report.earned_sat;
     let owner = report.owner.filter(|_| earned > AmountSat::ZERO)?;
     let words = html::labeled(page.t.staking.rewards, coins(earned));
     Some(html::linked(&format!("/owner/{owner}"), words))
@@ -153,7 +153,7 @@ impl Report {
         payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
         // The balance is shown even if the stake cannot be read.
         let stake = match page.has_validators {
-            true => wallets.stake_report(wallet).await.ok(),
+            true => wallets.stake(wallet).await.ok(),
             false => None,
         };
         Ok(Self {
@@ -162,7 +162,7 @@ impl Report {
             balance,
             payments,
             rewards: stake.as_ref().and_then(|report| rewards_link(report, page)),
-            stake: stake.map(|it| it.stake.stake).unwrap_or_default(),
+            stake: stake.map(|it| it.stake).unwrap_or_default(),
         })
     }
 
@@ -222,8 +222,8 @@ async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
     let found = explorer.node.validators(&ValidatorsQuery::default()).await;
     let mut named = Vec::new();
     for validator in found.map(|it| it.validators).unwrap_or_default() {
-        let delegate = validator.body.delegate.to_string();
-        let name = explorer.names.of(&delegate).or(validator.body.name);
+        let delegate = validator.delegate.to_string();
+        let name = explorer.names.of(&delegate).or(validator.name);
         named.push((delegate.clone(), name.unwrap_or(delegate)));
     }
     // Not by rank, which a delegation changes while the list is open.
@@ -250,11 +250,11 @@ async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page)
 fn newest_payments<'r>(
     reports: &'r [Report],
     pool: &PoolView,
-) -> Vec<(&'r Report, &'r WalletPayment)> {
+) -> Vec<(&'r Report, &'r FullWalletPayment)> {
     let all = reports
         .iter()
         .flat_map(|report| report.payments.iter().map(move |it| (report, it)));
-    let is_listed_by_payer = |payment: &WalletPayment| {
+    let is_listed_by_payer = |payment: &FullWalletPayment| {
         payment.direction == PaymentDirection::Incoming
             && reports
                 .iter()

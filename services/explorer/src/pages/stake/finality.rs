@@ -45,12 +45,7 @@ struct Finality {
 /// Shows what is final, and how far the votes for what follows have come.
 pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> Response {
     let found = if has_validators(&explorer) {
-        explorer
-            .node
-            .finality()
-            .await
-            .map(|it| it.status)
-            .map_err(StakeError::from)
+        explorer.node.finality().await.map_err(StakeError::from)
     } else {
         Err(StakeError::NoStake)
     };
@@ -63,13 +58,7 @@ pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> 
 
 /// `GET /finality.csv`: the votes for each checkpoint.
 pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let found = match explorer
-        .node
-        .finality()
-        .await
-        .map(|it| it.status)
-        .map_err(StakeError::from)
-    {
+    let found = match explorer.node.finality().await.map_err(StakeError::from) {
         Ok(found) => found.epochs,
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),

@@ -7,13 +7,12 @@ use crate::pages::texts::Texts;
 
 /// Returns whether finality counts on a key whose state suggests otherwise.
 fn is_still_needed(details: &ValidatorDetails) -> bool {
-    details.is_voter == Some(true)
-        && (details.state() != KeyState::Active || details.body.seat.is_none())
+    details.is_voter == Some(true) && (details.state != KeyState::Active || details.seat.is_none())
 }
 
 /// A badge with a validator's state.
 pub(super) fn badge(details: &ValidatorDetails, is_online: Option<bool>, t: &Texts) -> Html {
-    let (mut class, state) = match details.state() {
+    let (mut class, state) = match details.state {
         KeyState::Pending => ("pending", t.standing_pending),
         KeyState::Active => ("ok", t.standing_active),
         KeyState::Standby => ("quiet", t.standing_standby),
@@ -25,9 +24,9 @@ pub(super) fn badge(details: &ValidatorDetails, is_online: Option<bool>, t: &Tex
     };
     let is_offline = is_online == Some(false);
     let is_withholding = details.votes_above_height.is_some()
-        && (details.is_voter == Some(true) || details.body.seat.is_some());
+        && (details.is_voter == Some(true) || details.seat.is_some());
     let words = [
-        (!is_offline || details.state() != KeyState::Active, state),
+        (!is_offline || details.state != KeyState::Active, state),
         (is_offline, t.staking.offline),
         (is_online == Some(true), t.staking.online),
         (is_withholding, t.staking.not_voting),
@@ -50,9 +49,9 @@ pub(super) fn explanation(
     is_online: Option<bool>,
     t: &Texts,
 ) -> Vec<String> {
-    let (words, state) = (&t.staking, details.state());
+    let (words, state) = (&t.staking, details.state);
     let has_seat =
-        details.body.seat.is_some() && !matches!(state, KeyState::Slashed | KeyState::Excluded);
+        details.seat.is_some() && !matches!(state, KeyState::Slashed | KeyState::Excluded);
     let is_leaving = matches!(state, KeyState::Jailed | KeyState::Unbonding);
     let is_offline = is_online == Some(false);
     let sentences = [

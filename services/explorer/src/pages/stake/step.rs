@@ -1,7 +1,7 @@
 //! The current step of an engine with stake, for the home page.
 
 use synod_api::ClientError;
-use synod_api::node::{EpochVotes, ValidatorsQuery};
+use synod_api::node::{EpochVotes, ValidatorPage, ValidatorsQuery};
 use synod_explorer_index::text;
 use synod_seal::Seal;
 
@@ -11,7 +11,7 @@ use crate::pages::html;
 use crate::pages::parts::{Fact, fact, rich};
 use crate::pages::proposers::{self, Proposers, Roster, Schedule};
 use crate::pages::texts::Texts;
-use crate::stake::{ValidatorPage, named_validators};
+use crate::stake::named_validators;
 
 const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
     cursor: None,
@@ -44,7 +44,7 @@ pub(in crate::pages) async fn step(
     t: &Texts,
 ) -> Result<(Vec<Fact>, Proposers), ClientError> {
     let found = named_validators(explorer, &FIRST_PAGE).await?;
-    let finality = explorer.node.finality().await?.status;
+    let finality = explorer.node.finality().await?;
     let schedule = Schedule {
         justified_height: finality.justified.and_then(|checkpoint| checkpoint.height),
         ..schedule(explorer, &found, t)

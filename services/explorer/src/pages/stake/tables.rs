@@ -130,7 +130,7 @@ impl<'a> Tables<'a> {
         };
         let listed = validators
             .iter()
-            .find(|details| Some(details.body.delegate) == output.delegate);
+            .find(|details| Some(details.delegate) == output.delegate);
         let Some(details) = listed else {
             return beside(link, html::badge("quiet", self.t.staking.unregistered));
         };

@@ -5,7 +5,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
-use synod_api::node::{ValidatorBody, ValidatorDetails};
+use synod_api::node::ValidatorDetails;
 use synod_explorer_index::stake::Staker;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
@@ -68,14 +68,14 @@ pub(crate) async fn stakers_matching(explorer: &Explorer, query: &str) -> Vec<Hi
     if !has_validators(explorer) {
         return Vec::new();
     }
-    let is_wanted = |it: &ValidatorBody| {
+    let is_wanted = |it: &ValidatorDetails| {
         it.name.as_deref() == Some(query)
             || it.delegate.to_string() == query
             || it.key.is_some_and(|key| key.to_string() == query)
     };
     let hit = |details: &ValidatorDetails| Hit {
         kind: "validator",
-        name: details.body.delegate.to_string(),
+        name: details.delegate.to_string(),
     };
     match find_validators(explorer, is_wanted).await {
         Ok(page) if !page.validators.is_empty() => page.validators.iter().map(hit).collect(),
@@ -200,7 +200,6 @@ fn stake_facts(
     explorer: &Explorer,
     t: &Texts,
 ) -> Vec<Fact> {
-    let body = &details.body;
     let network = explorer.follower.network();
     let engine = network.as_ref().map_or("", |it| &it.engine);
     let weight = if engine == "dpos" {
@@ -210,13 +209,13 @@ fn stake_facts(
     };
     let active = report.total_active_sat;
     let mut facts = vec![
-        fact(t.rank, body.rank),
-        rich(t.bond, amount(body.bond_sat.to_sat())),
-        rich(t.delegated, amount(body.delegated_sat.to_sat())),
-        rich(weight, amount(body.active_sat.to_sat())),
+        fact(t.rank, details.rank),
+        rich(t.bond, amount(details.bond_sat.to_sat())),
+        rich(t.delegated, amount(details.delegated_sat.to_sat())),
+        rich(weight, amount(details.active_sat.to_sat())),
         fact(
             standing::share_label(engine, t),
-            percent(body.active_sat.to_sat(), active),
+            percent(details.active_sat.to_sat(), active),
         ),
         fact(t.commission, commission(details, t)),
         fact(t.annual_yield, annual_yield(details, &report.history)),
@@ -232,15 +231,15 @@ fn stake_facts(
         };
         facts.push(fact(t.ownership, words));
     }
-    if let Some(bond) = &body.bond {
+    if let Some(bond) = &details.bond {
         let txid = Txid::from_bytes(bond.txid.to_internal());
         let link = output_link(OutPoint::new(txid, bond.vout));
         facts.push(rich(t.registered_by, link));
     }
-    if let Some(height) = body.since_height {
+    if let Some(height) = details.since_height {
         facts.push(rich(t.since_block, html::height_link(height)));
     }
-    if let Some(owner) = body.owner {
+    if let Some(owner) = details.owner {
         facts.push(rich(t.stake_owner, owner_link(owner, &explorer.names)));
     }
     facts
@@ -272,19 +271,19 @@ fn work_facts(report: &ValidatorReport, t: &Texts) -> Vec<Fact> {
             .accrued_sat
             .map(|sat| rich(words.own_accrued, amount(sat))),
     );
-    let Some(ValidatorDetails { body, .. }) = &report.current else {
+    let Some(details) = &report.current else {
         return facts;
     };
     let numbers = [
-        (t.seat, body.seat.map(u64::from)),
+        (t.seat, details.seat.map(u64::from)),
         (t.last_slot, history.last_slot),
-        (t.last_vote, body.last_vote_epoch),
-        (t.next_slot, body.next_slot),
-        (t.jailed_until, body.benched_until),
+        (t.last_vote, details.last_vote_epoch),
+        (t.next_slot, details.next_slot),
+        (t.jailed_until, details.jailed_until),
     ];
     for (name, number) in numbers {
         facts.extend(number.map(|number| fact(name, text::grouped(number))));
     }
-    facts.extend(body.key.map(|key| mono(t.sealing_key, key)));
+    facts.extend(details.key.map(|key| mono(t.sealing_key, key)));
     facts
 }

@@ -6,7 +6,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 use synod_api::KeyHashHex;
-use synod_api::node::{Handover, Turn, ValidatorDetails, ValidatorHistory, ValidatorsQuery};
+use synod_api::node::{
+    Handover, Turn, ValidatorDetails, ValidatorHistory, ValidatorPage, ValidatorsQuery,
+};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
@@ -23,8 +25,7 @@ use crate::pages::proposers::{self, Roster};
 use crate::pages::table::{Columns, coins, download, optional, plain, untrusted, variant};
 use crate::pages::texts::Texts;
 use crate::stake::{
-    Order, RankingQuery, ValidatorPage, add_histories, apply_names, find_validators,
-    ranked_validators,
+    Order, RankingQuery, add_histories, apply_names, find_validators, ranked_validators,
 };
 
 /// Validators on one page.
@@ -186,7 +187,7 @@ async fn read_index(
 pub(super) fn roster(found: &ValidatorPage) -> Roster {
     let validators = found.validators.iter();
     validators
-        .map(|it| (it.body.delegate.to_string(), it.body.name.clone()))
+        .map(|it| (it.delegate.to_string(), it.name.clone()))
         .collect()
 }
 
@@ -260,8 +261,7 @@ fn handover_keys(
 fn name_of(found: &ValidatorPage, delegate: KeyHashHex) -> Option<&str> {
     let mut validators = found.validators.iter();
     validators
-        .find(|it| it.body.delegate == delegate)?
-        .body
+        .find(|it| it.delegate == delegate)?
         .name
         .as_deref()
 }
@@ -323,20 +323,16 @@ fn in_coins(sat: u64) -> String {
 }
 
 const COLUMNS: Columns<'_, ValidatorDetails> = &[
-    ("rank", &|row| plain(row.body.rank)),
-    ("delegate", &|row| plain(row.body.delegate)),
-    ("name", &|row| {
-        optional(row.body.name.as_deref().map(untrusted))
-    }),
-    ("status", &|row| variant(row.body.status)),
-    ("bond_btc", &|row| in_coins(row.body.bond_sat.to_sat())),
-    ("delegated_btc", &|row| {
-        in_coins(row.body.delegated_sat.to_sat())
-    }),
-    ("active_btc", &|row| in_coins(row.body.active_sat.to_sat())),
-    ("sealed", &|row| plain(row.body.sealed)),
-    ("missed", &|row| plain(row.body.missed)),
-    ("state", &|row| plain(row.state().name())),
+    ("rank", &|row| plain(row.rank)),
+    ("delegate", &|row| plain(row.delegate)),
+    ("name", &|row| optional(row.name.as_deref().map(untrusted))),
+    ("status", &|row| variant(row.status)),
+    ("bond_btc", &|row| in_coins(row.bond_sat.to_sat())),
+    ("delegated_btc", &|row| in_coins(row.delegated_sat.to_sat())),
+    ("active_btc", &|row| in_coins(row.active_sat.to_sat())),
+    ("sealed", &|row| plain(row.sealed)),
+    ("missed", &|row| plain(row.missed)),
+    ("state", &|row| plain(row.state.name())),
     ("commission_percent", &|row| {
         optional(row.commission_percent)
     }),
@@ -429,18 +425,17 @@ pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
 
 impl Row {
     fn of(details: &ValidatorDetails, active: u64, t: &Texts) -> Self {
-        let body = &details.body;
-        let stake = body.bond_sat.to_sat();
-        let stake = stake.saturating_add(body.delegated_sat.to_sat());
-        let weight = body.active_sat.to_sat();
+        let stake = details.bond_sat.to_sat();
+        let stake = stake.saturating_add(details.delegated_sat.to_sat());
+        let weight = details.active_sat.to_sat();
         let history = details.history.clone().unwrap_or_default();
         Self {
-            rank: body.rank,
-            whose: validator_link(body.delegate, body.name.as_deref()),
-            hash: body
+            rank: details.rank,
+            whose: validator_link(details.delegate, details.name.as_deref()),
+            hash: details
                 .name
                 .is_some()
-                .then(|| html::short(&body.delegate.to_string())),
+                .then(|| html::short(&details.delegate.to_string())),
             standing: standing::badge(details, history.is_online, t),
             commission: commission(details, t),
             annual_yield: annual_yield(details, &history),

@@ -43,7 +43,10 @@ async fn a_halt_is_announced_without_a_block_and_no_page_promises_one() {
     await_text(&explorer, events, "BFT, running").await;
     assert!(explorer.text("/").await.contains("Next block"));
 
-    node.set_warnings(&["Block 3 is overdue by 12 s: 2 of 4 members are reachable"]);
+    node.set_warning(
+        "halted",
+        "Block 3 is overdue by 12 s: 2 of 4 members are reachable",
+    );
     let notice = "BFT, halted: 2 of 4 members reachable, 3 needed";
     await_text(&explorer, events, notice).await;
     assert_eq!(
@@ -67,7 +70,7 @@ async fn a_halt_is_announced_without_a_block_and_no_page_promises_one() {
     assert!(chinese.contains("BFT，已停止出块：4 名成员中 2 名在线，需要 3 名"));
     assert!(!chinese.contains("下一区块") && !chinese.contains("即将出块"));
 
-    node.set_warnings(&[]);
+    node.clear_warnings();
     await_text(&explorer, events, "BFT, running").await;
     let (_, html) = page(&explorer, &format!("/tx/{txid}")).await;
     assert!(html.contains("expected in the next block") && !html.contains("halted"));
@@ -83,29 +86,34 @@ async fn warnings_are_classified_and_never_shown_verbatim() {
     node.set_stake(stake("dpos", &[], 0));
     let explorer = start(&node).await;
     let events = &mut explorer.get("/v1/events").await;
-    for (warning, state) in [
+    for (code, warning, state) in [
         (
+            "finality_lag",
             "The last 200 blocks are not final: 192.0.2.7",
             "finality delayed",
         ),
         (
+            "isolated",
             "This node has been cut off from its peers for 31 s; http://192.0.2.7",
             "isolated",
         ),
         (
+            "missing_recovery",
             "This node's chain is abandoned, according to the peer http://192.0.2.7",
             "abandoned chain",
         ),
         (
+            "conflict",
             "Conflicting finality at height 7: 192.0.2.7",
             "conflicting finality",
         ),
         (
+            "outdated_peer",
             "A node at 192.0.2.7 is at height 9 without the recovery",
             "node has warnings",
         ),
     ] {
-        node.set_warnings(&[warning]);
+        node.set_warning(code, warning);
         await_text(&explorer, events, &format!("DPoS, {state}")).await;
         assert!(!explorer.text("/").await.contains("192.0.2.7"), "{state}");
     }
@@ -127,7 +135,7 @@ async fn the_code_of_a_warning_decides_whatever_its_words() {
         ("halted", "halted: the validators are down"),
         ("setting_mismatch", "node has warnings: nodes relay or seal"),
     ] {
-        node.set_coded_warning(code, "Conflicting finality");
+        node.set_warning(code, "Conflicting finality");
         await_text(&explorer, events, &format!("DPoS, {state}")).await;
     }
     let raw = synod_primitives::hex::encode(payment.raw());

@@ -85,7 +85,7 @@ async fn a_linearizable_read_waits_for_the_committed_block_and_needs_a_quorum() 
     });
     assert_eq!([&record["value"], &record["state"]], ["new", "final"]);
 
-    node.set_warnings(&["no quorum"]);
+    node.set_warning("halted", "no quorum");
     let path = format!("/v1/stores/{STORE}{route}");
     assert_eq!(problem(&explorer, &path).await, "503 no-quorum");
     assert_eq!(

@@ -23,8 +23,7 @@ use super::Chain;
 struct Inner {
     chain: Chain,
     chain_id: String,
-    /// `None` for a release without `/v1/chain/parameters`.
-    parameters: Option<Value>,
+    parameters: Value,
     /// The most blocks in a response of `/v1/chain/blocks`; `None` for a release without that route.
     range_blocks: Option<usize>,
     mempool: BTreeMap<Txid, (Transaction, i64)>,
@@ -76,7 +75,7 @@ impl FakeNode {
         let inner = Inner {
             chain,
             chain_id: "ab".repeat(32),
-            parameters: None,
+            parameters: json!({ "retarget": null }),
             range_blocks: Some(40),
             mempool: BTreeMap::new(),
             refuse_with: None,
@@ -131,6 +130,11 @@ impl FakeNode {
             .route("/v1/finality", get(finality))
             .route("/v1/evidence", get(evidence))
             .route("/v1/members", get(members))
+            .route(
+                "/v1/members/history",
+                get(async || Json(json!({ "items": [] }))),
+            )
+            .route("/v1/node", get(node_status))
             .route("/v1/chain/committed", get(committed))
             .route("/v1/blocks/{hash}/finality", get(finality_proof))
             .route("/v1/events", get(events))
@@ -166,7 +170,7 @@ impl FakeNode {
     }
 
     pub(crate) fn set_parameters(&self, parameters: Value) {
-        self.lock().parameters = Some(parameters);
+        self.lock().parameters = parameters;
     }
 
     pub(crate) fn set_chain_id(&self, id: &str) {
@@ -182,12 +186,13 @@ impl FakeNode {
         self.lock().stake = Some(stake);
     }
 
-    pub(crate) fn set_warnings(&self, warnings: &[&str]) {
-        self.lock().warnings = warnings.iter().map(ToString::to_string).collect();
+    pub(crate) fn clear_warnings(&self) {
+        let mut inner = self.lock();
+        inner.warnings.clear();
+        inner.coded_warnings.clear();
     }
 
-    /// Reports one warning with its code, as nodes after 0.8.0 do.
-    pub(crate) fn set_coded_warning(&self, code: &str, message: &str) {
+    pub(crate) fn set_warning(&self, code: &str, message: &str) {
         let mut inner = self.lock();
         inner.warnings = vec![message.to_owned()];
         inner.coded_warnings = vec![json!({ "code": code, "message": message })];
@@ -325,6 +330,7 @@ async fn chain(State(node): State<FakeNode>) -> Json<Value> {
     Json(json!({
         "network": stake.map_or("regtest", |_| "sealed"), "chain_id": inner.chain_id,
         "engine": stake.map_or(members.unwrap_or("pow"), |it| it.engine), "stake": terms,
+        "block_production": if stake.is_some() || members.is_some() { "sealing" } else { "mining" },
         "height": inner.chain.height(), "best_block_hash": tip.hash().to_string(),
         "chainwork": work(&inner.chain.blocks).to_string(), "median_time": tip.header().time,
         "time": tip.header().time, "bits": tip.header().bits.to_string(), "difficulty": 1.0,
@@ -519,9 +525,16 @@ async fn entries(State(node): State<FakeNode>) -> Json<Value> {
     Json(json!({ "items": items, "next_cursor": null }))
 }
 
+async fn node_status() -> Json<Value> {
+    Json(json!({
+        "headers_ahead": 0, "transaction_index_behind": 0, "database_bytes": 0,
+        "min_relay_fee_sat_kvb": 1000, "has_full_rbf": true,
+        "activations": { "bip34": 1, "bip65": 1, "bip66": 1, "csv": 1, "segwit": 0 },
+    }))
+}
+
 async fn parameters(State(node): State<FakeNode>) -> Response {
-    let parameters = node.lock().parameters.clone();
-    parameters.map_or_else(|| problem(404, "not-found"), |it| Json(it).into_response())
+    Json(node.lock().parameters.clone()).into_response()
 }
 
 async fn transaction_raw(State(node): State<FakeNode>, Path(txid): Path<String>) -> Response {

@@ -1,7 +1,7 @@
 //! `GET /v1/blocks/{hash}/finality`.
 
 use axum::extract::State;
-use synod_api::node::{FinalityProof, FullFinalityProof};
+use synod_api::node::FinalityProof;
 use synod_api::{HashHex, HexBytes};
 use synod_service::{ApiError, Json};
 
@@ -24,14 +24,14 @@ use crate::state::AppState;
                    signatures on the last block are still in transit.",
     params(("hash" = HashHex, Path, description = "The block's hash", example = "0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206")),
     responses(
-        (status = 200, description = "The proof", body = FullFinalityProof),
+        (status = 200, description = "The proof", body = FinalityProof),
         ProofProblem,
     )
 )]
 pub(crate) async fn get_finality(
     State(state): State<AppState>,
     BlockPath(hash): BlockPath,
-) -> Result<Json<FullFinalityProof>, ApiError> {
+) -> Result<Json<FinalityProof>, ApiError> {
     let located = load::by_hash(&state, hash).await?;
     let height = located.record.height;
     let found = state
@@ -65,6 +65,7 @@ pub(crate) async fn get_finality(
             None => HexBytes::from(&proof[..]),
         },
         certificate: certificate.map(|(_, body)| body),
+        member_changes: changes,
     };
-    Ok(Json(FullFinalityProof::new(finality, changes)))
+    Ok(Json(finality))
 }

@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::{
-    BlockProduction, ChainReport, ChainStatus, SnapshotStatus, StakeTerms, WarningCode,
+    BlockProduction, ChainStatus, NodeWarning, SnapshotStatus, StakeTerms, WarningCode,
 };
 use synod_api::{AmountSat, HashHex, NumberHex};
 use synod_chainspec::ChainSpec;
@@ -29,7 +29,7 @@ use crate::tasks::missing_blocks;
     description = "The network, the tip, the last final block, and whether the node is still \
                    syncing.",
     responses(
-        (status = 200, description = "The chain's state", headers(("ETag" = String, description = "Changes with the response")), body = ChainReport, example = json!({
+        (status = 200, description = "The chain's state", headers(("ETag" = String, description = "Changes with the response")), body = ChainStatus, example = json!({
             "network": "devnet",
             "chain_id": "5e0b4a3f0a1f7a3bd65f36a0a27c7b5d4d2c9b1b8e6a7f90c1d2e3f405162738",
             "engine": "pow",
@@ -58,19 +58,20 @@ pub(crate) async fn get_chain(
     response::json(&headers, &status(&state))
 }
 
-fn status(state: &AppState) -> ChainReport {
+fn status(state: &AppState) -> ChainStatus {
     let view = state.chain.view();
     let initial_sync = is_syncing(state, &view);
     let engine = state.spec.consensus.engine.kind();
-    let status = ChainStatus {
+    let warnings = warnings(state, &view, initial_sync);
+    ChainStatus {
         network: state.spec.name.clone(),
         chain_id: HashHex::from_bytes(state.spec.chain_id().0),
         engine: engine.name.to_owned(),
-        block_production: Some(if engine.is_sealed() {
+        block_production: if engine.is_sealed() {
             BlockProduction::Sealing
         } else {
             BlockProduction::Mining
-        }),
+        },
         height: view.height.0,
         best_block_hash: block_hash(view.hash),
         chainwork: NumberHex::from_bytes(view.chainwork.to_be_bytes()),
@@ -88,9 +89,15 @@ fn status(state: &AppState) -> ChainReport {
         snapshot: snapshot(state),
         mempool_count: read(state).len() as u64,
         peer_count: state.peers.registry().connected_count() as u64,
-        warnings: Vec::new(),
-    };
-    ChainReport::new(status, warnings(state, &view, initial_sync))
+        warnings: warnings
+            .iter()
+            .map(|(_, message)| message.clone())
+            .collect(),
+        coded_warnings: warnings
+            .into_iter()
+            .map(|(code, message)| NodeWarning { code, message })
+            .collect(),
+    }
 }
 
 /// Returns the staking parameters of the chain spec.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::extract::State;
 use synod_api::HashHex;
 use synod_api::node::duty::{MAX_DUTY_KEYS, MAX_DUTY_WAIT_MS};
-use synod_api::node::{Duties, DutiesAnswer, DutiesQuery, DutiesTip};
+use synod_api::node::{Duties, DutiesQuery, DutiesTip};
 use synod_engine::{Input, Millis};
 use synod_primitives::Script;
 use synod_seal::SealKey;
@@ -33,7 +33,7 @@ use crate::state::AppState;
     security(("bearer" = [])),
     params(DutiesQuery),
     responses(
-        (status = 200, description = "The duties", body = DutiesAnswer),
+        (status = 200, description = "The duties", body = Duties),
         PayoutProblem,
         StakeProblem,
         DutyProblem,
@@ -42,7 +42,7 @@ use crate::state::AppState;
 pub(crate) async fn list_duties(
     State(state): State<AppState>,
     Query(query): Query<DutiesQuery>,
-) -> Result<Json<DutiesAnswer>, ApiError> {
+) -> Result<Json<Duties>, ApiError> {
     let slots = slot_schedule(&state)?;
     let keys = keys_of(&query.keys)?;
     let payout = query.payout.as_deref().map(payout_script).transpose()?;
@@ -55,12 +55,7 @@ pub(crate) async fn list_duties(
     if let Some(after) = query.after {
         wait_for_newer(&state, &keys, payout.is_some(), after, wait_ms).await;
     }
-    let tip = tip(&state);
-    let duties = body(&state, slots, &keys, payout.is_some());
-    Ok(Json(DutiesAnswer {
-        duties,
-        tip: Some(tip),
-    }))
+    Ok(Json(body(&state, slots, &keys, payout.is_some())))
 }
 
 fn keys_of(text: &str) -> Result<Vec<SealKey>, ApiError> {
@@ -139,6 +134,7 @@ fn tip(state: &AppState) -> DutiesTip {
 }
 
 fn body(state: &AppState, slots: SlotSchedule, keys: &[SealKey], wants_seals: bool) -> Duties {
+    let tip = tip(state);
     let duties = &state.stake.duties;
     let now_ms = clock::now_ms();
     // Correctness: the cursor is read before the duties, so that none is missed.
@@ -152,5 +148,6 @@ fn body(state: &AppState, slots: SlotSchedule, keys: &[SealKey], wants_seals: bo
         cursor,
         seals: open.seals,
         votes: open.votes,
+        tip,
     }
 }

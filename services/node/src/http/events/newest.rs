@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::Extension;
 use axum::extract::State;
 use serde::Deserialize;
-use synod_api::node::NewestEventWithFees;
+use synod_api::node::NewestEvent;
 use synod_service::{ApiError, Json, Query};
 use utoipa::IntoParams;
 
@@ -31,14 +31,14 @@ pub(crate) struct NewestQuery {
                    to date.",
     params(NewestQuery),
     responses(
-        (status = 200, description = "The id", body = NewestEventWithFees),
+        (status = 200, description = "The id", body = NewestEvent),
     )
 )]
 pub(crate) async fn newest_event(
     State(state): State<AppState>,
     Extension(estimator): Extension<Estimator>,
     Query(query): Query<NewestQuery>,
-) -> Result<Json<NewestEventWithFees>, ApiError> {
+) -> Result<Json<NewestEvent>, ApiError> {
     let delivered = tokio::time::timeout(TIMEOUT, state.chain.events_delivered());
     tokio::select! {
         delivered = delivered => delivered.map_err(|_| ApiError::overloaded("Events are late."))?,
@@ -46,10 +46,10 @@ pub(crate) async fn newest_event(
             return Err(ApiError::unavailable("The node is stopping."));
         }
     }
-    let mut newest = NewestEventWithFees::default();
-    newest.id = state.events.newest_id();
-    if query.fees == Some(true) {
-        newest.fees = Some(estimator.reported(&state).await?);
-    }
-    Ok(Json(newest))
+    let id = state.events.newest_id();
+    let fees = match query.fees {
+        Some(true) => Some(estimator.reported(&state).await?),
+        _ => None,
+    };
+    Ok(Json(NewestEvent { id, fees }))
 }

@@ -6,8 +6,8 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::{
-    CheckpointBody, CheckpointWithHeight, EpochVotes, FinalityDetails, FinalityStatus, Handover,
-    PublishedLag, Voter, VoterSet,
+    CheckpointBody, CheckpointWithHeight, EpochVotes, FinalityStatus, Handover, PublishedLag,
+    Voter, VoterSet,
 };
 use synod_api::{HashHex, KeyHashHex};
 use synod_engine::{Finality, LinkVotes, LocatedCheckpoint};
@@ -27,7 +27,7 @@ use crate::state::AppState;
     description = "The last final block, its actual and its expected distance to the tip, the \
                    votes for the next checkpoints, the voters, and a handover between them. Under proof of work no block is ever final.",
     responses(
-        (status = 200, description = "The state of finality", body = FinalityDetails),
+        (status = 200, description = "The state of finality", body = FinalityStatus),
         FinalityProblem,
     )
 )]
@@ -45,11 +45,7 @@ pub(crate) async fn get_finality_status(
         let detail = format!("Under the engine {engine} no block is ever final.");
         FinalityProblem::NoFinality.error(detail)
     })?;
-    let mut details = FinalityDetails::from(body(engine, &finality));
-    details.voter_sets = finality.voters.iter().map(voter_set).collect();
-    details.spare_voters = finality.spare_voters();
-    details.handover = handover(&finality);
-    response::json(&headers, &details)
+    response::json(&headers, &body(engine, &finality))
 }
 
 fn voter_set(set: &synod_engine::VoterSet) -> VoterSet {
@@ -99,6 +95,9 @@ fn body(engine: String, finality: &Finality) -> FinalityStatus {
             seconds: u64::from(finality.lag_blocks).saturating_mul(finality.slot_s.into()),
         },
         epochs: finality.links.iter().map(votes).collect(),
+        voter_sets: finality.voters.iter().map(voter_set).collect(),
+        spare_voters: finality.spare_voters(),
+        handover: handover(finality),
     }
 }
 

@@ -6,7 +6,6 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use serde::Serialize;
 use synod_api::hex::NodeIdHex;
-use synod_api::node::AmendedTerm;
 use synod_api::p2p::{Handshake, HandshakeResponse, PROTOCOL_VERSION};
 use synod_api::{HashHex, NumberHex};
 use synod_gossip::{HandshakeError, NodeIdentity, WithInstance};
@@ -91,11 +90,6 @@ pub(crate) async fn handshake(
     let mut response = HandshakeResponse::from(own_handshake(&state, address, accepted.session));
     response.amendments = listed(&state.spec);
     response.settings = Some(crate::monitor::settings::shared(&state.spec));
-    let older = response
-        .amendments
-        .iter()
-        .find(|it| it.term == AmendedTerm::STAKE_HISTORY);
-    response.amendment_height = older.map(|it| it.height);
     Ok(Json(InstanceHandshakeResponse {
         message: response,
         instance: state.peers.addresses().instance(),

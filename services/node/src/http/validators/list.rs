@@ -8,8 +8,8 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{
-    DelegateStatus, KeyState, OutputRef, StakeTotals, Turn, ValidatorBody, ValidatorDetails,
-    ValidatorPage, ValidatorsQuery,
+    DelegateStatus, KeyState, OutputRef, StakeTotals, Turn, ValidatorDetails, ValidatorPage,
+    ValidatorsQuery,
 };
 use synod_api::{AmountSat, HashHex, KeyHashHex};
 use synod_engine::{Millis, ValidatorOverview, ValidatorStatus, ValidatorSummary};
@@ -82,11 +82,7 @@ pub(crate) async fn list_validators(
         .filter(|it| !it.name.is_empty())
     {
         let key = KeyHashHex::from_bytes(bond.delegate);
-        if let Some(founder) = page
-            .validators
-            .iter_mut()
-            .find(|it| it.body.delegate == key)
-        {
+        if let Some(founder) = page.validators.iter_mut().find(|it| it.delegate == key) {
             founder.founder_name = Some(bond.name.clone());
         }
     }
@@ -121,7 +117,7 @@ fn body(
     records: &BTreeMap<DelegateHash, KeyRecord>,
     page: &Page,
     is_halted: bool,
-) -> Result<ValidatorPage<ValidatorDetails>, ApiError> {
+) -> Result<ValidatorPage, ApiError> {
     let listed = &overview.validators;
     let start = match page.cursor {
         None => 0,
@@ -162,7 +158,7 @@ fn body(
         counted_slots: overview.counted_slots,
         totals: totals(overview, emission.supply_sat),
         turns: turns(overview, &overview.turns),
-        next_cursor: last.map(|last| last.body.delegate.to_string()),
+        next_cursor: last.map(|last| last.delegate.to_string()),
         validators,
     })
 }
@@ -200,15 +196,20 @@ fn details(
     record: Option<&KeyRecord>,
     height: Height,
 ) -> ValidatorDetails {
-    let body = validator(rank, summary);
+    let status = match summary.state {
+        ValidatorStatus::Pending => DelegateStatus::Pending,
+        ValidatorStatus::Active => DelegateStatus::Active,
+        ValidatorStatus::Standby | ValidatorStatus::Excluded => DelegateStatus::Standby,
+        ValidatorStatus::Jailed(_) => DelegateStatus::Benched,
+        ValidatorStatus::Unbonding => DelegateStatus::Unbonding,
+        ValidatorStatus::Slashed => DelegateStatus::Slashed,
+    };
     let state = match summary.state {
         ValidatorStatus::Excluded => KeyState::Excluded,
-        _ => body.status.into(),
+        _ => status.into(),
     };
-    let mut details = ValidatorDetails::new(body, state);
-    details.is_voter = Some(summary.is_voter);
-    details.votes_above_height = summary.votes_above.map(|it| it.0);
-    details.is_renewed = (state == KeyState::Jailed).then_some(summary.is_renewed);
+    let bond = summary.registration.as_ref();
+    let bond_sat = bond.map_or(0, |it| it.amount.to_sat_unsigned());
     let commission = summary.registration.map(|bond| {
         emission.commission_percent(record.map_or(bond.commission_percent, |record| {
             record.commission.percent_at(height)
@@ -217,14 +218,10 @@ fn details(
     let announced = record
         .map(|record| record.commission)
         .filter(|next| height < next.from);
-    details.next_commission_percent = announced.map(|next| next.declared_percent);
-    details.next_commission_height = announced.map(|next| next.from.0);
-    details.owner_proven = record.map(|record| record.is_proven);
-    details.commission_percent = commission;
-    details.rewards_sat = Some(satoshis(emission.rewards_sat(summary.sealed)));
+    let next_commission_percent = announced.map(|next| next.declared_percent);
     // An announced increase applies for most of the year.
-    let commission = commission.max(details.next_commission_percent);
-    details.yield_percent = commission.and_then(|percent| match state {
+    let yearly_commission = commission.max(next_commission_percent);
+    let yield_percent = yearly_commission.and_then(|percent| match state {
         // It earns for now, but not for a year.
         KeyState::Jailed if summary.seat.is_some() => None,
         KeyState::Active if summary.seat.is_some() => emission.yield_percent(
@@ -235,44 +232,44 @@ fn details(
         ),
         _ => Some(0.0),
     });
-    details
-}
-
-fn validator(rank: u32, validator: &ValidatorSummary) -> ValidatorBody {
-    let bond = validator.registration.as_ref();
-    let bond_sat = bond.map_or(0, |it| it.amount.to_sat_unsigned());
-    ValidatorBody {
-        delegate: delegate(validator),
-        key: validator.key.map(|it| HashHex::from_bytes(it.0)),
-        name: validator.name.clone(),
-        status: match validator.state {
-            ValidatorStatus::Pending => DelegateStatus::Pending,
-            ValidatorStatus::Active => DelegateStatus::Active,
-            ValidatorStatus::Standby | ValidatorStatus::Excluded => DelegateStatus::Standby,
-            ValidatorStatus::Jailed(_) => DelegateStatus::Benched,
-            ValidatorStatus::Unbonding => DelegateStatus::Unbonding,
-            ValidatorStatus::Slashed => DelegateStatus::Slashed,
-        },
+    ValidatorDetails {
+        delegate: delegate(summary),
+        key: summary.key.map(|it| HashHex::from_bytes(it.0)),
+        name: summary.name.clone(),
+        status,
+        state,
         rank,
-        seat: validator.seat,
+        seat: summary.seat,
         owner: bond.map(|it| KeyHashHex::from_bytes(it.owner.0)),
         bond: bond.map(|it| OutputRef {
             txid: txid(it.outpoint.txid),
             vout: it.outpoint.vout,
         }),
         bond_sat: satoshis(bond_sat),
-        delegated_sat: wide(validator.amount_sat.saturating_sub(bond_sat.into())),
-        active_sat: wide(validator.active_sat),
+        delegated_sat: wide(summary.amount_sat.saturating_sub(bond_sat.into())),
+        active_sat: wide(summary.active_sat),
         since_height: bond.map(|it| it.height.0),
-        benched_until: match validator.state {
+        jailed_until: match summary.state {
             ValidatorStatus::Jailed(until) => Some(until.0),
             _ => None,
         },
-        sealed: validator.sealed,
-        missed: validator.missed,
-        last_slot: validator.last_slot.map(|it| it.0),
-        last_vote_epoch: validator.last_vote.map(|it| it.0),
-        next_slot: validator.next_slot.map(|it| it.0),
+        sealed: summary.sealed,
+        missed: summary.missed,
+        last_slot: summary.last_slot.map(|it| it.0),
+        last_vote_epoch: summary.last_vote.map(|it| it.0),
+        next_slot: summary.next_slot.map(|it| it.0),
+        founder_name: None,
+        is_voter: Some(summary.is_voter),
+        is_online: None,
+        votes_above_height: summary.votes_above.map(|it| it.0),
+        is_renewed: (state == KeyState::Jailed).then_some(summary.is_renewed),
+        commission_percent: commission,
+        next_commission_percent,
+        next_commission_height: announced.map(|next| next.from.0),
+        owner_proven: record.map(|record| record.is_proven),
+        rewards_sat: Some(satoshis(emission.rewards_sat(summary.sealed))),
+        yield_percent,
+        history: None,
     }
 }
 

@@ -13,8 +13,8 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use synod_api::node::{
-    ChainStatus, CheckpointBody, Duties, DutiesQuery, SealDuty, SignedVote, SubmitBlock,
-    SubmitStatus, VoteDuty,
+    BlockProduction, ChainStatus, CheckpointBody, Duties, DutiesQuery, DutiesTip, SealDuty,
+    SignedVote, SubmitBlock, SubmitStatus, VoteDuty,
 };
 use synod_api::validator::ValidatorStatus;
 use synod_api::{HashHex, HexBytes, Payout, ValidatorClient};
@@ -159,16 +159,26 @@ impl FakeNode {
     }
 }
 
+fn tip(chain: &Chain) -> DutiesTip {
+    let tip = chain.blocks.last().expect("a genesis");
+    DutiesTip {
+        height: u32::try_from(chain.blocks.len() - 1).expect("short"),
+        hash: HashHex::from_internal(*tip.hash().as_bytes()),
+        initial_sync: chain.is_synchronising,
+    }
+}
+
 async fn chain_status(State(node): State<FakeNode>) -> Json<ChainStatus> {
     let chain = node.chain();
-    let tip = chain.blocks.last().expect("a genesis");
+    let tip = tip(&chain);
     Json(ChainStatus {
         network: "sealed".to_owned(),
         chain_id: HashHex::from_bytes(chain.chain_id),
         engine: "pos".to_owned(),
-        height: u32::try_from(chain.blocks.len() - 1).expect("short"),
-        best_block_hash: HashHex::from_internal(*tip.hash().as_bytes()),
-        initial_sync: chain.is_synchronising,
+        block_production: BlockProduction::Sealing,
+        height: tip.height,
+        best_block_hash: tip.hash,
+        initial_sync: tip.initial_sync,
         ..synod_service_testing::chain_status()
     })
 }
@@ -205,6 +215,7 @@ async fn duties(
         cursor: chain.asked,
         seals: chain.seals.clone(),
         votes: chain.votes.clone(),
+        tip: tip(&chain),
     }))
 }
 

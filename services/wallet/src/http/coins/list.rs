@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/coins`.
 
 use axum::extract::State;
-use synod_api::wallet::{FullCoinBody, FullCoinPage};
+use synod_api::wallet::CoinPage;
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, Page, PageQuery},
@@ -21,7 +21,7 @@ use crate::{AppState, bodies::PAGE, error::of_hot, problems::WalletProblem};
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name."), PageQuery),
     responses(
-        (status = 200, description = "A page of coins.", body = FullCoinPage),
+        (status = 200, description = "A page of coins.", body = CoinPage),
         WalletProblem,
         CursorGone,
     ),
@@ -30,7 +30,7 @@ pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<FullCoinPage>, ApiError> {
+) -> Result<Json<CoinPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let page = wallet
@@ -51,8 +51,7 @@ pub(crate) async fn list(
         .map_err(of_hot)?;
     let texts = wallet.hot().coin_references(&items).await.map_err(of_hot)?;
     let items = items.iter().zip(texts);
-    let items =
-        items.map(|(coin, text)| coin_body(coin, &labels).map(|it| FullCoinBody::new(it, text)));
+    let items = items.map(|(coin, text)| coin_body(coin, &labels, text));
     let items = items.collect::<Result<_, _>>()?;
-    Ok(Json(FullCoinPage::new(items, next_cursor)))
+    Ok(Json(CoinPage { items, next_cursor }))
 }

@@ -19,7 +19,6 @@ use synod_wallet_hot::{
 use synod_wallet_offline::commands::{address::parse_address, contract::account_of};
 use zeroize::Zeroizing;
 
-use super::split::{NotedSpend, Notes, SplitBody};
 use crate::{
     AppState,
     bodies::idempotency_key,
@@ -68,8 +67,8 @@ pub(crate) async fn spend(
     Path(name): Path<String>,
     Query(query): Query<SpendQuery>,
     headers: HeaderMap,
-    SplitBody(SpendBody(body, is_dry_run), split): SplitBody,
-) -> Result<(StatusCode, Json<NotedSpend>), ApiError> {
+    SpendBody(body, is_dry_run): SpendBody<SpendContract>,
+) -> Result<(StatusCode, Json<SpentContract>), ApiError> {
     let file = read_contract(&body.contract)?;
     if !is_dry_run {
         state.wallets.record_contract(&file).await;
@@ -80,7 +79,7 @@ pub(crate) async fn spend(
         contract: file.contract,
         destination: Destination {
             to: read_address(&body.to).map_err(of_spend)?,
-            shares: split
+            shares: body
                 .recipients
                 .iter()
                 .map(read_share)
@@ -98,9 +97,7 @@ pub(crate) async fn spend(
         Some(_) => StatusCode::CREATED,
         None => StatusCode::OK,
     };
-    let warnings = spent.unsigned.notes.clone();
-    let (spent, notes) = (response(spent)?, Notes { warnings });
-    Ok((status, Json(NotedSpend { spent, notes })))
+    Ok((status, Json(response(spent)?)))
 }
 
 fn read_share(recipient: &Recipient) -> Result<(Address, Amount), ApiError> {
@@ -148,5 +145,6 @@ fn response(spent: Spent) -> Result<SpentContract, ApiError> {
         psbt: psbt.as_ref().map(encode_base64),
         must_sign: must_sign.unwrap_or_default(),
         coins_left: u32::try_from(spent.unsigned.rest).map_err(ApiError::internal)?,
+        warnings: spent.unsigned.notes.clone(),
     })
 }

@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/history`.
 
 use axum::extract::State;
-use synod_api::wallet::{FullHistoryEntry, FullHistoryPage};
+use synod_api::wallet::HistoryPage;
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, PageQuery},
@@ -21,7 +21,7 @@ use crate::{AppState, error::of_hot, listings::page_range, problems::WalletProbl
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name."), PageQuery),
     responses(
-        (status = 200, description = "A page of transactions.", body = FullHistoryPage),
+        (status = 200, description = "A page of transactions.", body = HistoryPage),
         WalletProblem,
         CursorGone,
     ),
@@ -30,7 +30,7 @@ pub(crate) async fn list(
     State(state): State<AppState>,
     Path(name): Path<String>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<FullHistoryPage>, ApiError> {
+) -> Result<Json<HistoryPage>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     wallet.refresh(state.wallets.explorer()).await?;
     let range = page_range(wallet.hot(), &query).await?;
@@ -43,10 +43,10 @@ pub(crate) async fn list(
     let mut references = hot.references_for(&items).await.map_err(of_hot)?;
     let items = items.iter().map(|entry| {
         let references = references.remove(&entry.txid).unwrap_or_default();
-        history_entry(entry, &labels, final_height).map(|it| FullHistoryEntry::new(it, references))
+        history_entry(entry, &labels, final_height, references)
     });
-    Ok(Json(FullHistoryPage::new(
-        items.collect::<Result<_, _>>()?,
+    Ok(Json(HistoryPage {
+        items: items.collect::<Result<_, _>>()?,
         next_cursor,
-    )))
+    }))
 }

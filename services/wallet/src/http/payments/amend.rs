@@ -8,7 +8,7 @@ use axum::{
 };
 use synod_api::{
     HashHex,
-    wallet::{FeeBumpKind, FullPaymentBody, MendPayment},
+    wallet::{FeeBumpKind, MendPayment, PaymentBody},
 };
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::{Caller, Request};
@@ -43,8 +43,8 @@ use crate::{
     ),
     request_body = MendPayment,
     responses(
-        (status = 201, description = "The replacement or child, which was broadcast.", body = FullPaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
+        (status = 201, description = "The replacement or child, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
         WalletProblem,
         AmendProblem,
     ),

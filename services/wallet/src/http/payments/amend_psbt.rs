@@ -7,7 +7,7 @@ use axum::{
 };
 use synod_api::{
     HashHex,
-    wallet::{FeeBumpKind, FullPsbtBody, MendPayment},
+    wallet::{FeeBumpKind, MendPayment, PsbtBody},
 };
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::Caller;
@@ -38,7 +38,7 @@ use crate::{
     ),
     request_body = MendPayment,
     responses(
-        (status = 201, description = "The PSBT.", body = FullPsbtBody),
+        (status = 201, description = "The PSBT.", body = PsbtBody),
         WalletProblem,
         AmendProblem,
     ),

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::json;
 use synod_api::{
     HashHex,
-    wallet::{self as wire, FullPaymentBody, MAX_RECIPIENTS, PaymentRequest},
+    wallet::{self as wire, MAX_RECIPIENTS, PaymentBody, PaymentRequest},
 };
 use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::{
@@ -75,8 +75,8 @@ pub(crate) struct PaymentQuery {
     ),
     request_body = PaymentRequest,
     responses(
-        (status = 201, description = "The payment, which was broadcast.", body = FullPaymentBody),
-        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds; paying again would pay twice.", body = FullPaymentBody),
+        (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds; paying again would pay twice.", body = PaymentBody),
         WalletProblem,
         PaymentProblem,
         RestoredPaymentProblem,

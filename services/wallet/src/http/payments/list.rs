@@ -3,7 +3,7 @@
 use axum::extract::State;
 use serde::Deserialize;
 use synod_api::HashHex;
-use synod_api::wallet::{FullWalletPaymentPage, PaymentDirection, WalletPaymentState};
+use synod_api::wallet::{PaymentDirection, WalletPaymentPage, WalletPaymentState};
 use synod_service::{
     ApiError, Json, Path, Query,
     page::{CursorGone, PageQuery},
@@ -45,7 +45,7 @@ pub(crate) struct PaymentQuery {
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name."), PaymentQuery, PageQuery),
     responses(
-        (status = 200, description = "A page of payments.", body = FullWalletPaymentPage),
+        (status = 200, description = "A page of payments.", body = WalletPaymentPage),
         WalletProblem,
         CursorGone,
     ),
@@ -55,7 +55,7 @@ pub(crate) async fn list(
     Path(name): Path<String>,
     Query(query): Query<PaymentQuery>,
     Query(page): Query<PageQuery>,
-) -> Result<Json<FullWalletPaymentPage>, ApiError> {
+) -> Result<Json<WalletPaymentPage>, ApiError> {
     let address = query.address.as_deref().map(parse_address).transpose();
     let address = address
         .map_err(|e| ApiError::unprocessable(e.code(), e.message()).with("field", "address"))?;
@@ -77,8 +77,8 @@ pub(crate) async fn list(
         .list_payments(&filter, range, Some(explorer))
         .await
         .map_err(of_hot)?;
-    Ok(Json(FullWalletPaymentPage::new(
-        page.items,
-        page.next.map(|position| position.to_string()),
-    )))
+    Ok(Json(WalletPaymentPage {
+        items: page.items,
+        next_cursor: page.next.map(|position| position.to_string()),
+    }))
 }

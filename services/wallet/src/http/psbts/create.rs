@@ -5,7 +5,7 @@ use axum::{
     extract::State,
     response::{IntoResponse, Response},
 };
-use synod_api::wallet::{FullPsbtBody, PaymentRequest};
+use synod_api::wallet::{PaymentRequest, PsbtBody};
 use synod_service::{ApiError, Path};
 use synod_wallet_hot::request::Caller;
 use utoipa::{
@@ -59,7 +59,7 @@ impl ToSchema for CreatePsbt {
     params(("name" = String, Path, description = "The wallet's name.")),
     request_body = CreatePsbt,
     responses(
-        (status = 201, description = "The PSBT.", body = FullPsbtBody),
+        (status = 201, description = "The PSBT.", body = PsbtBody),
         WalletProblem,
         PaymentProblem,
         RestoredPaymentProblem,

@@ -8,7 +8,7 @@ use axum::{
 use synod_api::{
     HexBytes,
     wallet::{
-        FullPaymentBody,
+        PaymentBody,
         raw::{
             FundTransaction, FundedTransaction, SendTransaction, SignTransaction, SignedTransaction,
         },
@@ -53,8 +53,8 @@ use crate::{
     ),
     request_body = SendTransaction,
     responses(
-        (status = 201, description = "The payment, which was broadcast.", body = FullPaymentBody),
-        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
+        (status = 201, description = "The payment, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The payment is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
         WalletProblem,
         PaymentProblem,
         LabelProblem,

@@ -1,7 +1,7 @@
 //! `POST /v1/wallets/{name}/stake/redelegate`.
 
 use axum::{extract::State, http::HeaderMap, response::Response};
-use synod_api::wallet::{FullPaymentBody, RedelegateStake};
+use synod_api::wallet::{PaymentBody, RedelegateStake};
 use synod_service::{ApiError, Path, Query};
 
 use crate::{
@@ -28,8 +28,8 @@ use crate::{
     ),
     request_body = RedelegateStake,
     responses(
-        (status = 201, description = "The transaction, which was broadcast.", body = FullPaymentBody),
-        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = FullPaymentBody),
+        (status = 201, description = "The transaction, which was broadcast.", body = PaymentBody),
+        (status = 202, description = "The transaction is signed and stored. The service retries the broadcast until it succeeds.", body = PaymentBody),
         WalletProblem,
         StakeProblem,
     ),

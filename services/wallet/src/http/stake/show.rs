@@ -1,7 +1,7 @@
 //! `GET /v1/wallets/{name}/stake`.
 
 use axum::extract::State;
-use synod_api::wallet::WalletStakeReport;
+use synod_api::wallet::WalletStake;
 use synod_service::{ApiError, Json, Path};
 use synod_wallet_hot::staking::Staking;
 
@@ -23,7 +23,7 @@ use crate::{
     security(("bearer" = [])),
     params(("name" = String, Path, description = "The wallet's name.")),
     responses(
-        (status = 200, description = "The stake.", body = WalletStakeReport),
+        (status = 200, description = "The stake.", body = WalletStake),
         WalletProblem,
         StakeProblem,
     ),
@@ -31,7 +31,7 @@ use crate::{
 pub(crate) async fn show(
     State(state): State<AppState>,
     Path(name): Path<String>,
-) -> Result<Json<WalletStakeReport>, ApiError> {
+) -> Result<Json<WalletStake>, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let staking = Staking::new(wallet.hot(), explorer)
         .await

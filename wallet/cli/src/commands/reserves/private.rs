@@ -6,7 +6,6 @@ use synod_api::wallet::{
     PrivateReservesStatus as Status,
 };
 use synod_wallet_core::{amount::format_btc, message::private_reserves::PrivateProofError};
-use synod_wallet_hot::responses::with_fields;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     output::Output,
@@ -30,26 +29,25 @@ pub(super) fn warnings(made: &PrivateReservesProof) -> Vec<String> {
 
 /// Turns the result of a verification into the command's output or failure.
 pub(super) fn output(report: &PrivateReservesReport) -> Result<Output, Failure> {
-    let result = &report.verification;
-    let Some(claim) = &result.claim else {
+    let Some(claim) = &report.claim else {
         return Err(proof_failure(&PrivateProofError::Invalid));
     };
     let (size, block) = (claim.anonymity_set, claim.block_hash);
-    let data = with_fields(report, json!({"is_valid": result.valid}));
+    let data = json!(report);
     let invalid = |code, message: String| {
         Failure::new(Exit::InvalidData, code, message)
             .hint("request a new proof")
             .with_output(data.clone(), "not valid".to_owned())
     };
-    let Some(height) = result.height else {
+    let Some(height) = report.height else {
         let message = format!("block {block} of the proof is not on the explorer's active chain");
         return Err(invalid("proof-block-inactive", message));
     };
-    if !result.lost.is_empty() {
+    if !report.lost.is_empty() {
         let message = format!(
             "{} of {size} coins were not unspent at height {height} with the claimed key and amount: {}",
-            result.lost.len(),
-            shorten(&result.lost)
+            report.lost.len(),
+            shorten(&report.lost)
         );
         return Err(invalid("reserves-lost", message));
     }
@@ -57,7 +55,7 @@ pub(super) fn output(report: &PrivateReservesReport) -> Result<Output, Failure> 
         Status::Insufficient => {
             Err(insufficient(claim.amount_sat).with_output(data, "not valid".to_owned()))
         }
-        Status::Spent if !result.valid => Err(invalid(
+        Status::Spent if !report.valid => Err(invalid(
             "reserves-spent",
             format!("all {size} coins have been spent since height {height}"),
         )),
@@ -84,16 +82,12 @@ fn accepted(
             ),
         ),
     };
-    let (size, block, spent) = (
-        claim.anonymity_set,
-        claim.block_hash,
-        report.verification.spent_since,
-    );
+    let (size, block, spent) = (claim.anonymity_set, claim.block_hash, report.spent_since);
     let text = format!(
         "{headline} the key of {}\nblock: {block}\nanonymity set: {size} distinct keys\nspent since: {spent} of {size} coins",
         describe(claim, height)
     );
     Output::new(data, text)
         .warn_all(warning.map(str::to_owned))
-        .warn(&report.verification.notice)
+        .warn(&report.notice)
 }

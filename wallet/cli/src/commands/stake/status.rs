@@ -1,12 +1,11 @@
 //! `stake status` and `stake validators`.
 
-use synod_api::{AmountSat, wallet::WalletStakeReport};
+use synod_api::{AmountSat, wallet::WalletStake};
 use synod_wallet_core::amount::format_btc;
 use synod_wallet_hot::explorer::validators::Validator;
 use synod_wallet_offline::output::{Output, table};
 
-pub(super) fn output(report: &WalletStakeReport) -> Output {
-    let stake = &report.stake;
+pub(super) fn output(stake: &WalletStake) -> Output {
     let btc = |amount: AmountSat| format_btc(amount.to_sat());
     let mut totals = vec![
         ("bonded", btc(stake.bonded_sat)),
@@ -20,21 +19,21 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
     if stake.earned_sat.to_sat() > 0 || stake.stake.iter().any(|it| it.kind == "bond") {
         totals.push(("earned", btc(stake.earned_sat)));
     }
-    if let Some(height) = report.rewards_free_height {
-        let amount = btc(report.rewards_sat);
+    if let Some(height) = stake.rewards_free_height {
+        let amount = btc(stake.rewards_sat);
         totals.push((
             "rewards",
             format!("{amount} to withdraw, the first from block {height}"),
         ));
     }
-    if let Some(amount) = report.accrued_sat.filter(|it| it.to_sat() > 0) {
-        let due = report
+    if let Some(amount) = stake.accrued_sat.filter(|it| it.to_sat() > 0) {
+        let due = stake
             .accrued_due_height
             .map(|height| format!(", paid from block {height}"));
         totals.push(("accrued", btc(amount) + due.as_deref().unwrap_or_default()));
     }
     totals.push(("height", stake.height.to_string()));
-    totals.extend(report.owner.map(|owner| ("owner", owner.to_string())));
+    totals.extend(stake.owner.map(|owner| ("owner", owner.to_string())));
     let mut text = vec![table(
         totals.iter().map(|(name, value)| [name, value.as_str()]),
     )];
@@ -62,12 +61,12 @@ pub(super) fn output(report: &WalletStakeReport) -> Output {
             it.delegate
         ));
     }
-    let notices = report
+    let notices = stake
         .notices
         .iter()
-        .chain(&report.notes)
+        .chain(&stake.notes)
         .map(|it| it.message.clone());
-    Output::new(report, text.join("\n")).warn_all(notices)
+    Output::new(stake, text.join("\n")).warn_all(notices)
 }
 
 pub(super) fn validators(validators: &[Validator]) -> Output {
@@ -80,7 +79,7 @@ pub(super) fn validators(validators: &[Validator]) -> Output {
                 .unwrap_or("-")
                 .escape_default()
                 .to_string(),
-            validator.state().name().to_owned(),
+            validator.state.name().to_owned(),
             format_btc(validator.bond_sat.to_sat() + validator.delegated_sat.to_sat()),
             validator.terms().unwrap_or_default(),
         ]

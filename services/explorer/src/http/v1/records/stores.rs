@@ -1,7 +1,7 @@
 //! `GET /v1/stores` and `GET /v1/stores/{store}`.
 
 use axum::extract::State;
-use synod_api::records::{RecordStorePage, StoreDetails, StoreQuery};
+use synod_api::records::{RecordStore, RecordStorePage, StoreQuery};
 use synod_service::page::PageQuery;
 use synod_service::{ApiError, Json, Path, Query};
 
@@ -41,7 +41,7 @@ pub(crate) async fn list(
     tag = "records",
     params(("store" = String, Path, description = "The store's name.", example = "registry"), StoreQuery),
     responses(
-        (status = 200, description = "The store.", body = StoreDetails),
+        (status = 200, description = "The store.", body = RecordStore),
         StoreProblem,
         FinalityProblem,
         BarrierProblem,
@@ -51,11 +51,11 @@ pub(crate) async fn get(
     State(explorer): State<Explorer>,
     Path(name): Path<String>,
     Query(query): Query<StoreQuery>,
-) -> Result<Json<StoreDetails>, ApiError> {
+) -> Result<Json<RecordStore>, ApiError> {
     let (_, store) = open_store(&explorer, &name, query.consistency).await?;
     Ok(Json(if query.pending == Some(true) {
         store.details()
     } else {
-        store.body.into()
+        store.body
     }))
 }
