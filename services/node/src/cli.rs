@@ -23,7 +23,7 @@ use crate::tools::recover::Changes;
 use crate::{NodeConfig, peers, tools};
 use arguments::{Cli, Command, NodeArgs, RunArgs, SnapshotCommand};
 
-/// The exit code of `check-record` for a valid proof that shows only inclusion in a block.
+/// The exit code of `check-record` and `check-finality` for a valid proof that shows too little.
 const INCLUSION_ONLY: u8 = 3;
 
 /// Describes the command line, for man pages and completions.
@@ -110,21 +110,25 @@ pub async fn run() -> Result<ExitCode> {
             recover(node, &changes, &file).await?;
         }
         Command::CheckFinality { node, file } => {
-            outln!(
-                "{}",
-                tools::check_finality::run(&without_data(node)?, &file)?
-            );
+            let report = tools::check_finality::run(&for_proofs(node)?, &file)?;
+            outln!("{}", report.text);
+            if !report.is_final {
+                return Ok(ExitCode::from(INCLUSION_ONLY));
+            }
         }
-        Command::CheckPayment { node, options } => return Ok(check_payment(node, &options).await),
+        Command::CheckPayment { node, options } => {
+            return Ok(tools::check_payment::run(for_proofs(node), &options).await);
+        }
         Command::CheckRecord {
             node,
             owner,
             require_effect,
+            inclusion_only,
             file,
         } => {
-            let report = tools::check_record::run(&without_data(node)?, &owner, &file)?;
+            let report = tools::check_record::run(&for_proofs(node)?, &owner, &file)?;
             outln!("{}", report.text);
-            if report.is_inclusion_only(require_effect) {
+            if report.is_inclusion_only(require_effect || !inclusion_only) {
                 return Ok(ExitCode::from(INCLUSION_ONLY));
             }
         }
@@ -311,14 +315,13 @@ async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
     })
 }
 
-async fn check_payment(node: NodeArgs, options: &tools::check_payment::Options) -> ExitCode {
+/// Loads the configuration for the check of a proof.
+fn for_proofs(node: NodeArgs) -> Result<NodeConfig> {
     // Security: in a node's file or environment, `member` lists its peers. Those include followers, and no former members.
     let signers = node.member.clone();
-    let config = without_data(node).map(|mut config| {
-        config.member = signers;
-        config
-    });
-    tools::check_payment::run(config, options).await
+    let mut config = without_data(node)?;
+    config.member = signers;
+    Ok(config)
 }
 
 async fn snapshot(command: SnapshotCommand) -> Result<()> {

@@ -7,6 +7,7 @@ pub mod check_payment;
 pub mod check_record;
 pub mod compact;
 pub mod create_network;
+mod doubt;
 pub mod export;
 pub mod import;
 mod inclusion;

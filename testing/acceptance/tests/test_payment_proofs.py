@@ -40,10 +40,10 @@ def run(name, *arguments, code=0, stdin=None):
     return (done.stdout + done.stderr).decode()
 
 
-def with_one_signature(proof):
-    """Under raft, that is enough for two members and too little for three."""
+def with_signatures(count, proof):
+    """Under raft, one is enough for two members and too little for three. So are two for four and five."""
     certificate = bytes.fromhex(proof["certificate"])
-    return proof | {"certificate": (certificate[:40] + b"\x01" + certificate[41:137]).hex()}
+    return proof | {"certificate": (certificate[:40] + bytes([count]) + certificate[41 : 41 + 96 * count]).hex()}
 
 
 class Ledger(Network):
@@ -100,14 +100,14 @@ def ledger(tmp_path, engine):
 
 @pytest.fixture(scope="module")
 def consortium(tmp_path_factory):
-    with contextlib.closing(Ledger(tmp_path_factory.mktemp("consortium"), "raft")) as ledger:
+    with contextlib.closing(Ledger(tmp_path_factory.mktemp("consortium"), "raft", "--nodes 5")) as ledger:
         ledger.remove_member()
         yield ledger
 
 
 @pytest.fixture(scope="module")
 def proof(consortium):
-    return with_one_signature(consortium.pay())
+    return with_signatures(2, consortium.pay())
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -117,7 +117,9 @@ def test_a_payment_is_proven_under_each_engine(ledger, engine, tmp_path):
     [block] = ledger.control.mine()
     assert "discloses all outputs" in ledger.wallet("tx", "proof", txid, "-o", file)
     offline = run("synod-node", "check-payment", file, "--network", ledger.spec, EXPECT, code=0 if has_members else 3)
-    online = ledger.check(file.read_bytes(), EXPECT, "--node", ledger.node())
+    online = ledger.check(file.read_bytes(), EXPECT, "--node", ledger.node(), "--require-confirmations=1")
+    is_final = get(f"{ledger.node()}/v1/blocks/{block}").json["is_final"]
+    ledger.check(file.read_bytes(), EXPECT, "--node", ledger.node(), code=0 if is_final else 4)
     print(f"\n{engine}: {file.stat().st_size} bytes\n{offline}with --node:\n{online}")
 
     known = get(f"{ledger.api}/tx/{txid}").json
@@ -135,7 +137,7 @@ def test_a_payment_is_proven_under_each_engine(ledger, engine, tmp_path):
 
     blocks = ledger.control.mine(12 if engine == "pos" else 2)
     ledger.check(ledger.proof(txid), "--node", ledger.node(), "--require-final", code=4 if engine == "pow" else 0)
-    later = ledger.check(ledger.proof(txid), "--node", ledger.node())
+    later = ledger.check(ledger.proof(txid), "--node", ledger.node(), code=4 if engine == "pow" else 0)
     assert f"{len(blocks) + 1} confirmations, {'but is not' if engine == 'pow' else 'and is'} final" in later
     assert ledger.verify(ledger.proof(txid)) == facts
 
@@ -264,7 +266,7 @@ def test_a_transaction_of_64_bytes_is_neither_a_leaf_nor_an_inner_node(consortiu
 
 def test_no_changed_proof_is_accepted(consortium, proof):
     assert consortium.verify(proof)["is_final"]
-    assert "2 are required" in consortium.reject(proof | {"member_changes": []})
+    assert "3 are required" in consortium.reject(proof | {"member_changes": []})
     script = next(script for sat, script in consortium.verify(proof)["outputs"] if sat == AMOUNT_SAT)
     for part in AMOUNT_SAT.to_bytes(8, "little")[:4].hex(), script.hex():
         assert "does not lead" in consortium.reject(proof | {"transaction": proof["transaction"].replace(part, part[::-1])})
@@ -302,7 +304,7 @@ def test_membership_changes_after_a_recovery_need_the_member_option(ledger, tmp_
         assert "recovery" not in ledger.check(it)
     assert "is final" in ledger.check(after, "--node", ledger.node())
     ledger.remove_member()
-    changed = with_one_signature(ledger.pay())
+    changed = with_signatures(1, ledger.pay())
     assert "--member" in ledger.reject(changed)
     assert "is final" in ledger.check(changed, "--node", ledger.node(), *[f"--member={it['key']}" for it in ledger.members()])
 
@@ -323,7 +325,7 @@ def test_a_block_that_a_recovery_discarded_is_not_proven(ledger, tmp_path):
     assert not verify(lost, tomllib.loads(recovered.read_text()), ledger.chain_id)["is_final"]
     for proof in kept, lost:
         finality = get(f"{ledger.node()}/v1/blocks/{ledger.verify(proof)['block']}/finality").text.encode()
-        report = run("synod-node", "check-finality", "--network", recovered, "-", stdin=finality)
+        report = run("synod-node", "check-finality", "--network", recovered, "-", stdin=finality, code=3 if proof is lost else 0)
         assert ("may have discarded" in report) == (proof is lost)
 
 
@@ -389,7 +391,7 @@ def test_json_has_the_facts_and_a_code_for_each_failure(consortium, proof):
         "proven": True,
         "final": True,
         "confirmations": None,
-        "signers": {"count": 1, "members": 2, "smallest_quorum": 1},
+        "signers": {"count": 2, "members": 4, "smallest_quorum": 2},
         "chain_id": consortium.chain_id,
         "block_hash": facts["block"],
         "block_height": proof["height"],
@@ -398,7 +400,7 @@ def test_json_has_the_facts_and_a_code_for_each_failure(consortium, proof):
         "coinbase": False,
     }
     assert [(it["vout"], it["amount_sat"]) for it in outputs] == list(enumerate(sat for sat, _ in facts["outputs"]))
-    assert [it["address"] for it in outputs if it["matched"]] == [SOMEBODY] and len(result["warnings"]) == 2
+    assert [it["address"] for it in outputs if it["matched"]] == [SOMEBODY] and len(result["warnings"]) == 1
     unsigned = proof | {"certificate": None, "height": 1}
     for file, option, code in (
         (proof, "--expect=500", "invalid-option"),
@@ -429,6 +431,10 @@ def test_a_depth_or_finality_can_be_required(ledger):
         assert result["error"]["message"] in ledger.check(proof, *options, code=exit_code)
     assert "--node" in ledger.check(proof, "--require-confirmations=1", code=2)
     assert "\nunproven matched: " in ledger.check(proof, EXPECT, code=3)
+    ledger.control.mine(3)
+    assert "5 of the 6 required" in document(ledger, proof, node, code=4)["error"]["message"]
+    ledger.control.mine()
+    assert document(ledger, proof, node)["data"]["confirmations"] == 6
 
 
 def test_a_node_behind_a_proxy_takes_a_login(consortium, proof):
@@ -453,12 +459,17 @@ def test_a_node_behind_a_proxy_takes_a_login(consortium, proof):
         proxy.shutdown()
 
 
-def test_a_single_founder_is_warned_of_whoever_has_signed(tmp_path):
+def test_what_a_single_founder_could_forge_is_unproven_whoever_has_signed(tmp_path):
     with contextlib.closing(Ledger(tmp_path, "bft", "--nodes 1")) as ledger:
-        alone = ledger.pay()
-        output, notes = streams(ledger, alone)
+        alone, founder = ledger.pay(), f"--member={ledger.members()[0]['key']}"
+        assert document(ledger, alone, "--require-final", code=3)["error"]["code"] == "unproven"
+        output, notes = streams(ledger, alone, founder)
         assert output.startswith("verified: the transaction is in a final block, certified by 1 member\n")
-        assert "signers: 1 of 1 members" in notes and "warning: a single key suffices" in notes
+        assert "signers: 1 of 1 members" in notes
+        finality = get(f"{ledger.node()}/v1/blocks/{ledger.verify(alone)['block']}/finality").text.encode()
+        check_finality = ["synod-node", "check-finality", "--network", ledger.spec, "-"]
+        assert "a single key suffices" in run(*check_finality, stdin=finality, code=3)
+        assert "is final" in run(*check_finality, founder, stdin=finality)
 
         # A forger could also make up the members that the founder approves.
         new_node = ledger.control.add_node()
@@ -466,8 +477,7 @@ def test_a_single_founder_is_warned_of_whoever_has_signed(tmp_path):
         run("synod", "members", "add", newcomer, "--data", ledger.data)
         wait_for("the node to be a member", lambda: any(it["is_self"] for it in get(f"{new_node.url}/v1/members").json["members"]))
         later, members = ledger.pay(), [f"--member={it['key']}" for it in ledger.members()]
-        notes = streams(ledger, later)[1]
-        assert "signers: 2 of 2 members" in notes and "warning: a single key suffices" in notes
+        assert "a single key suffices" in streams(ledger, later, code=3)[0]
         for options in members, ["--node", ledger.node()]:
             assert "warning" not in ledger.check(later, *options)
 

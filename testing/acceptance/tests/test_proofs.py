@@ -106,18 +106,25 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
     put("before")
     members = get(f"{network.node()}/v1/members").json["members"]
     # The two that remain are too few for a certificate of the original five.
-    for key in [member["key"] for member in members if not member["is_self"] and member["role"] != "leader"][:3]:
+    for count, key in enumerate([member["key"] for member in members if not member["is_self"] and member["role"] != "leader"][:3]):
         person.run("synod", "members", "remove", key, "--data", str(data))
         put("after")
-        assert "took effect" in check("after")
+        # Of two members, one signs alone.
+        assert "took effect" in check("after") if count < 2 else "a single key suffices" in check("after", code=3)
     assert "took effect" in check("before")
-    person.json("record", "get", "cargo", "after", "--proof", "proof.json", "--force")
+    keys = [member["key"] for member in get(f"{network.node()}/v1/members").json["members"]]
+    named = [f"--member={key}" for key in keys]
+    assert "took effect" in check("after", *named)
+    # The peers of a node are not the signers.
+    (person.folder / "node.toml").write_text(f"member = {keys}")
+    check("after", "--config=node.toml", code=3)
     block = json.loads((person.folder / "proof.json").read_text())["proof"]["write"]["finality"]["hash"]
     (person.folder / "final.json").write_text(get(f"{network.node()}/v1/blocks/{block}/finality").text)
-    assert "is final" in person.run("synod-node", "check-finality", "--network", str(data / "network.toml"), "final.json")
+    assert "is final" in person.run("synod-node", "check-finality", "--network", str(data / "network.toml"), *named, "final.json")
     put("swap", conditions=[{"key": "swap", "version": None}])
-    assert check("swap").startswith("inclusion only")
-    check("swap", "--require-effect", code=3)
+    assert check("swap", *named, "--inclusion-only").startswith("inclusion only")
+    check("swap", *named, code=3)
+    check("swap", *named, "--require-effect", code=3)
 
 
 def test_check_finality_says_that_it_cannot_verify_a_proof_of_stake(tmp_path):

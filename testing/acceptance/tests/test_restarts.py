@@ -276,6 +276,7 @@ class Cluster:
         self.network.wait_confirmed(txid)
         proof = get(f"{self.network.pages}/v1/transactions/{txid}/proof").body
         command = [program("synod-node"), "check-payment", "-", "--network", self.data / "network.toml", "--node", node]
+        command.append("--require-confirmations=1")
         subprocess.run(command, input=proof, check=True, timeout=PATIENCE_S)
 
 

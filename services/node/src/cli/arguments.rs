@@ -132,6 +132,9 @@ pub(super) enum Command {
         file: PathBuf,
     },
     /// Check the proof that a block is final, as `GET /v1/blocks/{hash}/finality` returns it, without any node.
+    ///
+    /// The exit code is 0 if the block is final, and 1 if the proof is invalid. It is 3 if a recovery may have discarded the
+    /// block, or if a single key could have forged the proof and --member is not given.
     CheckFinality {
         #[command(flatten)]
         node: NodeArgs,
@@ -141,8 +144,8 @@ pub(super) enum Command {
     /// Check the proof of a payment, as `synod-wallet tx proof` writes it.
     ///
     /// The exit code is 0 if the payment is proven and matches --expect, and 3 if its block is unproven: without --node, under
-    /// pow, pos and dpos, for a bootstrap block, and for a block after a recovery. It is 4 if the payment does not yet meet
-    /// --require-confirmations or --require-final, and 1 if the check fails.
+    /// pow, pos and dpos, for a bootstrap block, for a block after a recovery, and if a single key could have forged it. It is
+    /// 4 if the block is not final yet, or under pow has fewer than 6 confirmations, and 1 if the check fails.
     CheckPayment {
         #[command(flatten)]
         node: NodeArgs,
@@ -151,17 +154,20 @@ pub(super) enum Command {
     },
     /// Check the proof of a record, as the explorer returns it with `proof=true`, without any node.
     ///
-    /// The exit code is 0 if the write is in a final block, 1 if the proof is invalid, and 3 under pow, pos and dpos, where
-    /// finality cannot be verified offline. A write in a final block may have had no effect: see --require-effect.
+    /// The exit code is 0 if the write is final and took effect, 1 if the proof is invalid, and 3 if it shows less. Only the
+    /// effect of the owner's unconditional writes can be proven, and finality only under bft, raft and paxos.
     CheckRecord {
         #[command(flatten)]
         node: NodeArgs,
         /// The address that you know to own the store.
         #[arg(long, value_name = "ADDRESS")]
         owner: String,
-        /// Exit with 3 unless the write provably took effect: it is the owner's and has no conditions.
+        /// Exit with 3 unless the write provably took effect. This is the default.
         #[arg(long)]
         require_effect: bool,
+        /// Exit with 0 for any write in a final block, although it may have had no effect.
+        #[arg(long, conflicts_with = "require_effect")]
+        inclusion_only: bool,
         /// The response in a file; - is standard input.
         file: PathBuf,
     },

@@ -15,42 +15,60 @@ use synod_payment_text::encoding;
 use synod_primitives::{BlockHash, Header, Height};
 use synod_seal::{ApprovedChange, Certificate, SealKey};
 
+use super::doubt::Doubt;
 use crate::config::NodeConfig;
 
 /// The most bytes of a response.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// Checks a response; returns a summary.
+/// How the user of a check without `--node` consults a node.
+pub(super) const ON_A_NODE: &str = "look up the block on a node that you trust";
+
+/// The result of verifying a valid certificate.
+#[derive(Debug)]
+pub struct Report {
+    /// What it shows, or what is missing.
+    pub text: String,
+    /// Whether it proves that the block is final on the network's chain.
+    pub is_final: bool,
+}
+
+/// Checks a response.
 ///
 /// # Errors
-/// The file is none, or what it holds proves nothing under the network of the configuration.
-pub fn run(config: &NodeConfig, file: &Path) -> Result<String> {
+/// The file is none, or its certificate is invalid under the network of the configuration.
+pub fn run(config: &NodeConfig, file: &Path) -> Result<Report> {
     let checked = read_response(file, MAX_BYTES).and_then(|text| {
         let response: FinalityProof =
             serde_json::from_str(&text).context("not a response of /v1/blocks/{hash}/finality")?;
         let changes = decode_changes(&response.member_changes)?;
-        let spec = config.spec()?;
-        let summary = verify(
-            &spec,
-            named_members(config)?
-                .as_deref()
-                .map_or(TrustedMembers::FromSpec(&changes), TrustedMembers::Named),
-            &response,
-        )?;
-        Ok(summary + recovery_caveat(&spec, response.height))
+        let (spec, named) = (config.spec()?, named_members(config)?);
+        let members = named
+            .as_deref()
+            .map_or(TrustedMembers::FromSpec(&changes), TrustedMembers::Named);
+        let (signers, doubt) = verify(&spec, members, &response)?;
+        Ok(Report {
+            text: summary(&response, signers, doubt),
+            is_final: doubt.is_none(),
+        })
     });
     checked.with_context(|| file.display().to_string())
 }
 
-/// Returns a further line for the report on a block above a recovery, and otherwise nothing.
-///
-/// Security: a certificate does not sign the recoveries, so that of a discarded block stays valid if its signers stay members.
-pub(super) fn recovery_caveat(spec: &ChainSpec, height: u32) -> &'static str {
-    if spec.recoveries.iter().any(|it| it.height.0 < height) {
-        "\nnot shown: that the block is still on the chain, since a recovery may have discarded it; look it up on a node that you trust"
-    } else {
-        ""
+fn summary(response: &FinalityProof, signers: Signers, doubt: Option<Doubt>) -> String {
+    let block = format!("block {} at height {}", response.hash, response.height);
+    if let Some(doubt) = doubt {
+        return format!("{}\nunproven {block}", doubt.headline(ON_A_NODE));
     }
+    let later = response
+        .certificate
+        .as_ref()
+        .filter(|it| !it.headers.is_empty());
+    format!(
+        "{block} is final: {} members have signed it{}",
+        signers.count,
+        later.map_or("", |_| ", or one above it"),
+    )
 }
 
 /// Reads a file, or for `-` standard input, in UTF-8 or UTF-16.
@@ -115,12 +133,12 @@ pub(super) fn check_engine(spec: &ChainSpec, response: &FinalityProof) -> Result
     Ok(())
 }
 
-/// Verifies that the block of a response is final at its height; returns a summary.
+/// Verifies the certificate of a response. Returns who has signed, and what that leaves open.
 pub(super) fn verify(
     spec: &ChainSpec,
     members: TrustedMembers<'_>,
     response: &FinalityProof,
-) -> Result<String> {
+) -> Result<(Signers, Option<Doubt>)> {
     check_engine(spec, response)?;
     ensure!(
         spec.consensus.engine.kind().has_members,
@@ -143,16 +161,9 @@ pub(super) fn verify(
         BlockHash::from_bytes(response.hash.to_internal()),
         response.height,
     );
-    verify_certificate(spec, members, (hash, height), headers, &certificate)?;
-    Ok(format!(
-        "block {hash} at height {height} is final: {} members have signed it{}",
-        certificate.signatures.len(),
-        if headers.is_empty() {
-            ""
-        } else {
-            ", or one above it"
-        },
-    ))
+    let signers = verify_certificate(spec, members, (hash, height), headers, &certificate)?;
+    let is_named = matches!(members, TrustedMembers::Named(_));
+    Ok((signers, Doubt::about(spec, height, signers, is_named)))
 }
 
 /// Verifies that a certificate makes a block final at its height. `headers` lead from the block to the one that was signed.

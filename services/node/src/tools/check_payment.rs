@@ -48,10 +48,10 @@ pub struct Options {
         hide_env_values = true
     )]
     node_url: Option<String>,
-    /// Exit with 4 unless the node reports at least this many confirmations.
+    /// Accept a block with this many confirmations [default: a final block, or under pow 6 confirmations].
     #[arg(long, value_name = "N", requires = "node_url", value_parser = clap::value_parser!(u32).range(1..))]
     require_confirmations: Option<u32>,
-    /// Exit with 4 unless the block is final.
+    /// Exit with 4 unless the block is final; the default except under pow.
     #[arg(long)]
     require_final: bool,
     /// Print the result, the warnings and any error as one JSON document.

@@ -19,7 +19,7 @@ pub(super) enum Exit {
     Failed = 1,
     /// Anyone could have made up the block.
     Unproven = 3,
-    /// The payment is proven, but not as deep as required.
+    /// The payment is proven, but a reorganization can still remove it.
     TooEarly = 4,
 }
 

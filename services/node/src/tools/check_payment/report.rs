@@ -15,6 +15,11 @@ use super::Payment;
 use super::expectation::Expectations;
 use super::outcome::{Exit, Failure, Outcome};
 use super::own_node::Depth;
+use crate::tools::doubt::Doubt;
+
+/// The confirmations that settle a payment under an engine without finality, as they do in the wallet.
+const SETTLED_CONFIRMATIONS: u32 = 6;
+const WITH_NODE: &str = "check it against your own node with --node URL";
 
 /// A valid proof that has the expected amounts.
 pub(super) struct Report<'a> {
@@ -31,30 +36,32 @@ impl Report<'_> {
         outcome.lines = self.lines();
         outcome.notes = self.notes();
         outcome.data = Some(self.data());
-        outcome
-            .warnings
-            .extend(self.single_key_warning().map(str::to_owned));
     }
 
-    /// Fails unless the block is proven, has some confirmations, and is final if that is required.
+    /// Fails unless the block is proven, and settled: as the arguments say, or else by the rule of the engine.
     pub(super) fn require(
         &self,
         confirmations: Option<u32>,
         finality: bool,
     ) -> Result<(), Failure> {
+        let has_finality = self.spec.consensus.engine.kind().is_sealed();
+        let (confirmations, finality) = match (confirmations, finality) {
+            (None, false) if has_finality => (None, true),
+            (None, false) => (Some(SETTLED_CONFIRMATIONS), false),
+            given => given,
+        };
         let (exit, code, message) = if !self.is_proven() {
-            let headline = headline(self.spec, self.payment, self.depth);
-            (Exit::Unproven, "unproven", headline)
+            (Exit::Unproven, "unproven", self.headline())
         } else if let Some((depth, needed)) = self.depth.zip(confirmations)
             && depth.confirmations < needed
         {
             let found = depth.confirmations;
             let message = format!(
-                "the payment has {found} of the {needed} required confirmations; check again later"
+                "the payment has {found} of the {needed} required confirmations; check again later, or accept fewer with --require-confirmations"
             );
             (Exit::TooEarly, "too-few-confirmations", message)
         } else if finality && !self.is_final() {
-            let message = match self.spec.consensus.engine.kind().is_sealed() {
+            let message = match has_finality {
                 true => "the block is not final yet; check again later",
                 false => "mined blocks are never final; use --require-confirmations",
             };
@@ -71,11 +78,20 @@ impl Report<'_> {
 
     /// Returns the signers if the result rests on them, and not on a node.
     fn trusted_signers(&self) -> Option<Signers> {
-        // Security: a certificate does not sign the recoveries, so that of a discarded block stays valid if its signers stay members.
-        let is_kept = self.payment.recoveries_before(self.spec).is_empty();
-        self.payment
-            .signers
-            .filter(|_| is_kept && self.depth.is_none())
+        let signers = self.payment.signers;
+        signers.filter(|_| self.doubt().is_none() && self.depth.is_none())
+    }
+
+    fn doubt(&self) -> Option<Doubt> {
+        let (height, signers) = (self.payment.height, self.payment.signers?);
+        Doubt::about(self.spec, height, signers, self.has_named_members)
+    }
+
+    fn headline(&self) -> String {
+        match self.doubt().filter(|_| self.depth.is_none()) {
+            Some(doubt) => doubt.headline(WITH_NODE),
+            None => headline(self.spec, self.payment, self.depth),
+        }
     }
 
     /// Returns whether a certificate or the checker's node shows that the block is on the network's chain.
@@ -96,7 +112,7 @@ impl Report<'_> {
         } = *self;
         let is_proven = self.is_proven();
         let mark = if is_proven { "" } else { "unproven " };
-        let mut lines = vec![headline(spec, payment, depth)];
+        let mut lines = vec![self.headline()];
         lines.extend(facts(spec, payment).iter().map(|it| format!("{mark}{it}")));
         if depth.is_some() {
             lines.push("trusts: the node given by --node".to_owned());
@@ -126,19 +142,6 @@ impl Report<'_> {
                 format!("{mark}matched: {}", describe(self.payment, vout, output))
             });
         signers.into_iter().chain(matches).collect()
-    }
-
-    fn single_key_warning(&self) -> Option<&'static str> {
-        self.trusted_signers()
-            .filter(|it| it.smallest_quorum == 1)?;
-        Some(match self.has_named_members {
-            true => {
-                "a single key among those given by --member suffices to forge this proof; check it against your own node with --node URL"
-            }
-            false => {
-                "a single key suffices to forge this proof, even that of a member who has left; name the current members with --member, or check it against your own node with --node URL"
-            }
-        })
     }
 
     fn data(&self) -> Value {
@@ -182,7 +185,7 @@ impl Report<'_> {
 }
 
 fn headline(spec: &ChainSpec, payment: &Payment, depth: Option<Depth>) -> String {
-    let advice = "anyone could have made up this block and its payment; check it against your own node with --node URL";
+    let advice = format!("anyone could have made up this block and its payment; {WITH_NODE}");
     match (depth, payment.signers.map(|it| it.count)) {
         (
             Some(Depth {
@@ -199,9 +202,6 @@ fn headline(spec: &ChainSpec, payment: &Payment, depth: Option<Depth>) -> String
                 "but is not final: a reorganization can still remove it"
             }
         ),
-        (None, Some(_)) if !payment.recoveries_before(spec).is_empty() => {
-            "inclusion only: members have signed this block, but a recovery may have discarded it; check it against your own node with --node URL".to_owned()
-        }
         (None, Some(signers)) => format!(
             "verified: the transaction is in a final block, certified by {signers} member{}",
             if signers == 1 { "" } else { "s" }

@@ -9,9 +9,10 @@ use synod_primitives::{Header, Script, Transaction, Txid};
 use synod_records::Payload;
 
 use crate::tools::check_finality::{self, check_engine};
+use crate::tools::doubt::Doubt;
 use crate::tools::inclusion::{self, decode};
 
-/// A record transaction in a block. In a permissioned network the block is final.
+/// A record transaction in a block. In a permissioned network the block has a valid certificate.
 pub(super) struct Included {
     pub(super) txid: Txid,
     pub(super) payload: Payload,
@@ -20,6 +21,7 @@ pub(super) struct Included {
     pub(super) header: Header,
     pub(super) height: u32,
     pub(super) position: u32,
+    pub(super) doubt: Option<Doubt>,
 }
 
 impl Included {
@@ -40,8 +42,8 @@ impl Included {
             &proof.merkle_path,
             &proof.header,
         )?;
-        check_final(spec, members, proof, &header)?;
         Ok(Self {
+            doubt: check_final(spec, members, proof, &header)?,
             txid: transaction.txid(),
             payload,
             author: author(&transaction, proof.previous_transaction.as_bytes())?,
@@ -67,12 +69,12 @@ fn check_final(
     members: TrustedMembers<'_>,
     proof: &InclusionProof,
     header: &Header,
-) -> Result<()> {
+) -> Result<Option<Doubt>> {
     if !spec.consensus.engine.kind().has_members {
         return proof
             .finality
             .as_ref()
-            .map_or(Ok(()), |it| check_engine(spec, it));
+            .map_or(Ok(None), |it| check_engine(spec, it).map(|()| None));
     }
     let finality = proof
         .finality
@@ -83,5 +85,5 @@ fn check_final(
         (finality.hash, finality.height) == (hash, proof.height),
         "its finality certificate is for another block or height"
     );
-    check_finality::verify(spec, members, finality).map(drop)
+    Ok(check_finality::verify(spec, members, finality)?.1)
 }

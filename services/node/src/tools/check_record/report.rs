@@ -5,7 +5,7 @@ use synod_chainspec::ChainSpec;
 use synod_script::{Address, Network};
 
 use super::inclusion::Included;
-use crate::tools::check_finality::recovery_caveat;
+use crate::tools::check_finality::ON_A_NODE;
 
 /// Whether a write's effect follows from its inclusion. Blocks also contain writes that were ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,14 +50,19 @@ impl Report {
     ) -> Self {
         let is_owner = write.author == grant.author;
         let effect = Effect::new(write, is_owner);
-        let is_final = spec.consensus.engine.kind().has_members;
+        // The owner's own write needs no grant.
+        let doubt = write.doubt.or(grant.doubt.filter(|_| !is_owner));
+        let is_final = spec.consensus.engine.kind().has_members && doubt.is_none();
         let mut text = format!(
             "{}\n\
              {} requested to {}, in transaction {}, in {}\n\
              {} had allowed that address to write, in {}\n\
              not shown: that this version is the latest\n\
              not shown: that the address given by --owner owned the store by then",
-            headline(is_final, effect),
+            doubt.map_or_else(
+                || headline(is_final, effect).to_owned(),
+                |it| it.headline(ON_A_NODE)
+            ),
             record.writer,
             request(record),
             record.version,
@@ -65,7 +70,6 @@ impl Report {
             owner.format(Network::Regtest),
             block(grant),
         );
-        text += recovery_caveat(spec, write.height);
         if !is_owner {
             text += "\nnot shown: that the writer was not removed between the two transactions; if it was, the write had no effect";
         }
@@ -76,6 +80,7 @@ impl Report {
         if is_final && effect != Effect::Proven {
             text += "\nan explorer that you trust has the outcome: GET /v1/writes/";
             text += &record.version.to_string();
+            text += "\nif inclusion is all that you need, --inclusion-only accepts this proof";
         }
         Self {
             text,
@@ -84,7 +89,7 @@ impl Report {
         }
     }
 
-    /// Returns whether the proof shows too little for exit code 0, which by default means inclusion in a final block.
+    /// Returns whether the proof shows too little for exit code 0, which needs final blocks, and the effect if that is required.
     #[must_use]
     pub fn is_inclusion_only(&self, require_effect: bool) -> bool {
         !self.is_final || (require_effect && self.effect != Effect::Proven)

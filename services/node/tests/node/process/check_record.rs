@@ -141,7 +141,7 @@ fn check_under(spec: &ChainSpec, arguments: &[&str], response: &Value) -> (i32, 
 }
 
 fn check(response: &Value) -> (i32, String) {
-    check_under(&spec(), &["--owner", OWNER], response)
+    check_under(&spec(), &["--owner", OWNER, "--inclusion-only"], response)
 }
 
 #[track_caller]
@@ -196,8 +196,13 @@ fn only_an_unconditional_write_by_the_owner_is_reported_as_effective() {
     ] {
         let write = Authored::write(author, conditions);
         let response = write.response(author, &write.at(9, QUORUM), &grant);
-        let (code, text) = check_under(&spec(), &["--owner", OWNER, "--require-effect"], &response);
-        assert_eq!((code, text.contains("took effect")), expected, "{text}");
+        for arguments in [
+            &["--owner", OWNER][..],
+            &["--owner", OWNER, "--require-effect"],
+        ] {
+            let (code, text) = check_under(&spec(), arguments, &response);
+            assert_eq!((code, text.contains("took effect")), expected, "{text}");
+        }
     }
 }
 
@@ -256,7 +261,7 @@ fn a_replayed_change_does_not_readmit_a_member_that_a_recovery_has_removed() {
     let (write, grant, _) = valid(QUORUM);
     for (height, signers, changed_at, expected) in [
         (9, [2, 3, 5], 7, 0),
-        (12, [1, 2, 3], 7, 0),
+        (12, [1, 2, 3], 7, 3),
         (12, [2, 3, 5], 7, 1),
         (12, [2, 3, 5], 11, 1),
     ] {
@@ -265,13 +270,13 @@ fn a_replayed_change_does_not_readmit_a_member_that_a_recovery_has_removed() {
         response["height"] = json!(height);
         response["member_changes"] = json!([replacement(0, QUORUM, &spec())]);
         response["member_changes"][0]["height"] = json!(changed_at);
-        let (code, text) = check_under(&recovered, &["--owner", OWNER], &response);
-        assert_eq!(code, expected, "{text}");
-        assert_eq!(
-            text.contains("may have discarded"),
-            code == 0 && height > 10,
-            "{text}"
+        let (code, text) = check_under(
+            &recovered,
+            &["--owner", OWNER, "--inclusion-only"],
+            &response,
         );
+        assert_eq!(code, expected, "{text}");
+        assert_eq!(text.contains("may have discarded"), code == 3, "{text}");
     }
 }
 
@@ -292,7 +297,7 @@ fn the_members_may_change_between_the_grant_and_the_write() {
     let response = write.response(WRITER, &write.at(9, &[5, 6]), &grant.at(8, QUORUM));
     assert_rejected(&response, "is not a member");
     let keys = [5, 6].map(|seed| format!("--member={}", member_key(seed)));
-    let arguments = ["--owner", OWNER, &keys[0], &keys[1]];
+    let arguments = ["--owner", OWNER, "--inclusion-only", &keys[0], &keys[1]];
     assert_eq!(check_under(&spec(), &arguments, &response).0, 0);
     assert_eq!(check_under(&spec(), &arguments, &older).0, 1);
 }
