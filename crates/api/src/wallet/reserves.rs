@@ -98,7 +98,7 @@ pub struct PrivateReservesProof {
     pub height: u32,
     /// How many keys of the anonymity set belong to this wallet. Do not pass this on to the verifier.
     pub own_keys: u32,
-    /// The audit status of the proof library, and a warning if the set could not have all qualifying keys.
+    /// The proof library and its audit status.
     pub notice: String,
 }
 
@@ -112,7 +112,7 @@ pub struct VerifyPrivateReserves {
     pub message: String,
     /// The proof.
     pub proof: String,
-    /// The required amount. A proof of less, or one whose coins are all spent, is then not valid.
+    /// The required amount. A proof of less is then not valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount_sat: Option<AmountSat>,
 }
@@ -139,8 +139,8 @@ pub enum PrivateReservesStatus {
 pub struct PrivateReservesReport {
     /// What the proof shows now.
     pub status: PrivateReservesStatus,
-    /// True when the proof holds for the challenge, its block is on the active chain, `lost` is empty, and a required amount is
-    /// met. This describes that block: see `status` for what holds now.
+    /// True when the proof holds for the challenge, its block is on the active chain, `lost` is empty, a required amount is
+    /// met, and no coin has been spent since.
     pub valid: bool,
     /// What the proof claims; null when it does not hold for the challenge.
     pub claim: Option<PrivateReservesClaim>,

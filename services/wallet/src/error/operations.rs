@@ -111,5 +111,10 @@ pub fn of_sweep(error: SweepingError) -> ApiError {
 /// Converts the error of a proof of reserves.
 #[expect(clippy::needless_pass_by_value, reason = "an argument of `map_err`")]
 pub fn of_reserves(error: ReservesError) -> ApiError {
-    Refusal::new(error.kind(), error.code(), &error).into()
+    let response = ApiError::from(Refusal::new(error.kind(), error.code(), &error));
+    match error.code() {
+        "too-many-keys" => response
+            .with_hint("Choose a higher amount, or accept that with `?allow_partial_set=true`."),
+        _ => response,
+    }
 }

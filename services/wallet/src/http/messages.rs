@@ -68,7 +68,8 @@ pub(crate) async fn verify(
 ) -> Result<Json<MessageVerdict>, ApiError> {
     let address = parse_address(&body.address).map_err(|e| of_failure(&e))?;
     let script = address.script_pubkey();
-    match message::verify(&script, &body.signature, body.message.as_bytes()) {
+    let verified = message::verify(&script, &body.signature, body.message.as_bytes());
+    match verified.and_then(message::Verified::unconditional) {
         Ok(_) => Ok(Json(MessageVerdict { valid: true })),
         Err(MessageError::Invalid) => Ok(Json(MessageVerdict { valid: false })),
         Err(error) => Err(of_failure(&Failure::from(error))),

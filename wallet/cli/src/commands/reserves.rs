@@ -62,6 +62,9 @@ pub(crate) struct SignArgs {
     /// The fewest keys that a private proof may hide among; it has all that qualify [default: 16]
     #[arg(long, value_name = "N", requires = "private", value_parser = RangedU64ValueParser::<u32>::from(MIN_KEYS as u64..=MAX_KEYS as u64))]
     anonymity_set: Option<u32>,
+    /// Allow a set of only those keys that begin like yours, if more than 4,096 qualify
+    #[arg(long, requires = "private")]
+    allow_partial_set: bool,
     /// Write to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE")]
     output: Option<PathBuf>,
@@ -78,9 +81,12 @@ pub(crate) struct VerifyArgs {
     proof: String,
     #[command(flatten)]
     text: TextArgs,
-    /// Fail if the proof is for less than this amount, or all its coins are spent
+    /// Fail if the proof is for less than this amount
     #[arg(long)]
     amount: Option<String>,
+    /// Accept a private proof for its block, although some of its coins have been spent since
+    #[arg(long)]
+    allow_partly_spent: bool,
 }
 
 pub(crate) async fn run(hot: &HotSession, command: &ReservesCommand) -> Result<Output, Failure> {
@@ -113,12 +119,18 @@ async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Ou
     };
     let explorer = online(hot)?;
     let keys = Arc::new(hot.session.account_keys()?);
-    let made = prove_private(&hot.wallet().await?, explorer, request, keys)
-        .await
-        .map_err(failure)?;
+    let made = prove_private(
+        &hot.wallet().await?,
+        explorer,
+        request,
+        keys,
+        args.allow_partial_set,
+    )
+    .await
+    .map_err(failure)?;
     let summary = private::describe(&made.claim, made.height);
     let output = deliver(args, json!(made), &made.proof, &summary)?;
-    Ok(output.warn_all(private::warnings(&made)))
+    Ok(output.warn(&made.notice))
 }
 
 /// Prints a proof, or writes it to the requested file and prints its summary.
@@ -150,6 +162,7 @@ async fn verify(hot: &HotSession, args: &VerifyArgs) -> Result<Output, Failure> 
             &verify_private(online(hot)?, written, forms, required)
                 .await
                 .map_err(failure)?,
+            args.allow_partly_spent,
         );
     }
     let proof = check(&written, &forms)?;

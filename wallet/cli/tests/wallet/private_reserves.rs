@@ -81,6 +81,8 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
     assert_eq!(program.fails(&other, 10), "proof-invalid");
 
     mock.pay_on(decoy, &foreign(9), 400_000);
+    assert_eq!(program.fails(&verify, 10), "reserves-partly-spent");
+    let verify = words("reserves verify proof audit --allow-partly-spent");
     assert_eq!(program.ok(&verify)["spent_since"], 1);
     mock.mine();
     let output = program.command(&verify).output().expect("runs");
@@ -88,7 +90,7 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
     for part in [
         "anonymity set: 4 distinct keys",
         "spent since: 1 of 4",
-        "may be among those spent",
+        "valid at its block only",
         "not been externally audited",
     ] {
         assert!(shown.contains(part), "{shown}");
@@ -123,15 +125,14 @@ fn verification_requires_an_amount_and_reports_that_all_coins_are_spent() {
         assert_rejected(&verify("7001"), "reserves-insufficient");
     }
     let verify = words("reserves verify private audit");
-    for (coin, status, headline) in [
-        (decoy, "partly_spent", "valid at its block only"),
-        (own, "spent", "outdated"),
-    ] {
+    for (coin, code) in [(decoy, "reserves-partly-spent"), (own, "reserves-spent")] {
         mock.pay_on(coin, &foreign(9), 6000);
-        assert_eq!(program.ok(&verify)["status"], status);
-        let output = program.command(&verify).output().expect("runs");
-        assert!(output.stdout.starts_with(headline.as_bytes()), "{output:?}");
+        assert_rejected(&verify, code);
     }
+    assert_rejected(
+        &words("reserves verify private audit --allow-partly-spent"),
+        "reserves-spent",
+    );
     assert_rejected(
         &words("reserves verify private audit --amount 7000"),
         "reserves-spent",

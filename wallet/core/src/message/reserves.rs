@@ -7,7 +7,7 @@ use bdk_wallet::bitcoin::{OutPoint, Psbt, ScriptBuf, Transaction, TxOut, Txid};
 use super::{
     MAX_MESSAGE_BYTES, MessageError,
     encoding::{Written, write_proof},
-    scripts::check_inputs,
+    scripts::{TIMELOCKED, check_inputs},
     signer::sign_all,
     transactions::{to_sign, to_spend},
     verify::{check_shape, check_version},
@@ -113,7 +113,9 @@ pub fn verify_reserves(proof: &str, message: &[u8]) -> Result<Proof, MessageErro
     for coin in &coins {
         check_version(&coin.script_pubkey)?;
     }
-    check_inputs(&signed, &coins)?;
+    if check_inputs(&signed, &coins)? {
+        return Err(TIMELOCKED);
+    }
     let outpoints = signed.input.iter().map(|input| input.previous_output);
     let coins: Vec<_> = outpoints.zip(coins).skip(1).collect();
     // Security: a coin that is named twice would count twice.

@@ -7,13 +7,22 @@ use bdk_wallet::{
         secp256k1::Message,
         sighash::{Prevouts, SighashCache},
     },
-    miniscript::interpreter::{Error, Interpreter, KeySigPair},
+    miniscript::interpreter::{Error, Interpreter, KeySigPair, SatisfiedConstraint},
 };
 
 use super::MessageError;
 
+/// Security: the signer chooses the lock time and the sequence numbers, so an heir can sign long before its path opens.
+pub(super) const TIMELOCKED: MessageError =
+    MessageError::Inconclusive("it is signed through a timelocked path, which may not be open yet");
+
 /// Checks every input; the cost grows with their number, but for `pkh`, whose signatures each cover all inputs anew.
-pub(super) fn check_inputs(transaction: &Transaction, coins: &[TxOut]) -> Result<(), MessageError> {
+/// Returns whether one is signed through a timelocked path.
+pub(super) fn check_inputs(
+    transaction: &Transaction,
+    coins: &[TxOut],
+) -> Result<bool, MessageError> {
+    let mut is_timelocked = false;
     let secp = Secp256k1::verification_only();
     let mut cache = SighashCache::new(transaction);
     for (index, (input, coin)) in transaction.input.iter().zip(coins).enumerate() {
@@ -36,10 +45,14 @@ pub(super) fn check_inputs(transaction: &Transaction, coins: &[TxOut]) -> Result
             }
         };
         for satisfied in interpreter.iter_custom(Box::new(verify)) {
-            satisfied.map_err(|error| to_message_error(&error))?;
+            is_timelocked |= matches!(
+                satisfied.map_err(|error| to_message_error(&error))?,
+                SatisfiedConstraint::RelativeTimelock { .. }
+                    | SatisfiedConstraint::AbsoluteTimelock { .. }
+            );
         }
     }
-    Ok(())
+    Ok(is_timelocked)
 }
 
 /// Security: a signature that leaves out inputs or outputs could be moved into a payment.

@@ -250,3 +250,58 @@ fn an_address_of_another_type_is_not_searched_for() {
         }
     }
 }
+
+#[test]
+fn a_signature_through_a_timelocked_path_proves_no_control() {
+    use bdk_wallet::{
+        bitcoin::{
+            EcdsaSighashType, Psbt, PublicKey, Sequence, Witness, absolute::LockTime, ecdsa,
+            key::Secp256k1, secp256k1::SecretKey, sighash::SighashCache, transaction::Version,
+        },
+        miniscript::{Miniscript, Segwitv0},
+    };
+    let (secp, secret) = (
+        Secp256k1::new(),
+        SecretKey::from_slice(&[1; 32]).expect("a key"),
+    );
+    let key = PublicKey::new(secret.public_key(&secp));
+    for (text, expected) in [
+        (format!("pk({key})"), Ok(())),
+        (
+            format!("and_v(v:pk({key}),older(1000))"),
+            Err("signature-inconclusive"),
+        ),
+        (
+            format!("and_v(v:pk({key}),after(1000))"),
+            Err("signature-inconclusive"),
+        ),
+    ] {
+        let script = text.parse::<Miniscript<PublicKey, Segwitv0>>();
+        let script = script.expect("a miniscript").encode();
+        let spent = to_spend(&script.to_p2wsh(), b"audit");
+        let mut signed = to_sign(&spent, std::iter::empty());
+        (signed.version, signed.lock_time) = (Version::TWO, LockTime::from_consensus(1000));
+        signed.input[0].sequence = Sequence(1000);
+        let mut psbt = Psbt::from_unsigned_tx(signed.clone()).expect("unsigned");
+        let hash = SighashCache::new(&signed).p2wsh_signature_hash(
+            0,
+            &script,
+            Amount::ZERO,
+            EcdsaSighashType::All,
+        );
+        let signature = secp.sign_ecdsa(&hash.expect("a hash").into(), &secret);
+        let items = [
+            ecdsa::Signature::sighash_all(signature).to_vec(),
+            script.to_bytes(),
+        ];
+        signed.input[0].witness = Witness::from_slice(&items);
+        psbt.inputs[0].final_script_witness = Some(signed.input[0].witness.clone());
+        psbt.inputs[0].witness_utxo = Some(spent.output[0].clone());
+
+        let message = verify(&script.to_p2wsh(), &encoding::write_full(&signed), b"audit");
+        let message = message.expect("valid by BIP322").unconditional();
+        assert_eq!(message.map(drop).map_err(|e| e.code()), expected, "{text}");
+        let proof = verify_reserves(&encoding::write_proof(&psbt), b"audit");
+        assert_eq!(proof.map(drop).map_err(|e| e.code()), expected, "{text}");
+    }
+}

@@ -9,7 +9,7 @@ use super::{
     MAX_MESSAGE_BYTES, MessageError,
     encoding::{Form, Written},
     legacy,
-    scripts::check_inputs,
+    scripts::{TIMELOCKED, check_inputs},
     signer::push_program,
     transactions::{nothing, to_sign, to_spend},
 };
@@ -23,6 +23,21 @@ pub struct Verified {
     pub lock_time: u32,
     /// The age in the form of BIP68 that it holds from, 0 for none.
     pub sequence: u32,
+    /// Whether the address's script accepts the signer only from that lock time or age on.
+    pub is_timelocked: bool,
+}
+
+impl Verified {
+    /// Requires that the signer can spend from the address without waiting.
+    ///
+    /// # Errors
+    /// [`MessageError::Inconclusive`].
+    pub fn unconditional(self) -> Result<Self, MessageError> {
+        if self.is_timelocked {
+            return Err(TIMELOCKED);
+        }
+        Ok(self)
+    }
 }
 
 /// Verifies that the owner of an output script signed a text.
@@ -46,6 +61,7 @@ pub fn verify(
                 form: Form::Legacy,
                 lock_time: 0,
                 sequence: 0,
+                is_timelocked: false,
             });
         }
         Written::Proof(_) => return Err(MessageError::IsProof),
@@ -64,8 +80,8 @@ pub fn verify(
         ));
     }
     check_version(challenge)?;
-    check_inputs(&signed, &spent.output)?;
     Ok(Verified {
+        is_timelocked: check_inputs(&signed, &spent.output)?,
         form,
         lock_time: signed.lock_time.to_consensus_u32(),
         sequence: signed.input[0].sequence.to_consensus_u32(),

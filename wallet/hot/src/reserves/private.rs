@@ -22,8 +22,6 @@ use crate::{
     responses::{amount, count},
 };
 
-const PARTIAL_SET_NOTICE: &str = "too many keys qualify, so the set has only those that begin like yours: two such proofs with a payment in between can identify your coin, which a higher amount may avoid";
-
 /// Proves control of one coin of at least an amount, at the explorer's tip.
 ///
 /// Security: the wallet is not synced, because that would send its addresses to the explorer just before the proof appears.
@@ -32,6 +30,7 @@ pub async fn prove(
     explorer: &Explorer,
     request: ProvePrivateReserves,
     keys: Arc<AccountKeys>,
+    allows_partial_set: bool,
 ) -> Result<PrivateReservesProof, ReservesError> {
     let size = request.anonymity_set.map_or(DEFAULT_KEYS, |it| it as usize);
     private_reserves::check_request(size, &keys)?;
@@ -41,6 +40,9 @@ pub async fn prove(
     let (block, challenge) = (listed.block, request.message.clone());
     let proven = blocking(move || {
         let selection = private_reserves::select(candidates, size, &keys)?;
+        if selection.is_partial && !allows_partial_set {
+            return Err(PrivateProofError::PartialSet);
+        }
         let claim = Claim {
             block,
             amount: min,
@@ -48,20 +50,16 @@ pub async fn prove(
         };
         let proof =
             private_reserves::prove(challenge.as_bytes(), &claim, selection.position, &keys)?;
-        Ok((proof, claim, selection.own_keys, selection.is_partial))
+        Ok((proof, claim, selection.own_keys))
     });
-    let (proof, claim, own_keys, is_partial) = proven.await?;
+    let (proof, claim, own_keys) = proven.await?;
     Ok(PrivateReservesProof {
         message: request.message,
         proof,
         claim: claim_body(&claim)?,
         height: listed.height,
         own_keys: count(own_keys),
-        notice: if is_partial {
-            format!("{PARTIAL_SET_NOTICE}; {LIBRARY_NOTICE}")
-        } else {
-            LIBRARY_NOTICE.to_owned()
-        },
+        notice: LIBRARY_NOTICE.to_owned(),
     })
 }
 
@@ -82,9 +80,8 @@ pub async fn verify(
         Some(_) if result.spent_since > 0 => Status::PartlySpent,
         Some(_) => Status::Unspent,
     };
-    if required.is_some() && matches!(result.status, Status::Insufficient | Status::Spent) {
-        result.valid = false;
-    }
+    // Security: the prover chooses the block, and any spent coin may be the prover's.
+    result.valid = result.status == Status::Unspent;
     Ok(result)
 }
 

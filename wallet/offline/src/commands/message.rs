@@ -143,15 +143,8 @@ fn verify(args: &VerifyArgs) -> Result<Output, Failure> {
             break;
         }
     }
-    let verified = outcome?;
-    let mut text = format!("valid: the owner of {address} signed this message");
-    if verified.lock_time != 0 || verified.sequence != 0 {
-        let when = format!(
-            "\nvalid from lock time {} and age {}",
-            verified.lock_time, verified.sequence
-        );
-        text.push_str(&when);
-    }
+    let verified = outcome?.unconditional()?;
+    let text = format!("valid: the owner of {address} signed this message");
     let data = json!({
         "address": address.to_string(), "is_valid": true, "form": verified.form,
         "lock_time": verified.lock_time, "sequence": verified.sequence,

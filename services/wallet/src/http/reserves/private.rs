@@ -4,10 +4,19 @@ use axum::{extract::State, http::StatusCode};
 use synod_api::wallet::{
     PrivateReservesProof, PrivateReservesReport, ProvePrivateReserves, VerifyPrivateReserves,
 };
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_hot::reserves::private;
 
 use crate::{AppState, error::of_reserves, problems::WalletProblem};
+
+/// Options of a private proof.
+#[derive(Debug, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PrivateProofQuery {
+    /// If more than 4,096 keys qualify, uses those that begin like the prover's (else 422 `too-many-keys`). Two such proofs can
+    /// identify the coin.
+    allow_partial_set: Option<bool>,
+}
 
 /// Create a private proof of reserves
 ///
@@ -20,7 +29,7 @@ use crate::{AppState, error::of_reserves, problems::WalletProblem};
     operation_id = "provePrivateReserves",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(("name" = String, Path, description = "The wallet's name."), PrivateProofQuery),
     request_body = ProvePrivateReserves,
     responses(
         (status = 201, description = "The proof.", body = PrivateReservesProof),
@@ -30,11 +39,20 @@ use crate::{AppState, error::of_reserves, problems::WalletProblem};
 pub(crate) async fn prove_private(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<PrivateProofQuery>,
     Json(body): Json<ProvePrivateReserves>,
 ) -> Result<(StatusCode, Json<PrivateReservesProof>), ApiError> {
     let wallet = state.wallets.find(&name).await?;
     let keys = wallet.keys()?;
-    let made = private::prove(wallet.hot(), state.wallets.explorer(), body, keys).await;
+    let allows_partial_set = query.allow_partial_set == Some(true);
+    let made = private::prove(
+        wallet.hot(),
+        state.wallets.explorer(),
+        body,
+        keys,
+        allows_partial_set,
+    )
+    .await;
     let proof = made.map_err(of_reserves)?;
     Ok((StatusCode::CREATED, Json(proof)))
 }
@@ -42,7 +60,7 @@ pub(crate) async fn prove_private(
 /// Verify a private proof of reserves
 ///
 /// No wallet is needed. A malformed proof is an error; one for another message, another chain or a false coin is reported
-/// as not valid. A valid proof describes its block: unless `status` is `unspent`, the prover may have spent the coin since.
+/// as not valid. So is one of whose coins any has been spent since, as that may be the prover's; `status` names the cause.
 #[utoipa::path(
     post,
     path = "/v1/reserves/private/verify",

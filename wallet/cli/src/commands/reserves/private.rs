@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use synod_api::wallet::{
-    PrivateReservesClaim, PrivateReservesProof, PrivateReservesReport,
-    PrivateReservesStatus as Status,
+    PrivateReservesClaim, PrivateReservesReport, PrivateReservesStatus as Status,
 };
 use synod_wallet_core::{amount::format_btc, message::private_reserves::PrivateProofError};
 use synod_wallet_offline::{
@@ -20,15 +19,11 @@ pub(super) fn describe(claim: &PrivateReservesClaim, height: u32) -> String {
     format!("one of {size} coins of at least {min} at height {height}")
 }
 
-/// Returns what the prover should know before passing a proof on.
-pub(super) fn warnings(made: &PrivateReservesProof) -> Vec<String> {
-    let (own, size) = (made.own_keys, made.claim.anonymity_set);
-    let own = (own > 1).then(|| format!("{own} of the {size} keys belong to this wallet"));
-    own.into_iter().chain([made.notice.clone()]).collect()
-}
-
 /// Turns the result of a verification into the command's output or failure.
-pub(super) fn output(report: &PrivateReservesReport) -> Result<Output, Failure> {
+pub(super) fn output(
+    report: &PrivateReservesReport,
+    allows_partly_spent: bool,
+) -> Result<Output, Failure> {
     let Some(claim) = &report.claim else {
         return Err(proof_failure(&PrivateProofError::Invalid));
     };
@@ -55,10 +50,18 @@ pub(super) fn output(report: &PrivateReservesReport) -> Result<Output, Failure> 
         Status::Insufficient => {
             Err(insufficient(claim.amount_sat).with_output(data, "not valid".to_owned()))
         }
-        Status::Spent if !report.valid => Err(invalid(
+        Status::Spent => Err(invalid(
             "reserves-spent",
             format!("all {size} coins have been spent since height {height}"),
         )),
+        Status::PartlySpent if !allows_partly_spent => {
+            let message = format!(
+                "{} of {size} coins have been spent since height {height}, and the prover's may be among them",
+                report.spent_since
+            );
+            Err(invalid("reserves-partly-spent", message)
+                .hint("request a new proof; --allow-partly-spent accepts this one for its block"))
+        }
         _ => Ok(accepted(report, claim, height, data)),
     }
 }
@@ -69,25 +72,14 @@ fn accepted(
     height: u32,
     data: Value,
 ) -> Output {
-    let (headline, warning) = match report.status {
-        Status::Unspent => ("valid: the prover has", None),
-        Status::Spent => (
-            "outdated, all coins are spent: the prover had",
-            Some("the prover's coin is spent; request a new proof"),
-        ),
-        _ => (
-            "valid at its block only: the prover had",
-            Some(
-                "the prover's coin may be among those spent since; request a new proof to be sure",
-            ),
-        ),
+    let headline = match report.status {
+        Status::Unspent => "valid: the prover has",
+        _ => "valid at its block only: the prover had",
     };
     let (size, block, spent) = (claim.anonymity_set, claim.block_hash, report.spent_since);
     let text = format!(
         "{headline} the key of {}\nblock: {block}\nanonymity set: {size} distinct keys\nspent since: {spent} of {size} coins",
         describe(claim, height)
     );
-    Output::new(data, text)
-        .warn_all(warning.map(str::to_owned))
-        .warn(&report.notice)
+    Output::new(data, text).warn(&report.notice)
 }

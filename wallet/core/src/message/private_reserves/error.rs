@@ -32,7 +32,7 @@ pub enum PrivateProofError {
         "the anonymity set for this amount has only {found} taproot keys, but {wanted} are required"
     )]
     TooFewKeys {
-        /// The distinct, valid keys among the candidates.
+        /// The distinct, valid keys among the candidates, where the wallet's count as one.
         found: usize,
         /// The requested size.
         wanted: usize,
@@ -40,6 +40,11 @@ pub enum PrivateProofError {
     /// The proof would hide nothing.
     #[error("all keys of the anonymity set belong to this wallet, so the proof would reveal them")]
     OnlyOwnKeys,
+    /// The set would reveal the first bits of the prover's key.
+    #[error(
+        "more than {MAX_KEYS} keys qualify, so the set would have only those that begin like yours: two such proofs with a payment in between can identify your coin"
+    )]
+    PartialSet,
     /// The key controls none of the coins.
     #[error("the wallet's key controls none of the coins of the proof")]
     NotOwner,
@@ -57,6 +62,7 @@ impl PrivateProofError {
             Self::NotTaproot => "not-taproot",
             Self::NoCoin => "nothing-to-prove",
             Self::TooFewKeys { .. } | Self::OnlyOwnKeys => "too-few-keys",
+            Self::PartialSet => "too-many-keys",
             Self::NotOwner => "not-owner",
         }
     }
@@ -65,7 +71,9 @@ impl PrivateProofError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NoCoin => ErrorKind::InsufficientFunds,
-            Self::NotTaproot | Self::TooFewKeys { .. } | Self::OnlyOwnKeys => ErrorKind::Refused,
+            Self::NotTaproot | Self::TooFewKeys { .. } | Self::OnlyOwnKeys | Self::PartialSet => {
+                ErrorKind::Refused
+            }
             Self::TooLong
             | Self::Malformed(_)
             | Self::Version(_)

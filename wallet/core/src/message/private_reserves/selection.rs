@@ -44,7 +44,7 @@ pub fn check_request(size: usize, keys: &AccountKeys) -> Result<(), PrivateProof
     check_size(size)
 }
 
-/// Selects all distinct, valid keys. There must be at least `size`, one of them the wallet's and one not.
+/// Selects all distinct, valid keys. There must be at least `size`, where all of the wallet's count as one.
 ///
 /// # Errors
 /// When the candidates do not allow that, and as [`check_request`].
@@ -61,13 +61,14 @@ pub fn select(
     let (real, position) = first_own.ok_or(PrivateProofError::NoCoin)?;
     let group = prefix_group(&candidates, &real.coin.key, MAX_KEYS);
     let chosen: Vec<&Candidate> = valid(group).collect();
-    if chosen.len() < size {
-        let (found, wanted) = (chosen.len(), size);
-        return Err(PrivateProofError::TooFewKeys { found, wanted });
-    }
     let own_keys = chosen.iter().filter(|it| it.own.is_some()).count();
     if own_keys == chosen.len() {
         return Err(PrivateProofError::OnlyOwnKeys);
+    }
+    // Security: the wallet does not hide among its own keys.
+    let (found, wanted) = (chosen.len() - own_keys + 1, size);
+    if found < wanted {
+        return Err(PrivateProofError::TooFewKeys { found, wanted });
     }
     Ok(Selection {
         coins: chosen.iter().map(|candidate| candidate.coin).collect(),

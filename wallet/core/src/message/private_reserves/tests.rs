@@ -218,7 +218,12 @@ fn a_selection_needs_an_own_key_and_a_foreign_one() {
     let outcome = |own, foreign, size| select(candidates(own, foreign), size, &wallet(1));
     assert_eq!(outcome(0, 3, 2), Err(PrivateProofError::NoCoin));
     assert_eq!(outcome(3, 0, 2), Err(PrivateProofError::OnlyOwnKeys));
-    assert_eq!(outcome(3, 1, 4).map(|it| it.own_keys), Ok(3));
+    assert_eq!(outcome(3, 1, 2).map(|it| it.own_keys), Ok(3));
+    let (found, wanted) = (2, 3);
+    assert_eq!(
+        outcome(3, 1, 3),
+        Err(PrivateProofError::TooFewKeys { found, wanted })
+    );
 }
 
 #[test]
