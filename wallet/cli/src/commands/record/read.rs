@@ -92,9 +92,9 @@ pub(crate) struct ListArgs {
     /// Print the position for `record watch --after` before the keys
     #[arg(long)]
     print_position: bool,
-    /// The most keys to list
-    #[arg(long, value_name = "N", default_value_t = 10_000)]
-    limit: usize,
+    /// The most keys to list [default: all]
+    #[arg(long, value_name = "N")]
+    limit: Option<usize>,
 }
 
 /// Options of `record history`.
@@ -104,9 +104,9 @@ pub(crate) struct HistoryArgs {
     read: ReadArgs,
     /// The key
     key: String,
-    /// The most versions to list
-    #[arg(long, value_name = "N", default_value_t = 10_000)]
-    limit: usize,
+    /// The most versions to list [default: all]
+    #[arg(long, value_name = "N")]
+    limit: Option<usize>,
 }
 
 pub(super) async fn stores(hot: &HotSession) -> Result<Output, Failure> {
@@ -173,7 +173,7 @@ pub(super) fn print_failure(error: &std::io::Error) -> Failure {
 pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Failure> {
     let store = &args.read.store;
     let first_position = OnceLock::new();
-    let (records, warning) = collect(args.limit, async |cursor| {
+    let (records, warning) = collect(args.limit.unwrap_or(usize::MAX), async |cursor| {
         let query = RecordListQuery {
             prefix: args.prefix.clone(),
             consistency: args.read.consistency(),
@@ -211,7 +211,7 @@ pub(super) async fn list(hot: &HotSession, args: ListArgs) -> Result<Output, Fai
 pub(super) async fn history(hot: &HotSession, args: HistoryArgs) -> Result<Output, Failure> {
     let store = &args.read.store;
     check_key(&args.key).map_err(failure)?;
-    let (versions, warning) = collect(args.limit, async |cursor| {
+    let (versions, warning) = collect(args.limit.unwrap_or(usize::MAX), async |cursor| {
         let query = RecordHistoryQuery {
             key: args.key.clone(),
             consistency: args.read.consistency(),
