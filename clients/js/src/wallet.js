@@ -103,13 +103,16 @@ class Wallet extends WebhookService {
    * `reference` is a public text that the payee sees.
    * @param {string} address
    * @param {number} amountSat
-   * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
+   * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean,
+   *   allowWeakTimelock?: boolean }} [options]
    */
   pay(address, amountSat, options = {}) {
     const recipients = [{ address, amount_sat: amountSat, reference: options.reference }];
     const body = { recipients, label: options.label, metadata: options.metadata };
-    const query = options.restored === undefined ? '' : `?restored=${options.restored}`;
-    return this.#spend(`/payments${query}`, body, options, 'label', 'metadata', 'restored', 'reference');
+    const flags = Object.entries({ restored: options.restored, allow_weak_timelock: options.allowWeakTimelock });
+    const query = flags.flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`])).join('&');
+    const path = `/payments${query && `?${query}`}`;
+    return this.#spend(path, body, options, 'label', 'metadata', 'restored', 'reference', 'allowWeakTimelock');
   }
 
   /**
@@ -430,6 +433,14 @@ class Wallet extends WebhookService {
   }
 
   /**
+   * A new secret for a swap, and its SHA256. The service refuses to publish it while the other party can take the coins back.
+   * @returns {Promise<{ secret: string, sha256: string }>}
+   */
+  contractSecret() {
+    return this.call('POST', '/contracts/secrets');
+  }
+
+  /**
    * Compiles a contract from a template or a policy. Pay its `address` to fund it.
    * @param {schemas.CompileContract} terms
    * @returns {Promise<schemas.ContractFileBody>}
@@ -442,11 +453,13 @@ class Wallet extends WebhookService {
    * Spends the coins of a contract, or returns a PSBT if others must sign. `recipients` get their amounts, and `to` the rest.
    * @param {schemas.ContractFileBody} contract
    * @param {string} to
-   * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[] }} [options]
+   * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[],
+   *   allowUnsafeClaim?: boolean }} [options]
    * @returns {Promise<schemas.SpentContract>}
    */
-  spendContract(contract, to, options = {}) {
-    return this.call('POST', '/contracts/spend', { contract, to, ...options });
+  spendContract(contract, to, { allowUnsafeClaim, ...options } = {}) {
+    const query = allowUnsafeClaim ? '?allow_unsafe_claim=true' : '';
+    return this.call('POST', `/contracts/spend${query}`, { contract, to, ...options });
   }
 
   /**

@@ -91,6 +91,7 @@ class Wallet(WebhookService):
         reference: str | None = None,
         metadata: Mapping[str, str] | None = None,
         restored: bool | None = None,
+        allow_weak_timelock: bool = False,
         idempotency_key: str | None = None,
     ) -> str:
         """Pays an address. `restored` repeats a request that a restored wallet may have paid.
@@ -101,8 +102,9 @@ class Wallet(WebhookService):
         body: dict[str, object] = {"recipients": [recipient], "label": label}
         if metadata:
             body["metadata"] = dict(metadata)
-        query = "" if restored is None else f"?restored={str(restored).lower()}"
-        return self._spend("/payments" + query, body, fee_rate, idempotency_key)
+        flags = _given(restored=restored, allow_weak_timelock=allow_weak_timelock or None)
+        query = "&".join(f"{name}={str(value).lower()}" for name, value in flags.items())
+        return self._spend("/payments" + (query and f"?{query}"), body, fee_rate, idempotency_key)
 
     def preview_payment(
         self, address: str, amount_sat: int, *, fee_rate: float | None = None, reference: str | None = None
@@ -290,6 +292,11 @@ class Wallet(WebhookService):
         """A new public key for a contract."""
         return str(self.call("POST", "/contracts/keys")["key"])
 
+    def contract_secret(self) -> tuple[str, str]:
+        """A new secret for a swap, and its SHA256. The service refuses to publish it while the other party can take the coins back."""
+        made = self.call("POST", "/contracts/secrets")
+        return str(made["secret"]), str(made["sha256"])
+
     def compile_contract(self, keys: dict[str, str], **terms: str) -> ContractFileBody:
         """Compiles a contract from a `template` (with its `delay` or `hash`) or a `policy`. Pay its `address` to fund it."""
         return cast("ContractFileBody", self._service.call("POST", "/v1/contracts", {"keys": keys, **terms}))
@@ -302,6 +309,7 @@ class Wallet(WebhookService):
         branch: str | None = None,
         secrets: Sequence[str] = (),
         recipients: Mapping[str, int] | None = None,
+        allow_unsafe_claim: bool = False,
     ) -> SpentContract:
         """Spends the coins of a contract, or returns a PSBT if others must sign.
 
@@ -310,7 +318,8 @@ class Wallet(WebhookService):
         body: dict[str, object] = {"contract": contract, "to": to, "branch": branch, "secrets": list(secrets)}
         if recipients:
             body["recipients"] = [{"address": address, "amount_sat": amount_sat} for address, amount_sat in recipients.items()]
-        return cast("SpentContract", self.call("POST", "/contracts/spend", body))
+        query = "?allow_unsafe_claim=true" if allow_unsafe_claim else ""
+        return cast("SpentContract", self.call("POST", "/contracts/spend" + query, body))
 
     def writer(self) -> str:
         """The address as which it writes records."""

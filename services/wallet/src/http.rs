@@ -77,6 +77,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(contracts::compile))
         .routes(routes!(contracts::status))
         .routes(replayable(routes!(contracts::key)))
+        .routes(routes!(contracts::secret))
         .routes(routes!(contracts::spend))
         .routes(routes!(messages::sign))
         .routes(routes!(messages::verify))

@@ -75,7 +75,7 @@ const MAX_LOADING: u8 = 16;
 /// All wallets of a service.
 #[derive(Debug)]
 pub struct Wallets {
-    home: Home,
+    pub(crate) home: Home,
     explorer: Explorer,
     keep_open: usize,
     pub(crate) clock: Clock,

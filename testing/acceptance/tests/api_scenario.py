@@ -171,6 +171,7 @@ class Scenario:
         self.fund(SOMEBODY)
         self.fund(wallet("compileContract")["address"])
         keys = {name: wallet("createContractKey", name=name)["key"] for name in ("shop", "customer")}
+        wallet("createContractSecret")
         shared = wallet("compileContract", {"policy": "and(pk(shop),pk(customer))", "keys": keys})
         self.fund(shared["address"])
         # The key in the example of a sweep.

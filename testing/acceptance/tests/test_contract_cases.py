@@ -1,7 +1,7 @@
 """Contracts at all combinations of the values in contract_values.py, against the rules of BIP68 and BIP113 and a real node.
 
 1. A longer deadline has the later lock time, and no lock is earlier than asked.
-2. `fund` and `status` note a branch that is open or opens much too soon, and a claim notes an open refund.
+2. `fund` refuses and `status` notes a branch that is open or opens much too soon. A claim with a foreign secret notes an open refund.
 3. `status` says who can spend how much, and `spend` spends exactly that.
 4. The contract file and the seed words suffice, or the error names the option.
 
@@ -119,6 +119,11 @@ class Chain:
     def median(self, height):
         return sorted(self.time(it) for it in range(height - 10, height + 1))[5]
 
+    def lag(self):
+        """The time of six blocks at the usual pace of the last ten."""
+        gaps = sorted(max(self.time(it) - self.time(it - 1), 0) for it in range(self.height - 8, self.height + 1))
+        return 6 * min(gaps[4], 600)
+
 
 class Case:
     """One branch of one contract."""
@@ -156,7 +161,9 @@ class Case:
         if self.kind in ("in", "at"):
             return (self.deadline - chain.clock) / max(self.deadline - time.time(), 1)
         if self.kind == "seconds":
-            start, funded = (chain.median(height - 1), chain.time(height)) if height else (chain.median(chain.height), chain.clock)
+            if height is None:
+                return (max(chain.median(chain.height) + self.delay_s - chain.clock, 0) + chain.lag()) / self.delay_s
+            start, funded = chain.median(height - 1), chain.time(height)
             return 0 if start + self.delay_s <= chain.clock else (start + self.delay_s - funded) / self.delay_s
         return None
 
@@ -175,14 +182,16 @@ class Case:
         if None not in shares and min(shares) < 0.4:
             assert is_soon or any(is_open), notes
         elif not any(is_open) and (None in shares or min(shares) > 0.6):
-            assert not is_soon and bool(notes) == (not is_funded and self.kind in ("seconds", "blocks")), notes
+            assert not is_soon and bool(notes) == (not is_funded and self.kind == "blocks"), notes
 
     def check_funding(self, chain):
         self.check_notes(self.desk.status(self.file)["warnings"], [None], chain, is_funded=False)
         if self.branch == self.timed:
             shown = self.desk.json(f"-w payer contract fund {self.name} 0.01btc --dry-run")
-            assert shown["ok"], shown
-            self.check_notes(shown["warnings"], [None], chain, is_funded=False)
+            notes = shown["warnings"] if shown["ok"] else [shown["error"]["message"]]
+            self.check_notes(notes, [None], chain, is_funded=False)
+            is_weak = bool(re.search("already open|passed|only|six blocks", " ".join(notes)))
+            assert (shown["error"] or {}).get("code") == ("weak-timelock" if is_weak else None), shown
 
     def check(self, chain, is_final):
         """Compares the status with the chain, and spends what the branch can. Returns whether coins remain."""
@@ -423,7 +432,7 @@ def test_unconfirmed_payments_to_a_contract_do_not_block_its_spend(desk):
     desk.network.mine()
 
 
-def test_a_claim_notes_an_open_refund_and_is_sent(desk):
+def test_a_claim_with_a_foreign_secret_notes_an_open_refund_and_is_sent(desk):
     funded(desk, "late.json", "swap", "--delay 1", 500_000)
     done = desk.run(f"-w first contract spend late.json --to {SOMEBODY} --preimage-file secret --yes")
     assert done.returncode == 0 and "warning: the refund of branch sender is already open" in done.stderr

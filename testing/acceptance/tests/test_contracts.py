@@ -138,7 +138,8 @@ def test_a_swap_pays_the_receiver_with_the_secret_which_the_sender_then_reads(pe
     code, message = swap.refusal("receiver")
     assert code == "contract-closed" and f"the secret with SHA256 {sha256} is missing" in message
     assert swap.refusal("receiver", "--preimage-file", "other.txt")[0] == "contract-secret-wrong"
-    swap.confirm(swap.spend("receiver", "--preimage-file", "secret.txt"))
+    assert swap.refusal("receiver", "--preimage-file", "secret.txt")[0] == "contract-unsafe-claim"
+    swap.confirm(swap.spend("receiver", "--preimage-file", "secret.txt", "--allow-unsafe-claim"))
     secret = (people.folder / "secret.txt").read_text().strip()
     assert swap.status()["spent"][0]["secrets"] == [secret]
     swap.fund()

@@ -343,7 +343,7 @@ def test_a_contract_shows_how_certain_its_coins_are_and_warns_of_a_delay(tmp_pat
         def status(contract, *fields):
             return list(map(service.call("POST", "/v1/contracts/status", {"contract": contract}).get, fields))
 
-        for delay, warning in ("144", "can pass early"), ("2d", "can pass early"), ("2001-01-01", "passed at"), ("2037-12-31", "[[]]"):
+        for delay, warning in ("144", "can pass early"), ("2d", "[[]]"), ("2001-01-01", "passed at"), ("2037-12-31", "[[]]"):
             vault = shop.compile_contract(keys, template="vault", delay=delay)
             assert warning in str(status(vault, "warnings"))
         shop.pay(vault["address"], 70_000)

@@ -29,6 +29,7 @@ use bdk_wallet::{
     },
 };
 
+pub(crate) use self::lock::misread_delay;
 pub use self::{
     branch::Branch,
     compile::compile,
@@ -41,7 +42,7 @@ pub use self::{
     },
     lock::{Clock, Timelock, Wait, parse_delay, parse_seconds},
     notes::Present,
-    secret::{MAX_SECRET_FILE_BYTES, SECRET_BYTES, Secret, hide_secrets},
+    secret::{MAX_SECRET_FILE_BYTES, SECRET_BYTES, Secret, hide_secrets, shown_secrets},
     spend::{ContractCoin, MAX_CONTRACT_INPUTS, MAX_CONTRACT_SHARES, SpendPlan},
     template::{Template, TemplateValues},
 };
@@ -124,6 +125,11 @@ impl Contract {
                 .map(|it| it.name().to_owned())
                 .collect(),
         })
+    }
+
+    /// Describes a delay that consensus reads differently than it is written, if there is one.
+    pub fn misread_delay(&self) -> Option<String> {
+        misread_delay(self.descriptor.lift().ok()?.relative_timelocks())
     }
 
     /// Returns the output script.

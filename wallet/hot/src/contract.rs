@@ -2,14 +2,18 @@
 
 mod choose;
 mod error;
+mod funding;
 mod party;
+mod publication;
 mod spend;
 mod status;
 
 pub use self::{
     choose::ContractSpender,
     error::SpendError,
+    funding::FundingCheck,
     party::{ContractParty, OtherAccount},
+    publication::Publication,
     spend::{Destination, UnsignedSpend, read_address, send, sign},
-    status::{FullContractStatus, SpendableCoins, funding_notes, status_body},
+    status::{FullContractStatus, SpendableCoins, status_body},
 };

@@ -3,6 +3,7 @@
 mod contracts;
 mod rename;
 mod scratch;
+mod secrets;
 
 use std::{
     fs,
@@ -16,6 +17,7 @@ pub use self::{
     contracts::MAX_CONTRACTS,
     rename::{HIDDEN_ENDINGS, WalletLock, in_use},
     scratch::{SCRATCH_ENDING, Scratch},
+    secrets::Unpublished,
 };
 use crate::exit::{Exit, Failure};
 
@@ -27,6 +29,8 @@ pub const KEYSTORE_ENDING: &str = ".wallet";
 pub const WATCH_ONLY_ENDING: &str = ".watch.json";
 /// Ending of the file with a wallet's contracts.
 pub const CONTRACTS_ENDING: &str = ".contracts";
+/// Ending of the empty file that marks a swap's secret as unpublished.
+pub const UNPUBLISHED_ENDING: &str = ".unpublished";
 /// Ending of the file with the hashes of a wallet's tokens for the wallet service.
 pub const TOKENS_ENDING: &str = ".tokens.json";
 /// Ending of the hot wallet's database.

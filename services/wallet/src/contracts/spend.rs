@@ -4,7 +4,7 @@ use serde_json::json;
 use synod_service::ApiError;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction},
-    contract::{AccountKey, Branch, Contract, Secret},
+    contract::{AccountKey, Branch, Contract, Secret, shown_secrets},
 };
 use synod_wallet_hot::{
     contract::{self, ContractParty, ContractSpender, Destination, UnsignedSpend},
@@ -13,8 +13,9 @@ use synod_wallet_hot::{
     request::{Purpose, Request},
     store::StoredSpend,
 };
-use synod_wallet_offline::commands::psbt::approve_unattended;
+use synod_wallet_offline::{commands::psbt::approve_unattended, home::Unpublished};
 
+use super::publication;
 use crate::{
     AppState, OpenWallet, WalletsError,
     bodies::{broadcast_deadline, fee_rate_or_estimate, given_fee_rate},
@@ -30,9 +31,12 @@ pub(crate) struct SpendRequest {
     /// The name of the branch, where one was given.
     pub(crate) branch: Option<String>,
     pub(crate) secrets: Vec<Secret>,
+    pub(crate) unpublished: Unpublished,
     pub(crate) fee_rate_sat_vb: Option<f64>,
     /// Whether coins that unconfirmed transactions spend are taken too.
     pub(crate) is_replacing: bool,
+    /// Whether a secret is published although the other party can still take the coins back.
+    pub(crate) allows_unsafe_claim: bool,
     /// Whether the transaction is only built.
     pub(crate) is_dry_run: bool,
 }
@@ -70,6 +74,7 @@ impl SpendRequest {
         let explorer = state.wallets.explorer();
         if self.is_dry_run {
             let (_, unsigned) = self.build(&party, (wallet, explorer)).await?;
+            self.check_claim(state, &party, &unsigned).await?;
             return Ok(Spent {
                 unsigned,
                 transaction: None,
@@ -83,6 +88,20 @@ impl SpendRequest {
             self.forget_refused(wallet, refused).await;
         }
         spent
+    }
+
+    async fn check_claim(
+        &self,
+        state: &AppState,
+        party: &ContractParty<'_>,
+        unsigned: &UnsignedSpend,
+    ) -> Result<(), ApiError> {
+        if self.allows_unsafe_claim {
+            return Ok(());
+        }
+        let guard = publication(state);
+        let checked = Box::pin(guard.check_claim(party, &unsigned.psbt));
+        checked.await.map_err(of_spend)
     }
 
     fn request(&self) -> Result<Request, ApiError> {
@@ -169,6 +188,7 @@ impl SpendRequest {
             party,
             state: &state,
             secrets: &self.secrets,
+            unpublished: &self.unpublished,
         };
         let branch = spender.choose(self.branch.as_deref());
         let branch = branch.map_err(of_spend)?;
@@ -206,6 +226,8 @@ async fn finish(
         unsigned,
         is_new,
     } = draft;
+    wanted.check_claim(state, party, &unsigned).await?;
+    let secrets = shown_secrets(&unsigned.psbt);
     let signs = party.has_part(branch) && !wallet.is_watch_only();
     let mut spent = Spent {
         unsigned,
@@ -225,6 +247,7 @@ async fn finish(
             Some(transaction) => transaction,
             None => sign_alone(wallet, &spent.unsigned)?,
         };
+        wanted.unpublished.forget(&secrets);
         contract::send(
             source,
             wanted.request()?,
@@ -241,6 +264,10 @@ async fn finish(
     if signs {
         let signed = state.wallets.sign_psbt(wallet.hot().name(), psbt).await;
         psbt = signed.map_err(of_wallets)?.signed.psbt;
+    }
+    // A cold signer is no other party, so the broadcast of its PSBT is checked again.
+    if !party.is_alone(branch) || wanted.allows_unsafe_claim {
+        wanted.unpublished.forget(&secrets);
     }
     spent.for_others = Some((psbt, party.missing(branch, signs)));
     Ok(spent)

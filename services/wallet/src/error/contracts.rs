@@ -53,6 +53,10 @@ fn respond(refusal: Refusal) -> ApiError {
             "POST /v1/wallets/{name}/contracts/keys returns a public key of a wallet."
         }
         "contract-unsafe" => "Add pk(NAME) to that branch.",
+        "contract-unsafe-claim" => {
+            "If the swap has failed, keep the secret and take your own refund. `?allow_unsafe_claim=true` on the contract spend lifts this check."
+        }
+        "weak-timelock" => "Choose another timelock; `?allow_weak_timelock=true` accepts this one.",
         "contract-value-missing" => "Set `delay` or `hash`.",
         "conflicts-with-signed" => {
             "Repeat the request with its original `Idempotency-Key` to get the transaction that was signed."

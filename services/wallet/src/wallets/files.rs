@@ -2,16 +2,17 @@
 
 use synod_wallet_offline::home::{
     CONTRACTS_ENDING, DATABASE_ENDING, HIDDEN_ENDINGS, KEYSTORE_ENDING, SCRATCH_ENDING,
-    TOKENS_ENDING, WATCH_ONLY_ENDING,
+    TOKENS_ENDING, UNPUBLISHED_ENDING, WATCH_ONLY_ENDING,
 };
 
 use super::{journal, summaries, test_wallets};
 
-const ENDINGS: [&str; 8] = [
+const ENDINGS: [&str; 9] = [
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
     DATABASE_ENDING,
     CONTRACTS_ENDING,
+    UNPUBLISHED_ENDING,
     TOKENS_ENDING,
     journal::ENDING,
     test_wallets::WALLET_ENDING,

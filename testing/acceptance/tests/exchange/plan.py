@@ -118,7 +118,7 @@ OMITTED_ROUTES = {
     "moves no money": [
         "POST /v1/contracts", "POST /v1/contracts/status", "POST /v1/messages/verify", "POST /v1/psbts/codes", "POST /v1/psbts/scan",
         "POST /v1/reserves/private/verify", "POST /v1/reserves/verify", "POST /v1/stamps/verify", "DELETE ~", "POST ~/coins/freeze",
-        "POST ~/coins/unfreeze", "POST ~/contracts/keys", "POST ~/labels", "PUT ~/labels", "POST ~/messages",
+        "POST ~/coins/unfreeze", "POST ~/contracts/keys", "POST ~/contracts/secrets", "POST ~/labels", "PUT ~/labels", "POST ~/messages",
         "POST ~/rescan", "POST ~/reserves", "POST ~/reserves/private", "POST ~/signers/{fingerprint}/address", "POST ~/webhooks",
         "DELETE ~/webhooks/{id}", "POST ~/webhooks/{id}/deliveries/{sequence}/resend", "POST ~/webhooks/{id}/deliveries/{sequence}/skip",
     ],

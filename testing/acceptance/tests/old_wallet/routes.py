@@ -126,6 +126,7 @@ def other_wallets(run: Run) -> None:
 
 def contracts_and_proofs(run: Run) -> None:
     run.call("createContractKey")
+    run.call("createContractSecret")
     run.network.faucet(run.call("compileContract")["address"], 1_000_000)
     # The key in the example of a sweep has this address.
     run.network.faucet(RECIPIENT, 1_000_000)

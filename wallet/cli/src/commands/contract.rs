@@ -6,11 +6,11 @@ mod status;
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::parse_fee_rate,
-    contract::{AccountKey, Contract, Present},
+    contract::{AccountKey, Branch, Contract},
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    contract::{ContractParty, funding_notes},
+    contract::{ContractParty, FundingCheck, Publication},
     hot::{HotWallet, Order},
     request::ParsedPayment,
 };
@@ -27,6 +27,7 @@ use super::{
     HotSession,
     submit::{Submission, payment_output},
 };
+use crate::failure::failure;
 
 /// The contract commands.
 #[derive(Debug, Clone, Subcommand)]
@@ -57,6 +58,9 @@ pub(crate) struct FundArgs {
     /// Idempotency key: a request that is repeated with the same id is paid once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
+    /// Allow a timed branch that is already open, or opens much sooner than it seems to
+    #[arg(long)]
+    allow_weak_timelock: bool,
     #[command(flatten)]
     allow: AllowArgs,
 }
@@ -89,6 +93,10 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     let fee_rate = hot.fee_rate(&wallet, given).await?;
     let key = args.request_id.clone();
     let payment = ParsedPayment::new(key, vec![recipient], Funding::default(), None);
+    if !args.allow_weak_timelock {
+        let check = funding_check(hot, &wallet, &payment);
+        check.check(&contract).await.map_err(failure)?;
+    }
     let mut order = Order::of_payment(payment, fee_rate, args.allow.overrides());
     order.notes = terms(&contract, &wallet);
     let submission = Submission {
@@ -97,7 +105,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         order: &order,
         is_stdin_taken: args.file == "-",
     };
-    for note in funding_notes(&contract, present(hot, &contract).await) {
+    for note in contract.branches().iter().filter_map(Branch::delay_note) {
         hot.warn(note);
     }
     if args.dry_run {
@@ -110,18 +118,27 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     payment_output(&submission.pay().await?.0)
 }
 
-/// Returns the present for notes. They stop no payment, so without the explorer they rely on the wallet's clock.
-async fn present(hot: &HotSession, contract: &Contract) -> Present {
-    let own = hot.clock().now();
-    if let Some(explorer) = hot.network()
-        && let Ok(state) = explorer.unfunded_contract(contract).await
-    {
-        return state.present(own);
+/// Returns the check of the contracts that a payment funds.
+pub(super) fn funding_check<'a>(
+    hot: &'a HotSession,
+    wallet: &'a HotWallet,
+    payment: &'a ParsedPayment,
+) -> FundingCheck<'a> {
+    FundingCheck {
+        wallet,
+        explorer: hot.network(),
+        home: &hot.session.home,
+        unpublished: hot.unpublished(),
+        payment,
     }
-    Present {
-        chain: None,
-        network: own.network,
-        machine: own.machine,
+}
+
+/// Returns the guard of unpublished secrets.
+pub(super) fn publication(hot: &HotSession) -> Publication<'_> {
+    Publication {
+        unpublished: hot.unpublished(),
+        explorer: &hot.explorer,
+        now: hot.clock().now(),
     }
 }
 

@@ -58,6 +58,9 @@ pub(crate) struct PaymentArgs {
     max_inputs: Option<u16>,
     #[command(flatten)]
     funding: FundingArgs,
+    /// Allow paying a contract whose timed branch is already open, or opens much sooner than it seems to
+    #[arg(long)]
+    allow_weak_timelock: bool,
     /// What is allowed by name.
     #[command(flatten)]
     pub(crate) allow: AllowArgs,
@@ -153,6 +156,10 @@ impl PaymentArgs {
         payment.request.fee_rate = given;
         // A label that is made up of the payees' is stored, but is no part of the fingerprint.
         payment.request.label = given_label.or_else(|| label(&payees));
+        if !self.allow_weak_timelock {
+            let check = super::contract::funding_check(hot, wallet, &payment);
+            check.check_recipients().await.map_err(failure)?;
+        }
         wallet
             .fetch_funding_ancestors(hot.network(), &payment.funding)
             .await

@@ -212,6 +212,10 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
     let name = public.as_ref().map(|it| it.name.as_str());
     let has_database = name.is_some_and(|it| Store::path(home.dir(), it).exists());
     let mut wallet = opened.into_iter().find(|it| Some(it.name()) == name);
+    for transaction in &transactions {
+        let guard = super::contract::publication(hot);
+        guard.release(transaction).await.map_err(failure)?;
+    }
     let (mut txids, mut failures) = (Vec::new(), Vec::new());
     for transaction in &transactions {
         // A batch can be repeated after some of it has confirmed.

@@ -93,6 +93,9 @@ impl IntoFailure for SpendError {
                 "-w NAME selects another wallet; --branch NAME creates a PSBT for the other parties",
             ),
             Self::OtherAccount(other) => plain.hint(recovery_hint(&other)),
+            Self::UnsafeClaim(_) => plain.hint(
+                "if the swap has failed, keep the secret and take your own refund; `synod-wallet contract spend --allow-unsafe-claim` lifts this check",
+            ),
             Self::SeveralBranches(_) => plain.hint("select one with --branch NAME"),
             Self::MaybeSent(txid, e) => explorer_failure(&e).hint(format!(
                 "transaction {txid} may have arrived; run this again: the same coins cannot be paid twice"
@@ -144,6 +147,9 @@ pub(crate) fn proof_failure(error: &PrivateProofError) -> Failure {
             "choose a lower --amount or a smaller --anonymity-set"
         }
         PrivateProofError::OnlyOwnKeys => "choose a lower --amount",
+        PrivateProofError::PartialSet => {
+            "choose a higher --amount, or accept that with --allow-partial-set"
+        }
         PrivateProofError::Malformed(_) => "copy the proof again in full",
         PrivateProofError::Invalid => {
             "compare the message exactly: spaces, line endings and letter case matter"

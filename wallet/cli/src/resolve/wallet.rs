@@ -11,7 +11,7 @@ use synod_wallet_hot::{clock::Clock, hot::HotWallet, store::Store};
 use synod_wallet_offline::{
     commands::{Session, seeded::FAUCET},
     exit::{Exit, Failure},
-    home::{Home, WalletName},
+    home::{Home, Unpublished, WalletName},
 };
 
 use crate::{
@@ -112,6 +112,13 @@ impl HotSession {
             }
         }
         Ok((address, warnings))
+    }
+
+    /// Returns the unpublished secrets of the user's directory and of the network's.
+    pub(crate) fn unpublished(&self) -> Unpublished {
+        let files = self.local.files.iter();
+        let network = files.map(|it| Home::new(it.join(SERVICE_WALLETS)));
+        Unpublished::of(network.chain([self.own.home.clone()]))
     }
 
     /// Returns the names of the network's wallets, without the faucet's.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bdk_wallet::{
-    bitcoin::{Psbt, Sequence, absolute::LockTime, relative},
+    bitcoin::{Psbt, Sequence, absolute::LockTime, hashes::sha256, relative},
     miniscript::{AbsLockTime, DefiniteDescriptorKey, RelLockTime, policy::semantic::Policy},
 };
 use serde::{Serialize, Serializer, ser::SerializeStruct};
@@ -45,6 +45,14 @@ impl Branch {
         self.hashes.iter().filter_map(hash_text).collect()
     }
 
+    /// Returns the SHA256 of the secret that it needs, as the claim of a swap does.
+    pub fn sha256(&self) -> Option<sha256::Hash> {
+        self.hashes.iter().find_map(|it| match it {
+            Policy::Sha256(hash) => Some(*hash),
+            _ => None,
+        })
+    }
+
     /// Returns whether a secret is one that this branch needs.
     pub fn takes(&self, secret: &Secret) -> bool {
         self.hashes.iter().any(|hash| secret.opens(hash))
@@ -68,6 +76,12 @@ impl Branch {
     /// Returns whether it opens after a timeout and without a secret, like the refund of a swap.
     pub fn is_refund(&self) -> bool {
         self.hashes.is_empty() && (self.older.is_some() || self.after.is_some())
+    }
+
+    /// Returns its deadline in Unix seconds, if it has one.
+    pub fn deadline(&self) -> Option<u64> {
+        let time = self.after.filter(AbsLockTime::is_block_time)?;
+        Some(time.to_consensus_u32().into())
     }
 
     /// Returns whether two branches are spent by the same transaction, but for who signs it.
@@ -232,7 +246,10 @@ fn gather(
                 branch.keys.insert(key);
             }
             // Of several delays of one kind the longest counts; sane contracts mix no kinds.
-            Policy::Older(delay) => branch.older = branch.older.max(Some(delay)),
+            Policy::Older(delay) => {
+                let delays = branch.older.into_iter().chain([delay]);
+                branch.older = delays.max_by_key(|it| lock::blocks(*it));
+            }
             Policy::After(from) => branch.after = branch.after.max(Some(from)),
             hash => branch.hashes.push(hash),
         }

@@ -74,6 +74,9 @@ pub enum ContractError {
         "invalid delay '{0}' (expected up to 65535 blocks, or minutes, hours, days or weeks up to 388 days, or a date from 1986 to 2037)"
     )]
     Delay(String),
+    /// A timelock that does not protect the coins as it seems to; with the reason.
+    #[error("{0}")]
+    WeakTimelock(String),
     /// A template lacks a value.
     #[error("{0} is missing")]
     ValueMissing(&'static str),
@@ -173,6 +176,7 @@ impl ContractError {
             Self::Key(_) | Self::Mistyped(_) => "contract-key",
             Self::PrivateKey => "contract-private-key",
             Self::Delay(_) => "contract-delay",
+            Self::WeakTimelock(_) => "weak-timelock",
             Self::ValueMissing(_) => "contract-value-missing",
             Self::ValueUnused(_) => "contract-value-unused",
             Self::Hash => "contract-hash",
@@ -196,6 +200,7 @@ impl ContractError {
                 ErrorKind::InsufficientFunds
             }
             Self::Random => ErrorKind::Internal,
+            Self::WeakTimelock(_) => ErrorKind::Refused,
             Self::KeyMissing(_)
             | Self::KeyUnused(_)
             | Self::ValueMissing(_)
@@ -253,6 +258,9 @@ impl ContractError {
             }
             Self::SplitRepeats(_) => {
                 Some("to keep a part in the contract, give its address and that amount to --pay")
+            }
+            Self::WeakTimelock(_) => {
+                Some("choose another timelock; --allow-weak-timelock accepts this one")
             }
             Self::Unsafe => Some("add pk(NAME) to that branch"),
             Self::Mistyped(_) => Some("copy it again in full"),

@@ -13,6 +13,8 @@ use crate::dates::{parse_utc, utc};
 
 /// The unit of delays in time, in seconds (BIP68).
 const INTERVAL_SECONDS: u64 = 512;
+/// The bit that makes a delay count in time (BIP68).
+const TIME_FLAG: u32 = 1 << 22;
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
@@ -180,12 +182,27 @@ impl Branch {
     }
 }
 
-fn blocks(delay: RelLockTime) -> u32 {
+/// Returns the number of blocks or intervals.
+///
+/// Consensus: only the low 16 bits count (BIP68).
+pub(super) fn blocks(delay: RelLockTime) -> u32 {
     delay.to_consensus_u32() & 0xffff
 }
 
 pub(super) fn seconds(delay: RelLockTime) -> u64 {
     u64::from(delay.to_consensus_u32() & 0xffff) * INTERVAL_SECONDS
+}
+
+/// Describes the first of some operands of `older` that consensus reads differently than it is written.
+pub(crate) fn misread_delay(operands: Vec<u32>) -> Option<String> {
+    let delays = operands.into_iter().map(RelLockTime::from_consensus);
+    let delay = delays
+        .flatten()
+        .find(|it| blocks(*it) == 0 || it.to_consensus_u32() & !TIME_FLAG != blocks(*it))?;
+    Some(format!(
+        "older({delay}) is a delay of only {}, because consensus reads 16 bits of it (BIP68)",
+        delay_text(delay)
+    ))
 }
 
 /// Formats a delay; a time in its largest whole unit.
@@ -231,6 +248,34 @@ fn count(number: u64, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_delay_with_a_bit_that_consensus_ignores_is_misread() {
+        for (operand, read_as) in [
+            (1, None),
+            (65_535, None),
+            (65_536, Some("only 0 blocks")),
+            (65_541, Some("only 5 blocks")),
+            (4_194_304, Some("only 0 minutes")),
+            (4_194_305, None),
+            (4_259_839, None),
+            (4_259_841, Some("only 8 minutes")),
+        ] {
+            let found = misread_delay(vec![7, operand]);
+            assert_eq!(found.is_some(), read_as.is_some(), "{operand}");
+            assert!(
+                found.zip(read_as).is_none_or(|(a, b)| a.contains(b)),
+                "{operand}"
+            );
+        }
+        for bit in 16..31 {
+            assert_eq!(
+                misread_delay(vec![1 << bit | 5]).is_some(),
+                bit != 22,
+                "{bit}"
+            );
+        }
+    }
 
     #[test]
     fn delays_are_read_as_people_type_them() {

@@ -84,6 +84,13 @@ impl Secret {
     }
 }
 
+/// Returns the secrets that a contract spend shows, which are the same in all of its inputs.
+pub fn shown_secrets(psbt: &Psbt) -> Vec<Secret> {
+    let first = psbt.inputs.first().into_iter();
+    let preimages = first.flat_map(|input| input.sha256_preimages.values());
+    preimages.filter_map(|it| Secret::read(it).ok()).collect()
+}
+
 /// Takes the secrets out of a PSBT, so that it can be kept where nothing secret is.
 pub fn hide_secrets(psbt: &mut Psbt) {
     for input in &mut psbt.inputs {

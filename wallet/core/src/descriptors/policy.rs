@@ -13,6 +13,7 @@ use bdk_wallet::{
 };
 
 use super::{DescriptorError, Descriptors, shape::is_unspendable};
+use crate::contract::misread_delay;
 
 type Policy = Semantic<DescriptorPublicKey>;
 
@@ -91,7 +92,16 @@ impl Descriptors {
     pub fn recovery_timelocks(&self) -> Vec<u16> {
         let policy = lift(&self.external).ok();
         let timelocks = policy.iter().flat_map(Policy::relative_timelocks);
-        timelocks.filter_map(|it| it.try_into().ok()).collect()
+        let blocks = timelocks.filter_map(|it| match Sequence(it).to_relative_lock_time()? {
+            relative::LockTime::Blocks(blocks) => Some(blocks.value()).filter(|it| *it > 0),
+            relative::LockTime::Time(_) => None,
+        });
+        Vec::from_iter(BTreeSet::from_iter(blocks))
+    }
+
+    /// Describes a timelock that consensus reads differently than it is written, if there is one.
+    pub fn misread_delay(&self) -> Option<String> {
+        misread_delay(lift(&self.external).ok()?.relative_timelocks())
     }
 
     /// Returns the derivation steps between the account keys and the address index.

@@ -1,6 +1,7 @@
 //! Selects the branch that a wallet can spend, or reports which condition is not met yet.
 
 use synod_wallet_core::contract::{Branch, Secret};
+use synod_wallet_offline::home::Unpublished;
 
 use super::{ContractParty, SpendError};
 use crate::explorer::ContractState;
@@ -13,6 +14,8 @@ pub struct ContractSpender<'s, 'c> {
     pub state: &'s ContractState,
     /// The known preimages of hash locks.
     pub secrets: &'s [Secret],
+    /// The secrets that no other party knows.
+    pub unpublished: &'s Unpublished,
 }
 
 impl<'c> ContractSpender<'_, 'c> {

@@ -50,6 +50,9 @@ pub enum SpendError {
     /// The wallet's branches are closed; with a line for each that says why.
     #[error("{}", .0.join("\n"))]
     Closed(Vec<String>),
+    /// The claim would be the first to reveal a secret that was made here, and might not get the coins; with the reason.
+    #[error("this claim would publish your secret, but {0}")]
+    UnsafeClaim(String),
     /// This transaction reveals secrets, so it was not stored. It may have reached the network.
     #[error("{1}")]
     MaybeSent(Txid, ExplorerError),
@@ -71,6 +74,7 @@ impl SpendError {
             Self::SeveralBranches(_) => "contract-branch-choice",
             Self::WrongSecret { .. } => "contract-secret-wrong",
             Self::Closed(_) => "contract-closed",
+            Self::UnsafeClaim(_) => "contract-unsafe-claim",
             Self::MaybeSent(_, e) | Self::Unsent(_, e) => e.code(),
         }
     }
@@ -83,9 +87,11 @@ impl SpendError {
             Self::Recipient(e) => e.kind(),
             Self::RecipientAmount | Self::SeveralBranches(_) => ErrorKind::Usage,
             Self::Empty(_) => ErrorKind::InsufficientFunds,
-            Self::Foreign | Self::OtherAccount(_) | Self::WrongSecret { .. } | Self::Closed(_) => {
-                ErrorKind::Refused
-            }
+            Self::Foreign
+            | Self::OtherAccount(_)
+            | Self::WrongSecret { .. }
+            | Self::Closed(_)
+            | Self::UnsafeClaim(_) => ErrorKind::Refused,
             Self::MaybeSent(_, e) | Self::Unsent(_, e) => e.kind(),
         }
     }

@@ -65,6 +65,12 @@ impl<'c> ContractParty<'c> {
         branch.signers().iter().any(|name| self.own.contains(&name))
     }
 
+    /// Returns the refunds that this wallet cannot take alone, and that therefore compete with its claim.
+    pub(super) fn foreign_refunds(&self) -> impl Iterator<Item = &'c Branch> {
+        let branches = self.contract.branches().iter();
+        branches.filter(|it| it.is_refund() && !self.is_alone(it))
+    }
+
     /// Returns the alternative sets of signers that a spend of a branch still needs. Without `has_signed` they include this
     /// wallet.
     pub fn missing(&self, chosen: &Branch, has_signed: bool) -> Vec<Vec<String>> {

@@ -12,7 +12,7 @@ use synod_wallet_core::{
     wallet::Wallet,
 };
 
-use super::{ContractSpender, SpendError};
+use super::{ContractSpender, SpendError, publication::is_unconfirmed_dust};
 use crate::{
     explorer::{Explorer, ExplorerError},
     hot::HotWallet,
@@ -52,6 +52,12 @@ impl ContractSpender<'_, '_> {
         (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, SpendError> {
         let mut coins = self.state.next_inputs(branch);
+        let mut shown = self.secrets.iter().filter(|it| branch.takes(it));
+        if shown.any(|it| self.unpublished.contains(it.sha256()))
+            && is_unconfirmed_dust(&self.state.coins)
+        {
+            coins.retain(|it| it.height.is_some());
+        }
         let parents = unconfirmed_funding(&coins).into_keys().collect();
         wallet
             .fetch_ancestors(Some(explorer), parents, false)
@@ -120,13 +126,10 @@ impl ContractSpender<'_, '_> {
         if claim.hashes().is_empty() {
             return Vec::new();
         }
-        let (branches, now) = (
-            self.party.contract.branches(),
+        let (refunds, now) = (
+            self.party.foreign_refunds(),
             self.state.present(wallet.now()),
         );
-        let refunds = branches
-            .iter()
-            .filter(|it| it.is_refund() && !self.party.is_alone(it));
         refunds
             .filter_map(|it| it.refund_note(coins, now))
             .collect()

@@ -48,16 +48,11 @@ pub struct SpendableCoins {
     pub coins: usize,
 }
 
-/// Returns why branches of a contract that is funded now are open, or can open earlier than their terms suggest.
-pub fn funding_notes(contract: &Contract, now: Present) -> Vec<String> {
-    let note = |branch: &Branch| branch.funding_note(now).or_else(|| branch.delay_note());
-    contract.branches().iter().filter_map(note).collect()
-}
-
-/// As [`funding_notes`], for the coins that a contract has.
+/// Returns why branches of a contract are open, or can open earlier than their terms suggest.
 fn notes(contract: &Contract, state: &ContractState, now: Present) -> Vec<String> {
     if state.coins.is_empty() && state.spent.is_empty() {
-        return funding_notes(contract, now);
+        let note = |branch: &Branch| branch.funding_note(now).or_else(|| branch.delay_note());
+        return contract.branches().iter().filter_map(note).collect();
     }
     let note = |branch: &Branch| {
         state.coins.iter().find_map(|coin| {
@@ -106,13 +101,15 @@ pub fn status_body(
     let (contract, fee_rate) = (&file.contract, fee_rate.unwrap_or(FeeRate::ZERO));
     let branches = contract.branches().iter();
     let open = Vec::from_iter(branches.filter_map(|it| spendable(contract, it, state, fee_rate)));
+    let mut warnings = notes(contract, state, state.present(now));
+    warnings.extend(contract.misread_delay());
     let mut body = FullContractStatus {
         status: status(file, state, &open)?,
         unconfirmed_sat: 0,
         confirmed_sat: 0,
         final_sat: 0,
         spendable: open,
-        warnings: notes(contract, state, state.present(now)),
+        warnings,
     };
     for coin in &state.coins {
         let part = match coin.height {

@@ -16,6 +16,9 @@ use crate::clock::Times;
 /// Most transactions of one contract that are looked at.
 pub const MAX_CONTRACT_TRANSACTIONS: usize = 10_000;
 
+/// Bitcoin's block interval. A chain with longer gaps is idle, and can make its next blocks at any time.
+const MAX_BLOCK_INTERVAL_S: u64 = 600;
+
 /// A contract on the chain.
 #[derive(Debug, Clone)]
 pub struct ContractState {
@@ -29,15 +32,25 @@ pub struct ContractState {
     pub block_times: BTreeMap<u32, u64>,
     /// The time of the network's clock, where the contract counts in time and the explorer reports it.
     pub network_time: Option<u64>,
+    /// The time of the last block, where the contract counts in time.
+    pub tip_time: u64,
+    /// The seconds that six blocks take, where the contract counts in time.
+    pub lag_s: u64,
 }
 
 impl ContractState {
-    /// Returns the present for notes on timelocks; `own` is a reading of the wallet's clock.
+    /// Returns the secrets that its spends have revealed.
+    pub fn revealed(&self) -> impl Iterator<Item = &Secret> {
+        self.spent.iter().flat_map(|it| &it.secrets)
+    }
+
+    /// Returns the present for checks of timelocks; `own` is a reading of the wallet's clock.
     pub fn present(&self, own: Times) -> Present {
         Present {
             chain: Some(self.clock),
-            network: self.network_time.unwrap_or(own.network),
+            network: self.network_time.unwrap_or(own.network).max(self.tip_time),
             machine: own.machine,
+            lag_s: self.lag_s,
         }
     }
 
@@ -128,9 +141,10 @@ impl Explorer {
         contract: &Contract,
     ) -> Result<ContractState, ExplorerError> {
         let height = self.height().await?;
-        let (mut median_time, mut network_time) = (None, None);
+        let (mut median_time, mut network_time, mut tip_time, mut lag_s) = (None, None, 0, 0);
         if contract.branches().iter().any(Branch::counts_time) {
             median_time = Some(self.median_time(height).await?);
+            (tip_time, lag_s) = self.pace().await?;
             network_time = self.network_time().await;
         }
         Ok(ContractState {
@@ -143,6 +157,8 @@ impl Explorer {
             spent: Vec::new(),
             block_times: BTreeMap::new(),
             network_time,
+            tip_time,
+            lag_s,
         })
     }
 
@@ -166,6 +182,20 @@ impl Explorer {
             coin.median_time_before = time.copied();
         }
         Ok(())
+    }
+
+    /// Returns the time of the last block, and the seconds that six blocks take. That is measured by the median gap between the
+    /// last ten, which one idle period does not change.
+    async fn pace(&self) -> Result<(u64, u64), ExplorerError> {
+        let blocks: Vec<BlockInfo> = self.http.get("/blocks").await?.json()?;
+        let pairs = blocks.windows(2);
+        let mut gaps =
+            Vec::from_iter(pairs.map(|it| it[0].timestamp.saturating_sub(it[1].timestamp)));
+        gaps.sort_unstable();
+        let gap = gaps
+            .get(gaps.len() / 2)
+            .map_or(0, |it| MAX_BLOCK_INTERVAL_S.min(*it));
+        Ok((blocks.first().map_or(0, |it| it.timestamp), 6 * gap))
     }
 
     /// Returns the median time of a block and the ten before it (Unix seconds).

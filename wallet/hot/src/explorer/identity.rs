@@ -189,7 +189,7 @@ impl Explorer {
 
     /// Returns the time of the network's clock; `None` if the explorer does not report it, or does not respond.
     ///
-    /// Security: it is for notes only. No limit of a wallet depends on it.
+    /// Security: it serves only the checks of a contract's timelocks. No limit of a wallet depends on it.
     pub(super) async fn network_time(&self) -> Option<u64> {
         #[derive(Deserialize)]
         struct Reading {

@@ -82,7 +82,7 @@ const MAX_INDEX: u32 = (1 << 31) - 1;
 pub fn run(session: &Session, command: &ContractCommand) -> Result<Output, Failure> {
     match command {
         ContractCommand::Key(args) => key(session, args),
-        ContractCommand::Secret(args) => secret(args),
+        ContractCommand::Secret(args) => secret(session, args),
         ContractCommand::Compile(args) => compile::run(session, args),
         ContractCommand::Address(args) => show_address(session, args),
         ContractCommand::List => list(session),
@@ -201,8 +201,8 @@ fn random_index() -> Result<u32, Failure> {
     Ok(number & MAX_INDEX)
 }
 
-fn secret(args: &SecretArgs) -> Result<Output, Failure> {
-    let secret = Secret::random()?;
+fn secret(session: &Session, args: &SecretArgs) -> Result<Output, Failure> {
+    let secret = session.home.new_secret()?;
     let path = args.file.display();
     // Security: readable for its owner only, from the first byte on.
     let file = private::options()
@@ -214,6 +214,9 @@ fn secret(args: &SecretArgs) -> Result<Output, Failure> {
         file.write_all(b"\n")?;
         file.sync_all()
     });
+    if written.is_err() {
+        session.home.unpublished().forget([&secret]);
+    }
     written.map_err(|error| match error.kind() {
         std::io::ErrorKind::AlreadyExists => Failure::new(
             Exit::Refused,

@@ -84,8 +84,10 @@ pub fn show(session: &Session, args: &InfoArgs) -> Result<Output, Failure> {
             } else {
                 ""
             };
+            let misread = descriptors.misread_delay();
+            let misread = misread.map_or_else(String::new, |it| format!("timelock     {it}\n"));
             format!(
-                "signatures   {multisig}{policy}\n{signers}first        {first}\nchecksum     {}",
+                "signatures   {multisig}{policy}\n{misread}{signers}first        {first}\nchecksum     {}",
                 descriptors.checksum()
             )
         }

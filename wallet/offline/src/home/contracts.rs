@@ -34,6 +34,14 @@ impl Home {
         })
     }
 
+    /// Finds a contract that any wallet of the directory has recorded.
+    pub(super) fn find_contract(&self, address: &str) -> Option<ContractFile> {
+        let wallets = self.wallets().ok()?.into_iter();
+        let mut files = wallets.flat_map(|(name, _)| self.contracts(&name).unwrap_or_default());
+        let file = files.find(|it| it["address"] == address)?;
+        ContractFile::parse(&file.to_string()).ok()
+    }
+
     /// Records a contract in every wallet of the directory that has one of its keys. Returns a warning for each wallet in
     /// which that failed; the contract remains usable.
     pub fn record_contract(&self, file: &ContractFile) -> Vec<String> {

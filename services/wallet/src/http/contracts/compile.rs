@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::{extract::State, http::StatusCode};
 use synod_api::wallet::{CompileContract, ContractFileBody};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 use synod_wallet_core::{
     contract::{MAX_CONTRACT_KEYS, Template},
     text::displayable,
@@ -13,6 +13,7 @@ use synod_wallet_offline::commands::contract::{ContractSource, add_key, make};
 
 use crate::{
     AppState,
+    contracts::TimelockQuery,
     error::{of_contract, of_contract_failure},
     problems::{ContractProblem, WalletProblem},
 };
@@ -27,6 +28,7 @@ use crate::{
     operation_id = "compileContract",
     tag = "contracts",
     security(("bearer" = [])),
+    params(TimelockQuery),
     request_body = CompileContract,
     responses(
         (status = 201, description = "The contract file.", body = ContractFileBody),
@@ -36,9 +38,10 @@ use crate::{
 )]
 pub(crate) async fn compile(
     State(state): State<AppState>,
+    Query(query): Query<TimelockQuery>,
     Json(body): Json<CompileContract>,
 ) -> Result<(StatusCode, Json<ContractFileBody>), ApiError> {
-    let source = source(body)?;
+    let source = source(body, query)?;
     // Finding the best script for a policy takes a core for a while.
     let made = tokio::task::spawn_blocking(move || make(source));
     let file = made.await.map_err(ApiError::internal)?;
@@ -48,7 +51,7 @@ pub(crate) async fn compile(
     Ok((StatusCode::CREATED, Json(body)))
 }
 
-fn source(body: CompileContract) -> Result<ContractSource, ApiError> {
+fn source(body: CompileContract, query: TimelockQuery) -> Result<ContractSource, ApiError> {
     if body.template.is_some() == body.policy.is_some() {
         let detail = "Give either a template or a policy.";
         return Err(ContractProblem::BadSource.error(detail));
@@ -72,5 +75,6 @@ fn source(body: CompileContract) -> Result<ContractSource, ApiError> {
         keys,
         delay: body.delay,
         hash: body.hash,
+        allows_weak_timelock: query.is_allowed(),
     })
 }

@@ -33,6 +33,8 @@ use crate::{
 pub(crate) struct SpendQuery {
     #[serde(default)]
     replace: bool,
+    #[serde(default)]
+    allow_unsafe_claim: bool,
 }
 
 /// Spend a contract's coins
@@ -53,6 +55,7 @@ pub(crate) struct SpendQuery {
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
         ("replace" = Option<bool>, Query, description = "Also spends coins that unconfirmed transactions spend, replacing those; the fee must be higher than theirs."),
+        ("allow_unsafe_claim" = Option<bool>, Query, description = "Publishes a secret that this service has made although the other party can still take the coins back (else 422 `contract-unsafe-claim`)."),
     ),
     request_body = SpendContract,
     responses(
@@ -76,6 +79,7 @@ pub(crate) async fn spend(
     let request = SpendRequest {
         id: idempotency_key(&headers)?,
         secrets: read_secrets(body.secrets)?,
+        unpublished: state.wallets.home.unpublished(),
         contract: file.contract,
         destination: Destination {
             to: read_address(&body.to).map_err(of_spend)?,
@@ -88,6 +92,7 @@ pub(crate) async fn spend(
         branch: body.branch,
         fee_rate_sat_vb: body.fee_rate_sat_vb,
         is_replacing: query.replace,
+        allows_unsafe_claim: query.allow_unsafe_claim,
         is_dry_run,
     };
     let wallet = state.wallets.find(&name).await?;

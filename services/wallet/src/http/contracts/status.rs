@@ -32,6 +32,7 @@ pub(crate) async fn status(
     let final_height = state.wallets.explorer().final_height().await;
     let found = state.wallets.explorer().contract(&file.contract).await;
     let found = found.map_err(|e| of_spend(e.into()))?;
+    state.wallets.home.unpublished().forget(found.revealed());
     let fee_rate = state.wallets.explorer().fee_rate().await.ok();
     let status = status_body(
         &file,

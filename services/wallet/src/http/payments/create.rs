@@ -30,6 +30,7 @@ use crate::{
     block_wait::BlockWait,
     bodies::{given_fee_rate, idempotency_key, label, paid_body, reference},
     coins::outpoints,
+    contracts::TimelockQuery,
     dry_run::SpendBody,
     error::of_hot,
     problems::{
@@ -72,6 +73,7 @@ pub(crate) struct PaymentQuery {
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: if the payment would exceed the limit of 25 unconfirmed transactions in a chain, it waits up to N seconds for a block before it is signed. The wait ends after two thirds of the request timeout, by default 40 seconds."),
         PaymentQuery,
+        TimelockQuery,
     ),
     request_body = PaymentRequest,
     responses(
@@ -88,7 +90,7 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
-    Query(query): Query<PaymentQuery>,
+    (Query(query), Query(timelocks)): (Query<PaymentQuery>, Query<TimelockQuery>),
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<PaymentRequest>,
 ) -> Result<Response, ApiError> {
@@ -110,6 +112,7 @@ pub(crate) async fn create(
     if let Some(paid) = spend.repeat_or_sync(is_dry_run).await? {
         return Ok(paid_body(&paid).into_response());
     }
+    timelocks.check_funding(&state, &wallet, &payment).await?;
     let mut order = Box::pin(payment_order(&wallet, explorer, payment)).await;
     if let Ok(order) = &mut order {
         order.ignores_restore = query.restored == Some(false);

@@ -6,7 +6,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use synod_api::wallet::{PaymentRequest, PsbtBody};
-use synod_service::{ApiError, Path};
+use synod_service::{ApiError, Path, Query};
 use synod_wallet_hot::request::Caller;
 use utoipa::{
     PartialSchema, ToSchema,
@@ -16,6 +16,7 @@ use utoipa::{
 use crate::{
     AppState,
     bodies::noted_draft_body,
+    contracts::TimelockQuery,
     dry_run::{SpendBody, preview},
     error::of_hot,
     http::payments::{parse_payment, payment_order},
@@ -56,7 +57,7 @@ impl ToSchema for CreatePsbt {
     operation_id = "createPsbt",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet's name.")),
+    params(("name" = String, Path, description = "The wallet's name."), TimelockQuery),
     request_body = CreatePsbt,
     responses(
         (status = 201, description = "The PSBT.", body = PsbtBody),
@@ -72,11 +73,13 @@ pub(crate) async fn create(
     Extension(caller): Extension<Caller>,
     key: Key,
     Path(name): Path<String>,
+    Query(timelocks): Query<TimelockQuery>,
     SpendBody(CreatePsbt(body), is_dry_run): SpendBody<CreatePsbt>,
 ) -> Result<Response, ApiError> {
     let (wallet, explorer) = (state.wallets.find(&name).await?, state.wallets.explorer());
     let payment = parse_payment(&body, key.as_ref().map(|key| key.id.clone()), &caller)?;
     wallet.refresh(explorer).await?;
+    timelocks.check_funding(&state, &wallet, &payment).await?;
     let mut order = Box::pin(payment_order(&wallet, explorer, payment)).await?;
     if is_dry_run {
         return preview(&wallet, &order).await;

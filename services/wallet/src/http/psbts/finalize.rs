@@ -20,7 +20,8 @@ use super::{read, refused};
 use crate::{
     AppState,
     bodies::idempotency_key,
-    error::of_hot,
+    contracts::publication,
+    error::{of_hot, of_spend},
     problems::{PsbtProblem, RestoredPaymentProblem, WalletProblem},
 };
 
@@ -95,6 +96,10 @@ async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), Ap
         }
     }
     drop(round);
+    let guard = publication(state);
+    Box::pin(guard.release(transaction))
+        .await
+        .map_err(of_spend)?;
     let sent = explorer.deliver(transaction, std::future::pending()).await;
     sent.map_err(|error| of_hot(error.into()))?;
     if let Some(input) = transaction.input.first() {

@@ -5,8 +5,9 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use synod_api::wallet::{AccountBody, CreateWallet, NewWalletBody};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 use synod_wallet_core::{
+    contract::ContractError,
     definition::{AccountFilter, Definition, DefinitionError, origin_notes},
     descriptors::Descriptors,
     extended_key::main_network_note,
@@ -20,7 +21,8 @@ use zeroize::Zeroizing;
 use crate::{
     AppState, NewKeys, WalletsError,
     bodies::{idempotency_key, wallet_body},
-    error::of_failure,
+    contracts::TimelockQuery,
+    error::{of_contract, of_failure},
     idempotency::key_taken,
     problems::{CreateProblem, NameProblem, WalletProblem},
 };
@@ -38,7 +40,7 @@ use crate::{
     operation_id = "createWallet",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."), TimelockQuery),
     request_body = CreateWallet,
     responses(
         (status = 201, description = "The new wallet.", body = NewWalletBody),
@@ -49,6 +51,7 @@ use crate::{
 )]
 pub(crate) async fn create(
     State(state): State<AppState>,
+    Query(timelocks): Query<TimelockQuery>,
     headers: HeaderMap,
     Json(body): Json<CreateWallet>,
 ) -> Result<(StatusCode, Json<NewWalletBody>), ApiError> {
@@ -57,7 +60,7 @@ pub(crate) async fn create(
         None => None,
     };
     let is_repeat = creation.as_ref().is_some_and(|it| it.is_repeat);
-    let made = Box::pin(make(&state, &body, is_repeat)).await;
+    let made = Box::pin(make(&state, &body, timelocks, is_repeat)).await;
     if let Err(error) = &made
         && creation.is_some()
         && !is_repeat
@@ -70,6 +73,7 @@ pub(crate) async fn create(
 async fn make(
     state: &AppState,
     body: &CreateWallet,
+    timelocks: TimelockQuery,
     is_repeat: bool,
 ) -> Result<NewWalletBody, ApiError> {
     let birthday = body.birthday.unwrap_or(0);
@@ -79,7 +83,9 @@ async fn make(
             shared(state, body, birthday, is_repeat).await?
         }
         _ if body.multisig.is_some() || !body.keys.is_empty() => return Err(unclear()),
-        (None, None, None) if body.definition.is_some() => watched(state, body, is_repeat).await?,
+        (None, None, None) if body.definition.is_some() => {
+            watched(state, body, timelocks, is_repeat).await?
+        }
         _ if body.definition.is_some() => return Err(unclear()),
         (Some(passphrase), None, None) => {
             let passphrase = Zeroizing::new(passphrase.clone());
@@ -108,6 +114,7 @@ async fn make(
         }
         (None, Some(external), Some(internal)) if !has_key_fields(body) => {
             let descriptors = Descriptors::parse(external, internal).map_err(WalletsError::from)?;
+            check_timelocks(&descriptors, timelocks)?;
             let mut warnings = Vec::from_iter(main_network_note(external));
             if descriptors.multisig().is_some() {
                 warnings.extend(origin_notes(&descriptors));
@@ -164,6 +171,7 @@ async fn shared(
 async fn watched(
     state: &AppState,
     body: &CreateWallet,
+    timelocks: TimelockQuery,
     is_repeat: bool,
 ) -> Result<NewWalletBody, ApiError> {
     if body.seed_words.is_some() || body.bip39_passphrase.is_some() {
@@ -175,6 +183,7 @@ async fn watched(
     };
     let text = body.definition.as_deref().unwrap_or_default();
     let definition = Definition::read(text.as_bytes(), wanted).map_err(of_definition)?;
+    check_timelocks(&definition.descriptors, timelocks)?;
     let birthday = body.birthday.unwrap_or(definition.birthday);
     let made = without_keys(
         state,
@@ -186,6 +195,13 @@ async fn watched(
     Ok(NewWalletBody {
         warnings: definition.notes,
         ..made
+    })
+}
+
+fn check_timelocks(descriptors: &Descriptors, query: TimelockQuery) -> Result<(), ApiError> {
+    let misread = descriptors.misread_delay().filter(|_| !query.is_allowed());
+    misread.map_or(Ok(()), |it| {
+        Err(of_contract(ContractError::WeakTimelock(it)))
     })
 }
 

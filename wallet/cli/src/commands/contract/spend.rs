@@ -5,7 +5,7 @@ use serde_json::json;
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::Psbt,
-    contract::{Branch, Secret},
+    contract::{Branch, Secret, shown_secrets},
     psbt::{self, Review, encode_base64},
 };
 use synod_wallet_hot::{
@@ -30,7 +30,7 @@ use super::{
         HotSession, explorer_failure, recipients,
         submit::{SubmitArgs, check},
     },
-    need_explorer,
+    need_explorer, publication,
 };
 use crate::{
     failure::{failure, operations::recovery_hint},
@@ -57,6 +57,9 @@ pub(crate) struct SpendArgs {
     /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
+    /// Allow publishing a secret that was made here although the other party can still take the coins back
+    #[arg(long)]
+    allow_unsafe_claim: bool,
     #[command(flatten)]
     submit: SubmitArgs,
 }
@@ -84,6 +87,7 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
         party: &party,
         state: &state,
         secrets: &secrets,
+        unpublished: &hot.unpublished(),
     };
     let branch = spender.choose(args.branch.as_deref());
     let branch = branch.map_err(|error| with_hint(error, &args.file))?;
@@ -101,6 +105,10 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
         .draft(branch, (&destination, fee_rate), (&wallet, &hot.explorer))
         .await
         .map_err(failure)?;
+    if !args.allow_unsafe_claim {
+        let (guard, claim) = (publication(hot), &draft.psbt);
+        guard.check_claim(&party, claim).await.map_err(failure)?;
+    }
     for note in &draft.notes {
         hot.warn(note.clone());
     }
@@ -180,9 +188,13 @@ async fn finish(
     }
     let is_wanted = args.submit.wants_psbt();
     if !is_wanted && party.is_alone(branch) {
-        return send(hot, args, &draft).await;
+        return send(hot, args, party, &draft).await;
     }
     let (psbt, warnings) = sign(hot, args, draft, party.has_part(branch))?;
+    // A cold signer is no other party, so the broadcast of its PSBT is checked again.
+    if !party.is_alone(branch) || args.allow_unsafe_claim {
+        hot.unpublished().forget(&shown_secrets(&psbt));
+    }
     if !is_wanted {
         let others = party.missing(branch, has_keys(hot)? || !party.has_part(branch));
         let others: Vec<String> = others.iter().map(|names| names.join(" and ")).collect();
@@ -208,6 +220,7 @@ fn review(hot: &HotSession, draft: &UnsignedSpend) -> Result<Review, Failure> {
 async fn send(
     hot: &HotSession,
     args: &SpendArgs,
+    party: &ContractParty<'_>,
     draft: &UnsignedSpend,
 ) -> Result<Output, Failure> {
     let review = review(hot, draft)?;
@@ -228,6 +241,15 @@ async fn send(
     let permitted = review.permit(args.submit.allow.overrides())?;
     let transaction = contract::sign(permitted, &keys).map_err(failure)?;
     let (wallet, has_secrets) = (hot.wallet().await?, !args.secrets.is_empty());
+    if !args.allow_unsafe_claim {
+        // A prompt may have been open for long.
+        let guard = publication(hot);
+        guard
+            .check_claim(party, &draft.psbt)
+            .await
+            .map_err(failure)?;
+    }
+    hot.unpublished().forget(&shown_secrets(&draft.psbt));
     contract::send(
         (&wallet, &hot.explorer),
         Request::new(None, Purpose::Contract(String::new())),

@@ -27,6 +27,7 @@ pub(super) async fn run(hot: &HotSession, file: &str) -> Result<Output, Failure>
     let final_height = hot.explorer.final_height().await;
     let state = hot.explorer.contract(&file.contract).await;
     let state = state.map_err(|error| explorer_failure(&error))?;
+    hot.unpublished().forget(state.revealed());
     hot.find_ticker().await;
     // The contract file is enough; a wallet is only needed to mark its own keys.
     let account = account(&hot.session).ok();

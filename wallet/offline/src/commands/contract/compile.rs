@@ -48,6 +48,9 @@ pub struct CompileArgs {
     /// The SHA256 of the secret of a swap, as `contract secret` prints it
     #[arg(long, value_name = "HEX", requires = "template")]
     pub hash: Option<String>,
+    /// Allow a delay that consensus reads as a shorter one, to rebuild an existing contract
+    #[arg(long)]
+    pub allow_weak_timelock: bool,
     /// Write to this file instead of standard output
     #[arg(long, short = 'o', value_name = "FILE")]
     pub output: Option<PathBuf>,
@@ -69,6 +72,8 @@ pub struct ContractSource {
     pub delay: Option<String>,
     /// The SHA256 of a swap's secret in hex.
     pub hash: Option<String>,
+    /// Whether a delay may be one that consensus reads differently than it is written.
+    pub allows_weak_timelock: bool,
 }
 
 /// Makes a contract.
@@ -87,6 +92,12 @@ pub fn make(source: ContractSource) -> Result<ContractFile, ContractError> {
         None if values.hash.is_some() => return Err(ContractError::ValueUnused("hash")),
         None => compile(&source.text, &values.keys)?,
     };
+    if let Some(reason) = contract
+        .misread_delay()
+        .filter(|_| !source.allows_weak_timelock)
+    {
+        return Err(ContractError::WeakTimelock(reason));
+    }
     Ok(ContractFile {
         contract,
         template: source.template,
@@ -110,6 +121,7 @@ pub(super) fn run(session: &Session, args: &CompileArgs) -> Result<Output, Failu
         keys,
         delay: args.delay.clone().or(args.deadline.clone()),
         hash: args.hash.clone(),
+        allows_weak_timelock: args.allow_weak_timelock,
     })?;
     let output = written(args, &file)?.warn_all(note);
     Ok(output.warn_all(session.home.record_contract(&file)))

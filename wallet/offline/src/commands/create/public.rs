@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use synod_wallet_core::{
     bdk_wallet::KeychainKind,
+    contract::ContractError,
     definition::{
         AccountFilter, Definition, DefinitionError, MAX_DEFINITION_BYTES, origin_notes, read_signer,
     },
@@ -33,6 +34,9 @@ pub struct PublicArgs {
     /// Bitcoin Core, Sparrow, Specter, Coldcard, Electrum, BlueWallet, Caravan or Liana
     #[arg(long, value_name = "FILE|DESCRIPTOR|KEY", conflicts_with_all = ["recover", "words", "bip39"])]
     pub watch_only: Option<String>,
+    /// Allow a timelock that consensus reads as a shorter one, to import an existing wallet
+    #[arg(long, requires = "watch_only")]
+    pub allow_weak_timelock: bool,
     /// Create a multisig wallet that requires M signatures, such as 2 or 2-of-3
     #[arg(long, value_name = "M", value_parser = parse_threshold, requires = "key", conflicts_with_all = ["recover", "words", "bip39", "watch_only", "account"])]
     pub multisig: Option<(usize, Option<usize>)>,
@@ -93,6 +97,10 @@ pub fn create_public(
         }
         (None, required) => shared(args, required.unwrap_or_default())?,
     };
+    let misread = definition.descriptors.misread_delay();
+    if let Some(reason) = misread.filter(|_| !args.public.allow_weak_timelock) {
+        return Err(ContractError::WeakTimelock(reason).into());
+    }
     let birthday = if args.birthday > 0 {
         args.birthday
     } else {

@@ -1,0 +1,195 @@
+"""What is refused around contracts before it costs money, and what never is."""
+
+import hashlib
+import itertools
+import json
+import time
+
+import pytest
+from synod_client import ControlError
+
+from network import SOMEBODY
+from test_contract_cases import Desk, start
+
+HOUR = 3600
+NUMBERS = itertools.count(1)
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("guards")
+    with start(folder) as network:
+        yield folder, network
+
+
+@pytest.fixture
+def desk(network):
+    """A desk on a chain whose median time is its clock's."""
+    desk = Desk(*network)
+    desk.network.mine(11)
+    return desk
+
+
+def code(desk, line):
+    return (desk.json(line)["error"] or {}).get("code")
+
+
+def in_utc(desk, seconds):
+    return time.strftime("%FT%TZ", time.gmtime(desk.network.time().unix + seconds))
+
+
+class Swap:
+    """One contract of a swap, whose secret the command line has made."""
+
+    def __init__(self, desk, delay, maker="", receiver=None):
+        self.desk, self.name = desk, f"swap-{next(NUMBERS)}"
+        self.hash = desk.text(f"{maker} contract secret {self.name}.secret")
+        self.secret = (desk.folder / f"{self.name}.secret").read_text().strip()
+        self.file = self.compile(self.name, delay, receiver or desk.network.wallet("first").contract_key(), "second")
+        self.claim = f"contract spend {self.name} --to {SOMEBODY} --preimage-file {self.name}.secret"
+        self.fund(1_000_000)
+        desk.network.mine()
+
+    def compile(self, name, delay, receiver, sender):
+        keys = f"--key receiver={receiver} --key sender={self.desk.network.wallet(sender).contract_key()}"
+        self.desk.text(f"contract compile --template swap {keys} --hash {self.hash} --delay {delay} -o {name}")
+        return json.loads((self.desk.folder / name).read_text())
+
+    def fund(self, amount_sat):
+        self.desk.network.wallet("payer").pay(self.file["address"], amount_sat)
+
+
+def test_a_delay_that_consensus_misreads_needs_the_override_and_then_shows_and_spends(desk):
+    first = desk.network.wallet("first")
+    key, policy = first.contract_key(), "and(pk(a),and(older(65541),older(7)))"
+    line = f"contract compile '{policy}' --key a={key} -o wrapped.json"
+    assert code(desk, f"{line} --yes") == "weak-timelock"
+    with pytest.raises(ControlError, match="weak-timelock"):
+        first.compile_contract({"a": key}, policy=policy)
+    assert "7 blocks after" in desk.text(f"{line} --allow-weak-timelock")
+    assert code(desk, "-w payer contract fund wrapped.json 0.01btc --yes") == "weak-timelock"
+    desk.text("-w payer contract fund wrapped.json 0.01btc --allow-weak-timelock")
+    desk.network.mine(7)
+    assert "older(65541) is a delay of only 5 blocks" in str(desk.json("contract status wrapped.json")["warnings"])
+    desk.text(f"-w first contract spend wrapped.json --to {SOMEBODY}")
+
+
+def test_a_policy_wallet_with_such_a_delay_needs_the_override_and_has_the_true_recovery_path(desk):
+    for name in "owner", "heir":
+        desk.text(f"--dir {name} create {name}")
+    owner, heir = (desk.text(f"--dir {name} export key") for name in ("owner", "heir"))
+    descriptor = f"wsh(or_d(pk({owner}/<0;1>/*),and_v(v:pkh({heir}/<0;1>/*),older(65541))))"
+    line = f'--dir heir create will --watch-only "{descriptor}"'
+    assert code(desk, line) == "weak-timelock"
+    both = {"external_descriptor": descriptor.replace("<0;1>", "0"), "internal_descriptor": descriptor.replace("<0;1>", "1")}
+    for body in {"definition": descriptor}, both:
+        with pytest.raises(ControlError, match="weak-timelock"):
+            desk.service.call("POST", "/v1/wallets", {"name": "will", **body})
+    desk.service.call("POST", "/v1/wallets?allow_weak_timelock=true", {"name": "will", **both})
+    desk.network.faucet(desk.json(f"{line} --allow-weak-timelock")["data"]["first_address"], 1_000_000)
+    desk.network.mine(5)
+    assert "only 5 blocks" in desk.text("--dir heir info will")
+    desk.text(f"--dir heir -w will send {SOMEBODY} --max --recovery-path 1 --yes")
+
+
+def test_no_route_funds_a_contract_whose_deadline_has_passed_but_a_repeat_gets_its_payment(desk):
+    payer = desk.network.wallet("payer")
+    address = desk.compile("passed.json", "vault", f"--deadline {in_utc(desk, 1000 * HOUR)}", recovery=payer.contract_key())["address"]
+    fund = "-w payer contract fund passed.json 70000sat --yes"
+    typed, paid = desk.text(f"{fund} --request-id typed"), payer.pay(address, 80_000, idempotency_key="paid")
+    desk.network.mine()
+    desk.network.advance_time(1001 * HOUR)
+    assert (desk.text(f"{fund} --request-id typed"), payer.pay(address, 80_000, idempotency_key="paid")) == (typed, paid)
+    for line in fund, f"-w payer send {address} 70000sat --yes", f"-w payer psbt create --to {address}:70000sat":
+        assert code(desk, line) == "weak-timelock", line
+    for route in "/payments", "/psbts":
+        with pytest.raises(ControlError, match="weak-timelock"):
+            payer.call("POST", route, {"recipients": [{"address": address, "amount_sat": 90_000}]})
+    payer.pay(address, 90_000, allow_weak_timelock=True)
+    desk.text(f"-w payer send {address} 60000sat --allow-weak-timelock")
+
+
+@pytest.mark.parametrize(("maker", "hours", "error"), [("other", 48, "weak-timelock"), ("other", 47, None), ("own", 49, None)])
+def test_the_party_without_the_secret_funds_only_with_the_earlier_deadline(desk, maker, hours, error):
+    # The network's clock may be far ahead, so both deadlines are.
+    theirs, own = (in_utc(desk, it * HOUR + 10_000 * HOUR) for it in (48, hours))
+    swap = Swap(desk, theirs, f"--dir {maker}" if maker == "other" else "")
+    desk.text(f"-w first contract status {swap.name}")
+    desk.network.faucet(desk.network.wallet("first").new_address(), 1_000_000 + next(NUMBERS))
+    desk.network.mine()
+    swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), "first")
+    assert code(desk, f"-w first contract fund {swap.name}.own 0.001btc --dry-run") == error
+
+
+@pytest.mark.parametrize("maker", ["", "-w first"], ids=["own directory", "network's directory"])
+def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
+    swap = Swap(desk, 8, maker)
+    assert code(desk, f"-w first {swap.claim} --dry-run") is None
+    desk.network.mine()
+    for options in "--yes", "--dry-run", "--psbt":
+        assert code(desk, f"-w first {swap.claim} {options}") == "contract-unsafe-claim"
+    assert desk.status(swap.file)["spent"] == []
+    txid = desk.text(f"-w first {swap.claim} --allow-unsafe-claim")
+    desk.text(f"-w first bump {txid} --fee-rate 9")
+    # The other party claims its own contract, whose refund is open.
+    other = swap.compile(f"{swap.name}.other", 1, desk.network.wallet("second").contract_key(), "first")
+    desk.network.wallet("payer").pay(other["address"], 500_000)
+    desk.network.mine()
+    desk.text(f"-w second contract spend {swap.name}.other --to {SOMEBODY} --preimage-file {swap.name}.secret")
+
+
+def test_a_short_swap_is_claimed_in_time_and_an_unused_secret_does_not_stop_a_refund(desk):
+    timely, late = (Swap(desk, in_utc(desk, 600)) for _ in range(2))
+    desk.text(f"-w first {timely.claim}")
+    desk.network.advance_time(601)
+    assert code(desk, f"-w first {late.claim}") == "contract-unsafe-claim"
+    desk.network.mine(6)
+    desk.text(f"-w second {late.claim} --branch sender")
+    assert code(desk, f"-w first {late.claim} --allow-replacement --fee-rate 30") == "contract-unsafe-claim"
+
+
+def test_unconfirmed_coins_delay_a_first_claim_unless_they_are_dust(desk):
+    swap = Swap(desk, 100)
+    swap.fund(10_001)
+    assert "wait for a block" in desk.json(f"-w first {swap.claim}")["error"]["message"]
+    desk.network.mine()
+    swap.fund(10_100)
+    spent = desk.json(f"-w first {swap.claim}")["data"]
+    assert spent["amount_sat"] + spent["fee_sat"] == 1_010_001
+
+
+def test_a_claim_that_a_cold_wallet_signs_too_late_is_not_broadcast(desk):
+    desk.text("--dir cold create safe", "synod-wallet-cold")
+    desk.text("--dir cold export watch-only -o safe.json", "synod-wallet-cold")
+    desk.text("create safe --watch-only safe.json")
+    swap = Swap(desk, 8, "-w first", desk.text("-w safe contract key"))
+    desk.service.call("POST", "/v1/wallets", {"name": "watched", "definition": (desk.folder / "safe.json").read_text()})
+    desk.status(swap.file)
+    desk.text(f"-w safe {swap.claim} -o claim.psbt")
+    signed = desk.text("--dir cold psbt sign claim.psbt --yes", "synod-wallet-cold")
+    (desk.folder / "signed.psbt").write_text(signed)
+    desk.network.mine()
+    assert code(desk, "tx broadcast signed.psbt") == "contract-unsafe-claim"
+    with pytest.raises(ControlError, match="contract-unsafe-claim"):
+        desk.service.call("POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True})
+    desk.text(f"-w safe {swap.claim} --psbt --allow-unsafe-claim")
+    desk.text("tx broadcast signed.psbt")
+
+
+def test_the_service_guards_its_own_secret_and_repeats_a_claim_after_the_refund_has_opened(desk):
+    first, files = desk.network.wallet("first"), []
+    secrets = [first.contract_secret() for _ in range(2)]
+    for secret, sha256 in secrets:
+        assert hashlib.sha256(bytes.fromhex(secret)).hexdigest() == sha256
+        keys = {"receiver": first.contract_key(), "sender": desk.network.wallet("second").contract_key()}
+        files.append(first.compile_contract(keys, template="swap", hash=sha256, delay="8"))
+        desk.network.wallet("payer").pay(files[-1]["address"], 300_000)
+    desk.network.mine()
+    timely, late = ({"contract": file, "to": SOMEBODY, "secrets": [secret]} for file, (secret, _) in zip(files, secrets, strict=True))
+    txid = first.call("POST", "/contracts/spend", timely, "timely")["txid"]
+    desk.network.mine(8)
+    assert first.call("POST", "/contracts/spend", timely, "timely")["txid"] == txid
+    for body, key in (late, None), (late, "late"), (late | {"dry_run": True}, None):
+        with pytest.raises(ControlError, match="contract-unsafe-claim"):
+            first.call("POST", "/contracts/spend", body, key)
+    assert first.spend_contract(files[1], SOMEBODY, secrets=late["secrets"], allow_unsafe_claim=True)["is_complete"]

@@ -1,0 +1,67 @@
+//! The swap secrets that were made in a directory and have not left it (ADR 46). Each has an empty file, named by its SHA256.
+
+use std::{fs, path::PathBuf};
+
+use synod_wallet_core::{
+    bitcoin::hashes::sha256,
+    contract::{ContractFile, Secret},
+    keystore::create_private_file,
+};
+
+use super::{Home, UNPUBLISHED_ENDING};
+use crate::exit::Failure;
+
+/// The unpublished secrets of all wallet directories that a program knows.
+#[derive(Debug, Clone)]
+pub struct Unpublished(Vec<Home>);
+
+impl Unpublished {
+    /// Takes the directories.
+    pub fn of(homes: impl IntoIterator<Item = Home>) -> Self {
+        Self(Vec::from_iter(homes))
+    }
+
+    /// Returns whether the secret with this SHA256 was made here, and is known to no server and no other party.
+    pub fn contains(&self, hash: sha256::Hash) -> bool {
+        self.0.iter().any(|home| home.secret_record(hash).exists())
+    }
+
+    /// Deletes the records of secrets that others know, or are about to.
+    pub fn forget<'a>(&self, secrets: impl IntoIterator<Item = &'a Secret>) {
+        for secret in secrets {
+            for home in &self.0 {
+                // Correctness: most secrets have no record, and no failure here may stop a claim or a read.
+                if fs::remove_file(home.secret_record(secret.sha256())).is_ok() {
+                    let _ = fs::File::open(&home.dir).and_then(|it| it.sync_all());
+                }
+            }
+        }
+    }
+
+    /// Finds a contract that any wallet of these directories has recorded.
+    pub fn find_contract(&self, address: &str) -> Option<ContractFile> {
+        self.0.iter().find_map(|home| home.find_contract(address))
+    }
+}
+
+impl Home {
+    /// Generates a secret, and durably records it as unpublished.
+    ///
+    /// # Errors
+    /// When the system gives no random bytes, or the record cannot be written.
+    pub fn new_secret(&self) -> Result<Secret, Failure> {
+        let secret = Secret::random()?;
+        self.make()?;
+        create_private_file(&self.secret_record(secret.sha256()), &[])?;
+        Ok(secret)
+    }
+
+    /// Returns the unpublished secrets of this directory alone.
+    pub fn unpublished(&self) -> Unpublished {
+        Unpublished::of([self.clone()])
+    }
+
+    fn secret_record(&self, hash: sha256::Hash) -> PathBuf {
+        self.dir.join(format!("{hash}{UNPUBLISHED_ENDING}"))
+    }
+}
