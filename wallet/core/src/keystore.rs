@@ -3,8 +3,7 @@
 //! The layout is that of [`synod_keyfile`], with the magic bytes `SYNDWLT`. Its header is JSON ([`Header`]): network, key
 //! derivation, salt, public descriptors, birthday; its secret is JSON too ([`Payload`]). Golden tests freeze both.
 //!
-//! Version 1 holds 12 or 24 English seed words. Version 2 holds seed words of every length and language,
-//! and BIP39's passphrase; it is written for wallets that need it, so that earlier programs read all others.
+//! Every version is read, and [`VERSION`] is written; `wallet/FORMATS.md` has the differences. Opening a file never changes it.
 //!
 //! Invariant: what is returned by [`Keystore::open`] was sealed by someone who knew the password,
 //! header included; nothing of a file that fails its tag is ever used.
@@ -132,8 +131,8 @@ impl From<NoRandomness> for KeystoreError {
     }
 }
 
-/// Longest keystore file that is read, in bytes.
-const MAX_FILE_BYTES: u64 = 16 * 1024 * 1024;
+/// Longest keystore file that is read, in bytes. The limits of [`Payload`] keep every file that is written below it.
+const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
 
 /// What a new keystore is made of.
 #[derive(Debug)]

@@ -8,8 +8,8 @@ use zeroize::Zeroizing;
 use super::{KdfParams, KeystoreError, Payload};
 use crate::{NETWORK, descriptors::Descriptors, mnemonic::MnemonicError};
 
-/// The highest version of the format. A file gets the lowest that can hold its wallet.
-pub const VERSION: u8 = 2;
+/// The version of the format that is written. All lower ones are read too.
+pub const VERSION: u8 = 3;
 /// Longest header, in bytes.
 pub const MAX_HEADER_BYTES: usize = 16 * 1024;
 
@@ -119,10 +119,10 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Sealed<'_>, KeystoreError> {
 
 pub(super) fn open(sealed: &Sealed<'_>, key: &EncryptionKey) -> Result<Payload, KeystoreError> {
     let plain = sealed.file.open(key).ok_or(KeystoreError::BadPassword)?;
-    let payload: Payload =
+    let mut payload: Payload =
         serde_json::from_slice(&plain).map_err(|_| KeystoreError::Malformed("payload"))?;
-    if payload.version() > sealed.file.version {
-        return Err(KeystoreError::Malformed("payload"));
+    if sealed.file.version < 3 {
+        payload.convert_reference_marks();
     }
     Ok(payload)
 }
@@ -133,19 +133,20 @@ pub(super) fn seal(
     payload: &Payload,
 ) -> Result<Vec<u8>, KeystoreError> {
     let (header, plain) = encode(header, payload)?;
-    Ok(FORMAT.seal(payload.version(), &header, &plain, key)?)
+    Ok(FORMAT.seal(VERSION, &header, &plain, key)?)
 }
 
-/// As `seal` with a given nonce, to compare the bytes with those of golden files.
+/// As `seal` with a given version and nonce, to compare the bytes with those of golden files.
 #[cfg(test)]
 pub(super) fn seal_with_nonce(
+    version: u8,
     header: &Header,
     key: &EncryptionKey,
     payload: &Payload,
     nonce: [u8; synod_keyfile::NONCE_BYTES],
 ) -> Result<Vec<u8>, KeystoreError> {
     let (header, plain) = encode(header, payload)?;
-    let header = (payload.version(), header.as_slice());
+    let header = (version, header.as_slice());
     Ok(FORMAT.seal_with_nonce(header, &plain, key, nonce)?)
 }
 

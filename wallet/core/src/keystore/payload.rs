@@ -2,17 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bdk_wallet::bitcoin::{OutPoint, Txid, hashes::Hash as _};
+use bdk_wallet::bitcoin::{
+    OutPoint, Txid,
+    hashes::{Hash as _, sha256d},
+};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroize;
 
+mod marks;
+
 use super::KeystoreError;
-use crate::{keys::ScriptKind, mnemonic::SeedWords};
+use crate::{descriptors::Descriptors, keys::ScriptKind, mnemonic::SeedWords};
 
 /// Most signed transactions that are remembered; the oldest is forgotten first.
 pub const MAX_SIGNED_RECORDS: usize = 10_000;
-/// Most inputs of all remembered transactions: 7 MB, well within the size of a keystore that can be opened.
+/// Most inputs and references of all remembered transactions, which take 7 MB.
 const MAX_SIGNED_INPUTS: usize = 100_000;
+/// Most bytes that the payments of all remembered transactions take in the file: about 230,000 recipients.
+const MAX_SIGNED_PAYMENT_BYTES: usize = 16 * 1024 * 1024;
+/// Most shared wallets whose addresses are counted. One more replaces another, whose count begins at 0 again.
+const MAX_SHARED_WALLETS: usize = 10_000;
 /// Most labels.
 pub const MAX_LABELS: usize = 10_000;
 /// Longest label, in bytes.
@@ -29,6 +38,9 @@ pub struct Payload {
     kind: ScriptKind,
     account: u32,
     revealed: Revealed,
+    /// The addresses in use of each shared wallet that this key signs for, by [`shared_id`]; since version 3.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    shared_revealed: BTreeMap<sha256d::Hash, Revealed>,
     labels: BTreeMap<String, String>,
     signed: Vec<SignedRecord>,
 }
@@ -60,27 +72,19 @@ impl Revealed {
 pub struct SignedRecord {
     /// Id of the unsigned transaction.
     pub txid: Txid,
-    /// This wallet's coins that it spends, and a mark for each reference if all its payments have one.
-    ///
-    /// Correctness: 0.8.0 refuses a keystore with further fields. It keeps a mark as a coin that nothing spends, and still
-    /// compares `payments`.
+    /// This wallet's coins that it spends.
     pub inputs: Vec<OutPoint>,
     /// What it pays to others: script in hex and satoshis, sorted.
     pub payments: Vec<(String, u64)>,
+    /// A hash of each payment's script and reference if all payments have one, else none; since version 3.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub references: BTreeSet<sha256d::Hash>,
 }
 
 impl SignedRecord {
-    /// The output index of a mark, which no transaction has.
-    const MARK_VOUT: u32 = u32::MAX;
-
-    /// Returns the mark of the reference that a script, in hex, is paid with.
-    pub(crate) fn mark(script: &str, reference: &str) -> OutPoint {
-        let hash = Txid::hash(format!("{script} {reference}").as_bytes());
-        OutPoint::new(hash, Self::MARK_VOUT)
-    }
-
-    pub(crate) fn is_mark(input: &OutPoint) -> bool {
-        input.vout == Self::MARK_VOUT
+    /// Returns the entry of `references` for a script, in hex, that is paid with a reference.
+    pub(crate) fn reference_hash(script: &str, reference: &str) -> sha256d::Hash {
+        sha256d::Hash::hash(format!("{script} {reference}").as_bytes())
     }
 
     /// Returns whether it has the recipients and amounts of an earlier one, unless each has a reference in both that differs.
@@ -88,10 +92,25 @@ impl SignedRecord {
         if self.payments.is_empty() || self.payments != earlier.payments {
             return false;
         }
-        let [own, other] = [self, earlier]
-            .map(|it| BTreeSet::from_iter(it.inputs.iter().filter(|input| Self::is_mark(input))));
-        own.is_empty() || other.is_empty() || !own.is_disjoint(&other)
+        let (own, other) = (&self.references, &earlier.references);
+        own.is_empty() || other.is_empty() || !own.is_disjoint(other)
     }
+
+    fn input_count(&self) -> usize {
+        self.inputs.len() + self.references.len()
+    }
+
+    fn payment_bytes(&self) -> usize {
+        /// The longest amount, and JSON's punctuation.
+        const BESIDE_SCRIPT: usize = 26;
+        let scripts = self.payments.iter().map(|(script, _)| script.len());
+        scripts.map(|length| length + BESIDE_SCRIPT).sum()
+    }
+}
+
+fn shared_id(descriptors: &Descriptors) -> sha256d::Hash {
+    let both = format!("{} {}", descriptors.external(), descriptors.internal());
+    sha256d::Hash::hash(both.as_bytes())
 }
 
 /// Text whose memory is erased when it is dropped and that debug output hides.
@@ -111,12 +130,6 @@ impl std::fmt::Debug for Secret {
     }
 }
 
-/// Programs that know version 1 only read 12 or 24 English words.
-fn is_of_version_one(words: &str) -> bool {
-    matches!(words.split(' ').count(), 12 | 24)
-        && bip39::Mnemonic::parse_in_normalized(bip39::Language::English, words).is_ok()
-}
-
 impl Payload {
     pub(super) fn new(words: &SeedWords, kind: ScriptKind, account: u32) -> Self {
         Self {
@@ -127,6 +140,7 @@ impl Payload {
             kind,
             account,
             revealed: Revealed::default(),
+            shared_revealed: BTreeMap::new(),
             labels: BTreeMap::new(),
             signed: Vec::new(),
         }
@@ -154,12 +168,6 @@ impl Payload {
         })
     }
 
-    /// Returns the lowest version of the format that can hold this wallet.
-    pub(super) fn version(&self) -> u8 {
-        let is_first = self.passphrase.is_none() && is_of_version_one(&self.words.0);
-        if is_first { 1 } else { 2 }
-    }
-
     /// Returns the kind of outputs.
     pub fn kind(&self) -> ScriptKind {
         self.kind
@@ -178,6 +186,26 @@ impl Payload {
     /// Raises the numbers of addresses given out; they never fall.
     pub fn raise_revealed(&mut self, revealed: Revealed) {
         self.revealed = self.revealed.max_each(revealed);
+    }
+
+    /// Returns how many addresses of a shared wallet were in use in what this key has signed.
+    pub fn shared_revealed(&self, descriptors: &Descriptors) -> Revealed {
+        let stored = self.shared_revealed.get(&shared_id(descriptors));
+        let marked = self.marked_revealed(descriptors);
+        stored.copied().unwrap_or_default().max_each(marked)
+    }
+
+    /// Raises those numbers; they never fall.
+    pub fn raise_shared_revealed(&mut self, descriptors: &Descriptors, revealed: Revealed) {
+        let raised = self.shared_revealed(descriptors).max_each(revealed);
+        self.remove_revealed_marks(descriptors);
+        let id = shared_id(descriptors);
+        if self.shared_revealed.len() >= MAX_SHARED_WALLETS
+            && !self.shared_revealed.contains_key(&id)
+        {
+            self.shared_revealed.pop_first();
+        }
+        self.shared_revealed.insert(id, raised);
     }
 
     /// Returns the labels by what they name (an address, a transaction id or an outpoint).
@@ -222,14 +250,18 @@ impl Payload {
         if self.signed.len() >= MAX_SIGNED_RECORDS {
             self.signed.remove(0);
         }
-        let mut inputs: usize = self.signed.iter().map(|known| known.inputs.len()).sum();
-        while inputs > MAX_SIGNED_INPUTS.saturating_sub(record.inputs.len()) {
+        let mut inputs: usize = self.signed.iter().map(SignedRecord::input_count).sum();
+        while inputs > MAX_SIGNED_INPUTS.saturating_sub(record.input_count()) {
             // Transfers within the wallet are forgotten first, since they cannot pay anyone twice.
             let internal = self
                 .signed
                 .iter()
                 .position(|known| known.payments.is_empty());
-            inputs -= self.signed.remove(internal.unwrap_or(0)).inputs.len();
+            inputs -= self.signed.remove(internal.unwrap_or(0)).input_count();
+        }
+        let mut bytes: usize = self.signed.iter().map(SignedRecord::payment_bytes).sum();
+        while bytes > MAX_SIGNED_PAYMENT_BYTES.saturating_sub(record.payment_bytes()) {
+            bytes -= self.signed.remove(0).payment_bytes();
         }
         self.signed.push(record);
     }
@@ -248,6 +280,7 @@ mod tests {
                 txid: Txid::from_byte_array([number; 32]),
                 inputs: vec![OutPoint::null(); 1000],
                 payments: Vec::from_iter((number == 0).then(|| ("51".to_owned(), 1))),
+                references: BTreeSet::new(),
             });
         }
         let kept = payload.signed().iter().map(|it| it.txid.to_byte_array()[0]);

@@ -1,6 +1,10 @@
-use std::{fs, os::unix::fs::PermissionsExt};
+use std::{collections::BTreeSet, fs, os::unix::fs::PermissionsExt};
 
-use bdk_wallet::bitcoin::hex::{DisplayHex, FromHex};
+use bdk_wallet::bitcoin::{
+    OutPoint, Txid,
+    hashes::Hash as _,
+    hex::{DisplayHex, FromHex},
+};
 
 use super::*;
 
@@ -120,37 +124,37 @@ fn demands_for_huge_memory_are_refused_before_it_is_allocated() {
     assert_eq!(code(&path, "right"), Err("keystore-kdf-out-of-range"));
 }
 
-/// The version byte of a new file, and the first address after it was opened again.
-fn kept(words: SeedWords) -> (u8, String) {
+/// The first address of a new file, after it was opened again.
+fn kept(words: SeedWords) -> String {
     let directory = tempfile::tempdir().expect("temporary directory");
     let path = directory.path().join("vault.wallet");
+    let expected = words.as_str().to_owned();
     let new = NewKeystore {
         words,
         ..new_keystore()
     };
     drop(Keystore::create(&path, &new, "right").expect("created"));
     let keystore = Keystore::open(&path, "right").expect("opens");
+    assert_eq!(keystore.payload().words(), expected);
     let descriptors = keystore.keys().expect("keys").descriptors();
     let first = descriptors.address_at(bdk_wallet::KeychainKind::External, 0);
-    let bytes = fs::read(&path).expect("file");
-    (bytes[7], first.expect("an address").to_string())
+    first.expect("an address").to_string()
 }
 
 #[test]
-fn only_wallets_that_need_it_are_written_in_version_two() {
+fn words_of_every_length_and_language_and_their_passphrase_are_kept() {
     let words = |text: &str| SeedWords::parse(text).expect("valid words");
-    assert_eq!(
-        kept(words(ABOUT)),
-        (1, "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk".to_owned())
-    );
-    assert_eq!(kept(words(&("abandon ".repeat(23) + "art"))).0, 1);
-    assert_eq!(kept(words(ABOUT).with_passphrase("")).0, 1);
-    let (version, with_passphrase) = kept(words(ABOUT).with_passphrase("TREZOR"));
-    assert_eq!(version, 2);
-    assert_ne!(with_passphrase, kept(words(ABOUT)).1);
-    assert_eq!(kept(words(&("abandon ".repeat(17) + "agent"))).0, 2);
-    let spanish = "a\u{301}baco ".repeat(11) + "abierto";
-    assert_eq!(kept(words(&spanish)).0, 2);
+    let first = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
+    assert_eq!(kept(words(ABOUT)), first);
+    assert_eq!(kept(words(ABOUT).with_passphrase("")), first);
+    assert_ne!(kept(words(ABOUT).with_passphrase("TREZOR")), first);
+    for other in [
+        "abandon ".repeat(23) + "art",
+        "abandon ".repeat(17) + "agent",
+        "a\u{301}baco ".repeat(11) + "abierto",
+    ] {
+        assert_ne!(kept(words(&other)), first);
+    }
 }
 
 #[test]
@@ -162,7 +166,7 @@ fn a_file_of_a_newer_program_is_refused_with_the_way_out() {
     let error = Keystore::open(&path, "right").expect_err("newer");
     assert_eq!(
         error.to_string(),
-        "unsupported keystore version 3 (expected at most 2); use the newer program that wrote it"
+        "unsupported keystore version 4 (expected at most 3); use the newer program that wrote it"
     );
 }
 
@@ -287,6 +291,7 @@ fn records_and_labels_end_at_their_limits() {
             txid,
             inputs: Vec::new(),
             payments: Vec::new(),
+            references: BTreeSet::new(),
         });
     }
     assert_eq!(payload.signed().len(), MAX_SIGNED_RECORDS);
@@ -325,7 +330,7 @@ fn version_two_files_stay_readable_and_byte_for_byte_the_same() {
     assert_eq!(payload.words().split(' ').count(), 18);
     assert_eq!(payload.seed_words().expect("words").passphrase(), "TREZOR");
     let again =
-        format::seal_with_nonce(&sealed.header, &key, &payload, [0x24; 24]).expect("sealed");
+        format::seal_with_nonce(2, &sealed.header, &key, &payload, [0x24; 24]).expect("sealed");
     assert_eq!(again.to_lower_hex_string(), golden.to_lower_hex_string());
 }
 
@@ -351,21 +356,106 @@ fn version_one_files_stay_readable_and_byte_for_byte_the_same() {
     );
     assert_eq!(payload.signed().len(), 1);
     let again =
-        format::seal_with_nonce(&sealed.header, &key, &payload, [0x24; 24]).expect("sealed");
+        format::seal_with_nonce(1, &sealed.header, &key, &payload, [0x24; 24]).expect("sealed");
     assert_eq!(again.to_lower_hex_string(), golden.to_lower_hex_string());
 }
 
+fn coin(number: u8) -> OutPoint {
+    OutPoint::new(Txid::from_byte_array([number; 32]), 0)
+}
+
+/// Any descriptors serve as those of a shared wallet here.
+fn other_wallet(account: u32) -> Descriptors {
+    let keys = AccountKeys::from_seed(&[7; 64], ScriptKind::Wpkh, account).expect("keys");
+    keys.descriptors()
+}
+
 #[test]
-#[ignore = "writes the golden file; run by hand when a new format version is frozen"]
-fn write_golden_file() {
-    let words = SeedWords::parse(&("abandon ".repeat(17) + "agent")).expect("valid words");
-    let words = words.with_passphrase("TREZOR");
-    let keys = AccountKeys::from_seed(&words.seed()[..], ScriptKind::Wpkh, 0).expect("keys");
-    let kdf = KdfParams::new(64 * 1024, 3, 1).expect("parameters");
-    let header = Header::new(&keys.descriptors(), 7, kdf).expect("header");
-    let key = header.derive_key("right").expect("key");
-    let payload = Payload::new(&words, ScriptKind::Wpkh, 0);
-    let bytes = format::seal_with_nonce(&header, &key, &payload, [0x24; 24]).expect("sealed");
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/keystore-v2.hex");
-    fs::write(path, bytes.to_lower_hex_string() + "\n").expect("written");
+fn the_marks_of_earlier_versions_become_fields_and_opening_writes_nothing() {
+    let (_directory, path) = created();
+    let mark = |text: String, vout| OutPoint::new(Txid::hash(text.as_bytes()), vout);
+    let [first, second] = [0, 1].map(other_wallet);
+    let counts = |wallet: &Descriptors, external, internal| {
+        vec![
+            mark(format!("revealed {}", wallet.external()), external),
+            mark(format!("revealed {}", wallet.internal()), internal),
+        ]
+    };
+    let marks = [
+        vec![mark("51 INV-1".to_owned(), u32::MAX)],
+        counts(&first, 5, 900),
+        counts(&second, 1, 2),
+        counts(&first, 6, 800),
+    ];
+    let mut old = Keystore::open(&path, "right").expect("opens");
+    for (number, marks) in (0..).zip(marks) {
+        old.payload.remember_signed(SignedRecord {
+            txid: coin(100 + number).txid,
+            inputs: [vec![coin(number)], marks].concat(),
+            payments: vec![("51".to_owned(), 1)],
+            references: BTreeSet::new(),
+        });
+    }
+    let stored = format::seal_with_nonce(1, &old.header, &old.key, &old.payload, [1; 24]);
+    let stored = stored.expect("sealed");
+    fs::write(&path, &stored).expect("write");
+    drop(old);
+
+    let revealed = |external, internal| Revealed { external, internal };
+    for wallet in [&first, &second] {
+        let before = fs::read(&path).expect("file");
+        let mut keystore = Keystore::open(&path, "right").expect("opens");
+        assert_eq!(fs::read(&path).expect("file"), before);
+        let payload = keystore.payload_mut();
+        payload.raise_shared_revealed(wallet, revealed(3, 0));
+        keystore.save().expect("saved");
+    }
+    let payload = Keystore::open(&path, "right").expect("opens").payload;
+    assert_eq!(payload.shared_revealed(&first), revealed(6, 900));
+    assert_eq!(payload.shared_revealed(&second), revealed(3, 2));
+    assert_eq!(payload.shared_revealed(&other_wallet(2)), revealed(0, 0));
+    assert_eq!(payload.revealed(), revealed(0, 0));
+    let inputs = Vec::from_iter(payload.signed().iter().map(|it| it.inputs.clone()));
+    assert_eq!(inputs, [0, 1, 2, 3].map(|number| vec![coin(number)]));
+    assert_eq!(
+        payload.signed()[0].references,
+        BTreeSet::from([SignedRecord::reference_hash("51", "INV-1")])
+    );
+}
+
+#[test]
+fn a_keystore_that_has_signed_any_number_of_payments_still_opens() {
+    let (_directory, path) = created();
+    let mut keystore = Keystore::open(&path, "right").expect("opens");
+    for number in 0..70 {
+        keystore.payload_mut().remember_signed(SignedRecord {
+            txid: coin(number).txid,
+            inputs: vec![coin(number)],
+            payments: vec![("51".repeat(5_000), 1); 100],
+            references: BTreeSet::new(),
+        });
+    }
+    keystore.save().expect("saved");
+    drop(keystore);
+    let payload = Keystore::open(&path, "right").expect("opens").payload;
+    // Sixteen records of a million bytes fit into 16 MiB.
+    let kept = payload.signed().iter().map(|it| it.txid);
+    assert!(kept.eq((54..70).map(|number| coin(number).txid)));
+}
+
+/// The container is that of the earlier versions, so the text of the payload freezes version 3.
+#[test]
+fn the_payload_of_version_three_stays_the_same() {
+    let hash = |digit: &str| digit.repeat(64);
+    let text = format!(
+        r#"{{"words":"{ABOUT}","kind":"wpkh","account":0,"revealed":{{"external":2,"internal":1}},"shared_revealed":{{"{}":{{"external":4,"internal":3}}}},"labels":{{}},"signed":[{{"txid":"{}","inputs":["{}:0"],"payments":[["51",9]],"references":["{}"]}}]}}"#,
+        hash("1"),
+        hash("2"),
+        hash("3"),
+        hash("4"),
+    );
+    let payload: Payload = serde_json::from_str(&text).expect("readable");
+    assert_eq!(serde_json::to_string(&payload).expect("JSON"), text);
+    let (_directory, path) = created();
+    assert_eq!(fs::read(path).expect("file")[7], 3);
 }

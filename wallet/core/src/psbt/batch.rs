@@ -9,10 +9,7 @@ use super::{
     ChainState, Context, Finding, MAX_FEE_SAT, PsbtError, Review, codec::MAGIC_BASE64, decode,
     review,
 };
-use crate::{
-    keystore::{Revealed, SignedRecord},
-    text,
-};
+use crate::{keystore::Revealed, text};
 
 /// The most PSBTs in a batch.
 pub const MAX_BATCH_PSBTS: usize = 1000;
@@ -70,9 +67,7 @@ pub fn review_batch(
     // Otherwise every review would search all inputs of earlier batches.
     let mut signed = context.signed.to_vec();
     for record in &mut signed {
-        record
-            .inputs
-            .retain(|coin| SignedRecord::is_mark(coin) || spent.contains(coin));
+        record.inputs.retain(|coin| spent.contains(coin));
     }
     let mut reviews = Vec::new();
     for (position, psbt) in (0..).zip(psbts) {

@@ -1,5 +1,7 @@
 //! PSBT review: what a transaction does, computed only from verifiable data.
 
+use std::collections::BTreeSet;
+
 use bdk_wallet::bitcoin::{Psbt, TxOut, Txid, hex::DisplayHex};
 use serde::Serialize;
 
@@ -309,9 +311,14 @@ impl Review {
             .outputs
             .iter()
             .filter(|output| matches!(output.role, Role::Payment | Role::Stake));
-        let marks: Option<Vec<_>> = paid
+        let references: Option<BTreeSet<_>> = paid
             .clone()
-            .map(|it| Some(SignedRecord::mark(&it.script, it.reference.as_deref()?)))
+            .map(|it| {
+                Some(SignedRecord::reference_hash(
+                    &it.script,
+                    it.reference.as_deref()?,
+                ))
+            })
             .collect();
         let mut payments: Vec<_> = paid
             .map(|output| (output.script.clone(), output.amount_sat))
@@ -319,8 +326,9 @@ impl Review {
         payments.sort();
         SignedRecord {
             txid: self.txid,
-            inputs: own.chain(marks.into_iter().flatten()).collect(),
+            inputs: own.collect(),
             payments,
+            references: references.unwrap_or_default(),
         }
     }
 
@@ -351,7 +359,7 @@ impl Review {
             if earlier
                 .inputs
                 .iter()
-                .any(|coin| !SignedRecord::is_mark(coin) && this.inputs.binary_search(coin).is_ok())
+                .any(|coin| this.inputs.binary_search(coin).is_ok())
             {
                 self.findings
                     .push(Finding::ConflictsWithSigned(earlier.txid));

@@ -5,7 +5,6 @@ mod contract;
 mod device;
 mod output;
 mod qr;
-mod shared_indexes;
 mod show;
 mod sign;
 mod sign_shared;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use synod_wallet_core::{
     amount::format_btc,
     bitcoin::Psbt,
-    keystore::Revealed,
+    keystore::{Keystore, Revealed},
     psbt::{
         self, ApprovedPsbt, ChainState, Context, Finding, MAX_BATCH_BYTES, PsbtError, Review, Role,
         Signer,
@@ -20,7 +20,7 @@ use synod_wallet_core::{
 
 use super::{
     InspectArgs, OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding,
-    render, shared, shared_indexes, sign::check_warnings, unknown_indexes, wallet_for,
+    render, shared, sign::check_warnings, sign_shared::known_revealed, unknown_indexes, wallet_for,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -96,7 +96,7 @@ pub(super) fn sign(
         let keys: Box<dyn Signer> = Box::new(unlocked.keys);
         (
             shared.public.descriptors.clone(),
-            Revealed::default(),
+            known_revealed(&shared.public.descriptors, &unlocked.keystores),
             keys,
             unlocked.keystores,
         )
@@ -115,7 +115,6 @@ pub(super) fn sign(
         .flat_map(|it| it.payload().signed())
         .cloned()
         .collect();
-    let revealed = revealed.max_each(shared_indexes::remembered(&descriptors, &records));
     let context = Context {
         descriptors: Some(&descriptors),
         signed: &records,
@@ -127,18 +126,20 @@ pub(super) fn sign(
         .flat_map(Review::warnings)
         .map(|it| (it.code(), it.to_string()))
         .collect();
-    let mut signed = Vec::new();
-    for approved in approve(session, args, reviews)? {
-        let record = match shared {
-            Some(_) => shared_indexes::record(&descriptors, &approved, revealed),
-            None => approved.record().clone(),
-        };
-        for keystore in &mut keystores {
-            keystore.payload_mut().remember_signed(record.clone());
-            if shared.is_none() {
-                keystore.payload_mut().raise_revealed(approved.revealed());
-            }
+    let approved = approve(session, args, reviews)?;
+    let used = approved.iter().map(ApprovedPsbt::revealed);
+    let revealed = used.fold(revealed, Revealed::max_each);
+    for payload in keystores.iter_mut().map(Keystore::payload_mut) {
+        match shared {
+            Some(_) => payload.raise_shared_revealed(&descriptors, revealed),
+            None => payload.raise_revealed(revealed),
         }
+        for it in &approved {
+            payload.remember_signed(it.record().clone());
+        }
+    }
+    let mut signed = Vec::new();
+    for approved in approved {
         signed.push(keys.sign(approved)?.psbt);
     }
     let data = json!({"is_complete": check_complete(&signed, args.require_complete)?});

@@ -3,7 +3,8 @@
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::Psbt,
-    keystore::{Revealed, SignedRecord},
+    descriptors::Descriptors,
+    keystore::{Keystore, Revealed, SignedRecord},
     psbt::{self, Context, Review, Signed, Signer},
 };
 
@@ -12,7 +13,7 @@ use super::{
         Session,
         shared::{SharedWallet, Unlocked},
     },
-    SignArgs, missing_text, psbt_output, shared_indexes,
+    SignArgs, missing_text, psbt_output,
     sign::{Approval, Approved},
 };
 use crate::{
@@ -73,16 +74,27 @@ pub fn sign_shared(
         .flat_map(|it| it.payload().signed());
     let records: Vec<SignedRecord> = records.cloned().collect();
     let descriptors = &shared.public.descriptors;
-    let known = shared_indexes::remembered(descriptors, &records);
+    let known = known_revealed(descriptors, &unlocked.keystores);
     let (permitted, warnings) = approve(review(psbt, shared, &records, known.max_each(revealed)))?;
-    let record = shared_indexes::record(descriptors, &permitted, known);
+    let record = permitted.record().clone();
+    let revealed = known.max_each(permitted.revealed());
     let signed = unlocked.keys.sign(permitted)?;
     for keystore in &mut unlocked.keystores {
-        keystore.payload_mut().remember_signed(record.clone());
+        let payload = keystore.payload_mut();
+        payload.raise_shared_revealed(descriptors, revealed);
+        payload.remember_signed(record.clone());
         // Security: durable before the signature leaves, so that a second version is always noticed.
         keystore.save()?;
     }
     Ok((signed, warnings))
+}
+
+/// Returns how many addresses of a shared wallet its signers have seen in use, so that their limit on change moves with the wallet.
+pub(super) fn known_revealed(descriptors: &Descriptors, keystores: &[Keystore]) -> Revealed {
+    keystores
+        .iter()
+        .map(|it| it.payload().shared_revealed(descriptors))
+        .fold(Revealed::default(), Revealed::max_each)
 }
 
 /// Returns how many signatures a PSBT of a shared wallet still needs.
