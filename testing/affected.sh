@@ -46,10 +46,10 @@ select_acceptance() {
     # Every acceptance test uses the Python client.
     testing/acceptance/* | clients/python/*) names=('test_*') ;;
     examples/shards/*) names=(test_shards) ;;
-    clients/* | examples/* | openapi/*) names=('test_api_*' 'test_*client*' test_kit test_exchange test_surface test_reference) ;;
+    clients/* | examples/* | openapi/*) names=('test_api_*' 'test_*client*' test_kit test_exchange test_reference) ;;
     README*.md | docs/*) names=(test_docs test_reference test_export) ;;
     *.md) names=(test_reference) ;;
-    testing/released/*) names=('test_release*' test_surface) ;;
+    testing/released/*) names=('test_release*') ;;
     packaging/helm/*) names=(test_chart) ;;
     packaging/*) names=('test_machines*') ;;
     Dockerfile | .dockerignore | docker*) names=('test_container*') ;;

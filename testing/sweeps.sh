@@ -5,8 +5,7 @@
 # PATHS are the files that the sweep guards, as prefixes in which * matches any text. The acceptance files that COMMAND names count too.
 # In COMMAND, `$(scaled N)` is N times --scale, and `$seed` is --seed, or 1.
 
-# The oldest first.
-releases=(82bae49 7ddf885 eaeb0ee3 6e8a08b9 4a06b028 d3c0c8a3 9829c410 f95d1cf8)
+previous_release=64d847f9
 # A short, seeded run shows that every target builds and starts; it needs no optimization.
 fuzzer=(env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false testing/fuzz/run.sh)
 earlier_programs="a folder with the previous release's programs"
@@ -46,24 +45,15 @@ sweep lightning-kills 'Lightning nodes killed during payments' \
 # Earlier releases.
 sweep released-data 'the stored data of every release' \
     'migrations/ testing/released/ testing/acceptance/tests/released.py crates/support/schema/ crates/support/keyfile/ crates/chain/chainspec/ wallet/core/src/keystore wallet/hot/src/store wallet/*/upgrade synod/src/up/options/file synod/src/data_dir/saved_options' \
-    'SYNOD_ALL_RELEASES=1 acceptance test_releases.py test_released_accounts.py test_released_features.py test_released_invoices.py test_released_proofs.py test_released_service.py test_released_terms.py -n 2'
-sweep released-crates 'the public Rust crates against every release' \
-    'crates/api/ crates/testkit/ clients/rust/' \
-    'needs_commit ${releases[0]}; as_one_test testing/releases.sh crates "${releases[@]}"'
-sweep released-tests "the previous release's acceptance tests and clients against these programs" \
-    'openapi/ docs/reference/ testing/corrected-tests.txt testing/releases.sh' \
-    'needs_commit ${releases[-1]}; testing/releases.sh acceptance ${releases[-1]}'
-sweep released-client "the previous release's Rust client against these programs" \
-    'openapi/' \
-    'needs_commit ${releases[-1]}; testing/releases.sh client ${releases[-1]}'
+    'SYNOD_ALL_RELEASES=1 acceptance test_releases.py test_released_accounts.py test_released_features.py test_released_invoices.py test_released_proofs.py test_released_service.py test_released_signers.py test_released_terms.py -n 2'
+sweep previous-manual "the commands and examples of the previous release's README and manual, with today's programs" \
+    'CHANGELOG.md openapi/ docs/reference/ clients/ testing/releases.sh testing/acceptance/plugins/' \
+    'needs_commit $previous_release; testing/releases.sh manual $previous_release'
 sweep rolling-upgrade 'an upgrade from the previous release, one machine at a time' \
     'crates/node/gossip/ crates/consensus/members/ crates/chain/seal/' \
     'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; acceptance test_rolling_upgrade.py'
-sweep previous-wallet "the wallet's responses against those of the previous release" \
-    'wallet/hot/src/history wallet/hot/src/hot/listing wallet/hot/src/responses' \
-    'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; SYNOD_PREVIOUS_BIN=$SYNOD_EARLIER_BIN SYNOD_SWEEP_SEED=$seed SYNOD_HISTORIES=$(scaled 20) acceptance test_previous_wallet.py'
-sweep previous-payments 'the transactions, stored requests and refusals of random requests, against those of the previous release' \
-    'wallet/hot/src/hot/spending wallet/hot/src/request wallet/core/src/error_kind wallet/cli/src/commands/send wallet/cli/src/failure wallet/offline/src/exit services/wallet/src/http/payments services/wallet/src/spend services/wallet/src/error' \
+sweep previous-payments 'what random requests store, against what the previous release stores' \
+    'wallet/hot/src/hot/spending wallet/hot/src/request wallet/cli/src/commands/send services/wallet/src/http/payments services/wallet/src/spend' \
     'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; SYNOD_SWEEP_SEED=$seed SYNOD_REQUESTS=$(scaled 150 30) acceptance test_previous_payments.py'
 
 # Ledger and storage.

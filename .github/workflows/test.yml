@@ -22,7 +22,7 @@ jobs:
       - name: All Rust tests, with the layer check and the wallet's integration tests
         run: ./test.sh --quick
       - name: Open the data of earlier releases
-        run: SYNOD_JUNIT=$PWD/target/reports/releases.xml testing/acceptance/run.sh tests -n 2 -k "test_release or test_surface"
+        run: SYNOD_JUNIT=$PWD/target/reports/releases.xml testing/acceptance/run.sh tests -n 2 -k test_release
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

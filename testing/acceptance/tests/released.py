@@ -1,4 +1,4 @@
-"""What earlier releases offered and stored.
+"""What earlier releases stored.
 
 The sets named by a version are in `testing/released`. Those named by a commit are in the folder that $SYNOD_VECTORS names,
 else in `../shared/vectors` beside the checkout; the tests of an absent one are skipped.
@@ -20,6 +20,7 @@ VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared"
 COMMITTED = ROOT / "testing" / "released"
 # The oldest first. From 0.6.0 on, a release has two sets: one by its commit, and one by its version.
 SETS = ["82bae49", "7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3", "0.6.0", "9829c410", "0.7.0", "f95d1cf8", "0.8.0"]
+SETS += ["64d847f9", "0.9.0"]
 FOLDERS = {name: COMMITTED / name if "." in name else VECTORS / f"released-{name}" for name in SETS}
 FOLDERS["82bae49"] = VECTORS / "released" / "82bae49"
 # The oldest release, the committed set of the previous one, and both sets of the newest. The sweep `released-data` opens every set.
@@ -45,11 +46,6 @@ def file(release, name):
 def facts(release):
     """What has to come out of a release's files again."""
     return json.loads(file(release, "facts.json").read_text())
-
-
-def surface(release):
-    """The lines of everything that a release offered."""
-    return file(release, "surface.txt").read_text().splitlines()
 
 
 def unpack(release, archive, folder):

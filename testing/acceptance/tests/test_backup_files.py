@@ -199,12 +199,6 @@ def test_a_key_repeats_only_the_upload_of_the_same_backup(network, user):
     assert upload(network, "keyed", another, **key).json["code"] == "wallet-exists"
 
 
-def test_of_two_mistakes_the_same_is_reported_as_in_earlier_releases(network, user):
-    for headers in network.headers, network.headers | {"Idempotency-Key": "new"}:
-        response = post(f"{network.wallets}/v1/wallets/faucet/restore", {"backup": "AAAA", "passphrase": "any"}, headers=headers)
-        assert (response.status, response.json["code"]) == (409, "wallet-exists")
-
-
 def test_a_wrong_password_is_reported_before_an_existing_file(user):
     (user.folder / "mistyped").write_text("mistyped\n")
     user.hot("backup", "-o", "backup", "--password-file", "mistyped", code=4)

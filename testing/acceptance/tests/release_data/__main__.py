@@ -1,4 +1,4 @@
-"""Usage: python -m release_data COMMIT, with that commit's programs in $SYNOD_BIN."""
+"""Usage: python -m release_data, with a release's programs in $SYNOD_BIN."""
 
 import functools
 import json
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import released
 from network import program
-from release_data import chains, features, invoices, proofs, surface, wallet_service
+from release_data import chains, features, invoices, proofs, signers, wallet_service
 
 MAX_BYTES = 3_000_000
 ARCHIVES = {engine: functools.partial(chains.chain, engine) for engine in chains.ENGINES} | {
@@ -22,6 +22,7 @@ ARCHIVES = {engine: functools.partial(chains.chain, engine) for engine in chains
     "terms": wallet_service.terms,
     "proofs": proofs.proofs,
     "invoices": invoices.invoices,
+    "signers": signers.signers,
 }
 
 
@@ -30,8 +31,7 @@ def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
     return member
 
 
-def make(commit: str, output: Path) -> None:
-    (output / "surface.txt").write_text("".join(f"{line}\n" for line in surface.lines(commit)))
+def make(output: Path) -> None:
     facts = {}
     for name, fill in ARCHIVES.items():
         print(name, flush=True)
@@ -43,7 +43,7 @@ def make(commit: str, output: Path) -> None:
     (output / "facts.json").write_text(json.dumps(facts, sort_keys=True) + "\n")
 
 
-def main(commit: str) -> None:
+def main() -> None:
     version = subprocess.check_output([program("synod"), "--version"], text=True).split()[1]
     destination = released.COMMITTED / version
     if destination.exists():
@@ -51,7 +51,7 @@ def main(commit: str) -> None:
     with tempfile.TemporaryDirectory() as folder:
         output = Path(folder, version)
         output.mkdir()
-        make(commit, output)
+        make(output)
         size = sum(path.stat().st_size for path in output.iterdir())
         if size > MAX_BYTES:
             sys.exit(f"the data has {size:,} bytes, but every clone gets it, so the limit is {MAX_BYTES:,}")
@@ -59,4 +59,4 @@ def main(commit: str) -> None:
     print(f"{destination}: {size:,} bytes")
 
 
-main(sys.argv[1])
+main()
