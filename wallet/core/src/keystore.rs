@@ -29,7 +29,10 @@ pub use synod_keyfile::{
 
 pub use self::{
     format::{Header, MAX_HEADER_BYTES, VERSION},
-    payload::{MAX_LABEL_BYTES, MAX_LABELS, MAX_SIGNED_RECORDS, Payload, Revealed, SignedRecord},
+    payload::{
+        MAX_LABEL_BYTES, MAX_LABELS, MAX_SIGNED_RECORDS, Payload, Revealed, SignedRecord,
+        SignedTerms,
+    },
     reopen::KeystoreKey,
 };
 use crate::{

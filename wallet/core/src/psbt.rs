@@ -13,6 +13,7 @@ mod contract;
 mod fees;
 mod finalize;
 mod finding;
+mod history;
 mod limits;
 mod ownership;
 mod record;
@@ -39,6 +40,7 @@ pub use self::{
     contract::ContractView,
     finalize::finalize,
     finding::{Finding, Severity},
+    history::{Difference, FeeBump},
     limits::{
         FEE_SHARE_FLOOR_SAT, MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT,
         MAX_INDEX_AHEAD, RECOVERY_GAP, WARN_FEE_SHARE_PERCENT, exceeds_share,

@@ -40,6 +40,10 @@ async fn two_of_an_escrow_sign_and_a_second_version_is_refused() {
     assert_eq!(half.amount_sat.to_sat() + half.fee_sat.to_sat(), 500_000);
     let mut other = spend(&escrow);
     other.fee_rate_sat_vb = Some(3.0);
+    let bumped = client.spend_contract("buyer", &other).await;
+    assert!(bumped.expect("a fee bump").fee_sat > half.fee_sat);
+    other.fee_rate_sat_vb = Some(4.0);
+    other.to = client.wallet("arbiter").await.expect("shown").first_address;
     let refused = client.spend_contract("buyer", &other).await;
     assert_eq!(code(refused), (422, "conflicts-with-signed".to_owned()));
 

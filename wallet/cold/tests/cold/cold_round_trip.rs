@@ -210,9 +210,11 @@ fn a_high_fee_needs_its_own_flag_and_not_yes() {
 fn signing_a_conflicting_payment_requires_allow_replacement() {
     let program = ColdProgram::with_wallet("wpkh");
     let first = write_payment(&program, "first.psbt", (400_000, 2));
-    let second = write_payment(&program, "second.psbt", (400_000, 5));
+    let bump = write_payment(&program, "bump.psbt", (400_000, 3));
+    let second = write_payment(&program, "second.psbt", (400_001, 5));
     program.ok(&["psbt", "sign", text(&first)]);
     program.ok(&["psbt", "sign", text(&first)]);
+    program.ok(&["psbt", "sign", text(&bump)]);
     assert_eq!(
         program.fails(&["psbt", "sign", text(&second), "--yes"], 5),
         "conflicts-with-signed"

@@ -79,6 +79,27 @@ pub struct SignedRecord {
     /// A hash of each payment's script and reference if all payments have one, else none; since version 3.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub references: BTreeSet<sha256d::Hash>,
+    /// What a fee bump is compared with; since version 3. Without it, no replacement counts as one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terms: Option<SignedTerms>,
+}
+
+/// What a fee bump must keep of a signed transaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SignedTerms {
+    /// The fee, in satoshis.
+    pub fee_sat: u64,
+    /// A hash of the inputs that are more than coins of this wallet.
+    pub inputs: sha256d::Hash,
+    /// A hash of all outputs but change.
+    pub outputs: sha256d::Hash,
+    /// If only one output has an amount: the same hash, with the fee added to that amount.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lone_output: Option<sha256d::Hash>,
+    /// The oldest signed transaction that it conflicts with, which shows whether an earlier version was forgotten.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<Txid>,
 }
 
 impl SignedRecord {
@@ -244,7 +265,9 @@ impl Payload {
 
     /// Remembers a signed transaction; one that is known already is not added again.
     pub fn remember_signed(&mut self, record: SignedRecord) {
-        if self.signed.iter().any(|known| known.txid == record.txid) {
+        if let Some(known) = self.signed.iter_mut().find(|it| it.txid == record.txid) {
+            // Security: the txid does not show that the new signature covers less than the first.
+            known.terms = record.terms.and(known.terms);
             return;
         }
         if self.signed.len() >= MAX_SIGNED_RECORDS {
@@ -281,6 +304,7 @@ mod tests {
                 inputs: vec![OutPoint::null(); 1000],
                 payments: Vec::from_iter((number == 0).then(|| ("51".to_owned(), 1))),
                 references: BTreeSet::new(),
+                terms: None,
             });
         }
         let kept = payload.signed().iter().map(|it| it.txid.to_byte_array()[0]);

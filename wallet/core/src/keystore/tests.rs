@@ -292,6 +292,7 @@ fn records_and_labels_end_at_their_limits() {
             inputs: Vec::new(),
             payments: Vec::new(),
             references: BTreeSet::new(),
+            terms: None,
         });
     }
     assert_eq!(payload.signed().len(), MAX_SIGNED_RECORDS);
@@ -394,6 +395,7 @@ fn the_marks_of_earlier_versions_become_fields_and_opening_writes_nothing() {
             inputs: [vec![coin(number)], marks].concat(),
             payments: vec![("51".to_owned(), 1)],
             references: BTreeSet::new(),
+            terms: None,
         });
     }
     let stored = format::seal_with_nonce(1, &old.header, &old.key, &old.payload, [1; 24]);
@@ -433,6 +435,7 @@ fn a_keystore_that_has_signed_any_number_of_payments_still_opens() {
             inputs: vec![coin(number)],
             payments: vec![("51".repeat(5_000), 1); 100],
             references: BTreeSet::new(),
+            terms: None,
         });
     }
     keystore.save().expect("saved");
@@ -448,11 +451,15 @@ fn a_keystore_that_has_signed_any_number_of_payments_still_opens() {
 fn the_payload_of_version_three_stays_the_same() {
     let hash = |digit: &str| digit.repeat(64);
     let text = format!(
-        r#"{{"words":"{ABOUT}","kind":"wpkh","account":0,"revealed":{{"external":2,"internal":1}},"shared_revealed":{{"{}":{{"external":4,"internal":3}}}},"labels":{{}},"signed":[{{"txid":"{}","inputs":["{}:0"],"payments":[["51",9]],"references":["{}"]}}]}}"#,
+        r#"{{"words":"{ABOUT}","kind":"wpkh","account":0,"revealed":{{"external":2,"internal":1}},"shared_revealed":{{"{}":{{"external":4,"internal":3}}}},"labels":{{}},"signed":[{{"txid":"{}","inputs":["{}:0"],"payments":[["51",9]],"references":["{}"],"terms":{{"fee_sat":5,"inputs":"{}","outputs":"{}","lone_output":"{}","replaces":"{}"}}}}]}}"#,
         hash("1"),
         hash("2"),
         hash("3"),
         hash("4"),
+        hash("5"),
+        hash("6"),
+        hash("7"),
+        hash("8"),
     );
     let payload: Payload = serde_json::from_str(&text).expect("readable");
     assert_eq!(serde_json::to_string(&payload).expect("JSON"), text);

@@ -64,10 +64,13 @@ pub fn review_batch(
     chain_state: ChainState,
 ) -> Vec<Review> {
     let spent: HashSet<OutPoint> = psbts.iter().flat_map(inputs).collect();
-    // Otherwise every review would search all inputs of earlier batches.
+    // Otherwise every review would search all inputs of earlier batches. Those of a replaced transaction lead to its other versions.
     let mut signed = context.signed.to_vec();
+    let replaced =
+        (context.signed.iter()).filter(|it| it.inputs.iter().any(|it| spent.contains(it)));
+    let related: HashSet<&OutPoint> = replaced.flat_map(|it| &it.inputs).collect();
     for record in &mut signed {
-        record.inputs.retain(|coin| spent.contains(coin));
+        record.inputs.retain(|coin| related.contains(coin));
     }
     let mut reviews = Vec::new();
     for (position, psbt) in (0..).zip(psbts) {
@@ -85,7 +88,10 @@ pub fn review_batch(
             },
         );
         review.set_chain_state(chain_state);
-        signed.extend(Some(review.record()).filter(|record| !record.payments.is_empty()));
+        let record = review.record();
+        if !record.payments.is_empty() || review.replaces.is_some() {
+            signed.push(record);
+        }
         reviews.push(review);
     }
     let fees = reviews.iter().filter_map(|review| review.fee_sat);

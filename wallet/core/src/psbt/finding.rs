@@ -4,6 +4,7 @@ use bdk_wallet::bitcoin::{Txid, absolute, relative};
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 
 use super::chain_state::{delay_text, lock_text};
+use super::history::Difference;
 use super::limits::{
     MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, WARN_FEE_SHARE_PERCENT,
 };
@@ -116,9 +117,9 @@ pub enum Finding {
         "the fee of {0} sat is more than {WARN_FEE_SHARE_PERCENT} % of the {1} sat that are sent"
     )]
     FeeShareNotable(u64, u64),
-    /// A transaction that spends one of these coins was signed before.
-    #[error("transaction {0}, which spends one of these coins, was signed before")]
-    ConflictsWithSigned(Txid),
+    /// A transaction that spends one of these coins was signed before, and this is not its fee bump.
+    #[error("transaction {0}, which spends one of these coins, was signed before; {1}")]
+    ConflictsWithSigned(Txid, Difference),
     /// Another transaction that pays the same recipients the same amounts was signed before.
     #[error(
         "transaction {0} makes the same payment from other coins and was signed before: both may be mined"
@@ -215,7 +216,7 @@ impl Finding {
             Self::FeeRateTooHigh(_) => "fee-rate-too-high",
             Self::FeeShareTooHigh(..) => "fee-share-too-high",
             Self::FeeShareNotable(..) => "fee-share-notable",
-            Self::ConflictsWithSigned(_) => "conflicts-with-signed",
+            Self::ConflictsWithSigned(..) => "conflicts-with-signed",
             Self::SamePaymentSigned(_) | Self::SamePaymentConfirmed(..) => "same-payment-signed",
             Self::ContractUnreadable(_) => "contract-unreadable",
             Self::ContractClosed(_) => "contract-closed",
@@ -275,7 +276,7 @@ impl Finding {
             Self::FeeTooHigh(_) | Self::FeeRateTooHigh(_) | Self::FeeShareTooHigh(..) => {
                 Some("--allow-high-fee")
             }
-            Self::ConflictsWithSigned(_) => Some("--allow-replacement"),
+            Self::ConflictsWithSigned(..) => Some("--allow-replacement"),
             _ => None,
         }
     }

@@ -12,6 +12,7 @@ use super::{
     context::{Context, KeychainPosition},
     contract::{ContractView, OwnContract, own_contracts, witness_size_vb},
     fees::{OutputSums, check_fee, expected_size_vb, fee},
+    history::FeeBump,
     ownership::{check_cosigner, check_inputs, input_positions, input_views, output_views},
     record::RecordView,
     search::search,
@@ -81,6 +82,9 @@ pub struct Review {
     pub record_operation: Option<RecordView>,
     /// What the PSBT claims of the network's terms of stake; nothing proves it.
     pub claimed_terms: Option<StakeTerms>,
+    /// The signed transaction of which this is a fee bump.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fee_bump: Option<FeeBump>,
     /// What speaks against signing.
     pub findings: Vec<Finding>,
     /// What the wallet that made the payment knows beside it, as sentences; nothing here has to be confirmed.
@@ -89,6 +93,9 @@ pub struct Review {
     pub(super) psbt: Psbt,
     #[serde(skip)]
     pub(super) known: Revealed,
+    /// The oldest signed transaction that it conflicts with.
+    #[serde(skip)]
+    pub(super) replaces: Option<Txid>,
     #[serde(skip)]
     coins: Vec<Option<Coin>>,
     #[serde(skip)]
@@ -180,10 +187,12 @@ pub fn review(psbt: Psbt, context: Context<'_>) -> Review {
             .collect(),
         record_operation,
         claimed_terms: find_terms(&psbt),
+        fee_bump: None,
         findings,
         notes: Vec::new(),
         psbt,
         known: context.revealed,
+        replaces: None,
         coins,
         places,
         stakes,
@@ -329,6 +338,7 @@ impl Review {
             inputs: own.collect(),
             payments,
             references: references.unwrap_or_default(),
+            terms: self.terms(),
         }
     }
 
@@ -346,33 +356,5 @@ impl Review {
             }
         }
         revealed
-    }
-
-    fn check_history(&mut self, signed: &[SignedRecord]) {
-        let mut this = self.record();
-        this.inputs.sort_unstable();
-        for earlier in signed
-            .iter()
-            .rev()
-            .filter(|earlier| earlier.txid != this.txid)
-        {
-            if earlier
-                .inputs
-                .iter()
-                .any(|coin| this.inputs.binary_search(coin).is_ok())
-            {
-                self.findings
-                    .push(Finding::ConflictsWithSigned(earlier.txid));
-            } else if this.repeats(earlier) {
-                self.findings.push(Finding::SamePaymentSigned(earlier.txid));
-            }
-        }
-        // Bounded by the record's own limit; one of each kind is enough.
-        let mut seen = (false, false);
-        self.findings.retain(|finding| match finding {
-            Finding::ConflictsWithSigned(_) => !std::mem::replace(&mut seen.0, true),
-            Finding::SamePaymentSigned(_) => !std::mem::replace(&mut seen.1, true),
-            _ => true,
-        });
     }
 }

@@ -1,6 +1,7 @@
 //! Attacks on a signer, K07 to K11 of the project's catalogue, and the honest way through.
 
 mod chain_state;
+mod history;
 mod multisig;
 mod record;
 mod stake;
@@ -506,7 +507,7 @@ fn a_conflicting_or_duplicate_version_of_a_signed_payment_is_flagged() {
         "the same transaction may be signed again"
     );
     let mut other = psbt.clone();
-    raise_fee_to(&mut other, 9_000);
+    other.unsigned_tx.lock_time = bdk_wallet::bitcoin::absolute::LockTime::from_consensus(1_000);
     let review = reviewed(&other, kind, &history);
     assert_eq!(
         review

@@ -112,7 +112,7 @@ pub struct AllowArgs {
     /// Allow sighash types other than ALL and DEFAULT
     #[arg(long)]
     pub allow_sighash: bool,
-    /// Allow signing a transaction that conflicts with one signed before
+    /// Allow signing a transaction that conflicts with one signed before, and is not its fee bump
     #[arg(long)]
     pub allow_replacement: bool,
 }

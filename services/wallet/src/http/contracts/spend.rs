@@ -44,7 +44,7 @@ pub(crate) struct SpendQuery {
 /// response has a PSBT for the other parties. A watch-only wallet signs nothing. It is safe to retry after a failure or a
 /// lost response: the same coins cannot be paid twice. With the header `Idempotency-Key` a repeated request gets the same
 /// transaction, also after a crash. Without it, a second version of a spend with several signers is refused
-/// (`conflicts-with-signed`).
+/// (`conflicts-with-signed`), unless it only raises the fee.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/contracts/spend",

@@ -410,3 +410,25 @@ fn an_ordinary_fee_bump_refuses_a_stake_transaction() {
         Err("tx-not-replaceable")
     );
 }
+
+#[test]
+fn a_stake_transaction_is_a_fee_bump_only_of_the_same_operation() {
+    let wallet: Wallet = funded(ScriptKind::Wpkh, &[60_000_000, 70_000_000]);
+    let at_rate = |sat_per_kwu| {
+        Vec::from_iter(all_actions().into_iter().map(|(action, engine)| {
+            let plan = StakePlan {
+                fee_rate: FeeRate::from_sat_per_kwu(sat_per_kwu),
+                ..plan(action, engine)
+            };
+            wallet.build_stake(&plan).expect("built")
+        }))
+    };
+    let dearer = at_rate(1000);
+    for (before, first) in at_rate(500).iter().enumerate() {
+        let records = [reviewed(first).record()];
+        for (now, second) in dearer.iter().enumerate() {
+            let review = super::reviewed(second, ScriptKind::Wpkh, &records);
+            assert_eq!(review.fee_bump.is_some(), before == now, "{before} {now}");
+        }
+    }
+}

@@ -240,6 +240,7 @@ fn is_internal(review: &Review) -> bool {
             Finding::FeeShareNotable(..) | Finding::FeeShareTooHigh(..) | Finding::FeeTooHigh(_)
         )
     }) && review.contracts.is_empty()
+        && review.fee_bump.is_none()
         && inputs.all(|it| {
             it.is_own
                 && it

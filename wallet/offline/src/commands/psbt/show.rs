@@ -66,6 +66,17 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
     }
     let _ = writeln!(text, "returned     {}", format_btc(review.returned_sat));
     let _ = writeln!(text, "fee          {}", sentence(&fee_text(review)));
+    if let (Some(bump), Some(fee)) = (review.fee_bump, review.fee_sat) {
+        let payer = match bump.is_from_amount {
+            true => "which the only output pays",
+            false => "for the same recipients and amounts",
+        };
+        let line = format!(
+            "from {} sat to {fee} sat, {payer}; replaces {}, which was signed before",
+            bump.old_fee_sat, bump.txid
+        );
+        let _ = writeln!(text, "fee bump     {}", sentence(&line));
+    }
     for lock in &review.locks {
         let _ = writeln!(text, "lock         {lock}");
     }

@@ -182,8 +182,12 @@ pub fn ask(
     is_stdin_taken: bool,
     question: &str,
 ) -> Result<(), Failure> {
-    // Contract terms and record operations are always shown: addresses and amounts do not reveal them.
-    if !session.yes || !review.contracts.is_empty() || review.record_operation.is_some() {
+    // Contract terms, record operations and fee bumps are always shown: addresses and amounts do not reveal them.
+    if !session.yes
+        || !review.contracts.is_empty()
+        || review.record_operation.is_some()
+        || review.fee_bump.is_some()
+    {
         eprintln!("{}", render_prompt(session, review));
     }
     if is_prompted(session, is_stdin_taken) {
