@@ -226,6 +226,17 @@ impl Explorer {
         Ok(estimate.map_or(FeeRate::BROADCAST_MIN, |rate| fee_rate_of(rate.into())))
     }
 
+    /// Returns the fee rate for a confirmation in the next block; zero on a network without fees.
+    ///
+    /// # Errors
+    /// See [`ExplorerError`].
+    pub async fn next_block_fee_rate(&self) -> Result<FeeRate, ExplorerError> {
+        let estimates: std::collections::BTreeMap<u16, f64> =
+            self.http.get("/fee-estimates").await?.json()?;
+        let soonest = estimates.into_values().next();
+        Ok(soonest.map_or(FeeRate::BROADCAST_MIN, fee_rate_of))
+    }
+
     /// Returns a script's transactions with the heights of their blocks, the newest first; no more
     /// than `limit`.
     ///

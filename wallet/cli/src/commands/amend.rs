@@ -26,7 +26,7 @@ struct AmendArgs {
 pub(crate) struct BumpArgs {
     /// The unconfirmed transaction's id, or its first 8 digits
     txid: TxidPrefix,
-    /// The new fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate, and at least the minimum for a replacement]
+    /// The new fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for the next block, and at least the minimum for a replacement]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
     /// Also cancel later payments that spend this one's change; without this option the command lists them and fails
@@ -78,7 +78,12 @@ pub(crate) async fn bump(hot: &HotSession, args: &BumpArgs) -> Result<Output, Fa
         fee_from_amount: args.fee_from_amount,
         overrides: args.amend.submit.allow.overrides(),
     };
-    amend(hot, &wallet, &request, &args.amend).await
+    let outcome = amend(hot, &wallet, &request, &args.amend).await;
+    outcome.map_err(|failure| match failure.code() {
+        "fee-too-high" | "fee-rate-too-high" | "fee-share-too-high" if fee_rate.is_none() => failure
+            .hint("--allow-high-fee pays that; --fee-rate sets a lower rate, with which the payment may wait longer"),
+        _ => failure,
+    })
 }
 
 pub(crate) async fn cancel(hot: &HotSession, args: &CancelArgs) -> Result<Output, Failure> {

@@ -117,6 +117,9 @@ pub enum Finding {
         "the fee of {0} sat is more than {WARN_FEE_SHARE_PERCENT} % of the {1} sat that are sent"
     )]
     FeeShareNotable(u64, u64),
+    /// The fee is refused, and follows from this estimate for the next block, in sat/kvB.
+    #[error("the next block needs a fee rate of {}", format_rate(*.0))]
+    NextBlockRate(u64),
     /// A transaction that spends one of these coins was signed before, and this is not its fee bump.
     #[error("transaction {0}, which spends one of these coins, was signed before; {1}")]
     ConflictsWithSigned(Txid, Difference),
@@ -213,7 +216,7 @@ impl Finding {
             Self::FalseInput(_) => "false-input",
             Self::ForeignInputs(_) => "foreign-inputs",
             Self::FeeTooHigh(_) => "fee-too-high",
-            Self::FeeRateTooHigh(_) => "fee-rate-too-high",
+            Self::FeeRateTooHigh(_) | Self::NextBlockRate(_) => "fee-rate-too-high",
             Self::FeeShareTooHigh(..) => "fee-share-too-high",
             Self::FeeShareNotable(..) => "fee-share-notable",
             Self::ConflictsWithSigned(..) => "conflicts-with-signed",
@@ -273,9 +276,10 @@ impl Finding {
         match self {
             Self::UnusualSighash(..) => Some("--allow-sighash"),
             Self::FalseChange(_) | Self::FarIndex(..) => Some("--allow-unverified-change"),
-            Self::FeeTooHigh(_) | Self::FeeRateTooHigh(_) | Self::FeeShareTooHigh(..) => {
-                Some("--allow-high-fee")
-            }
+            Self::FeeTooHigh(_)
+            | Self::FeeRateTooHigh(_)
+            | Self::FeeShareTooHigh(..)
+            | Self::NextBlockRate(_) => Some("--allow-high-fee"),
             Self::ConflictsWithSigned(..) => Some("--allow-replacement"),
             _ => None,
         }

@@ -28,7 +28,8 @@ use crate::{
 /// `bump` replaces it with the same payment at a higher fee, `cancel` with a payment to the wallet itself. `cpfp` spends an
 /// incoming or outgoing transaction with a child, so that the package with its ancestors reaches the fee rate. Signs with the
 /// wallet's unlocked keys and broadcasts. `bump` also accepts stake transactions and contract spends. With the header
-/// `Idempotency-Key` a repeated request gets the same transaction.
+/// `Idempotency-Key` a repeated request gets the same transaction. Without a fee rate, `bump` aims at the next block; if the checks
+/// on fees forbid that, the error names the rate.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/payments/{txid}/{mending}",

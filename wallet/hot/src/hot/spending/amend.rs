@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use synod_wallet_core::{
     bitcoin::{FeeRate, Psbt, Transaction, Txid},
-    psbt::Overrides,
+    psbt::{Finding, Overrides, Review},
     wallet::{
         BuildError, MAX_PACKAGE_TRANSACTIONS, Package, Replacement, Wallet, check_replacement_fee,
     },
@@ -30,7 +30,8 @@ pub struct AmendRequest {
     pub amendment: Amendment,
     /// The unconfirmed payment.
     pub txid: Txid,
-    /// The new fee rate; without one it is the explorer's estimate, and at least what a replacement has to pay.
+    /// The new fee rate; without one it is the explorer's estimate, and at least what a replacement has to pay. A bump takes
+    /// the estimate for the next block.
     pub fee_rate: Option<FeeRate>,
     /// Whether later payments that spend its change may be cancelled.
     pub cancels_later: bool,
@@ -44,6 +45,8 @@ pub struct AmendRequest {
 /// The data read from the explorer and the database before the wallet is locked.
 pub(in crate::hot) struct AmendmentBasis {
     fee_rate: FeeRate,
+    /// Whether that rate is the estimate for the next block.
+    is_for_next_block: bool,
     package: Package,
     rebuild: Option<Rebuild>,
     /// The fees of all descendants, which a replacement must cover. Only read if the wallet chooses the rate.
@@ -130,7 +133,11 @@ impl HotWallet {
         explorer: Option<&Explorer>,
         request: &AmendRequest,
     ) -> Result<AmendmentBasis, HotError> {
-        let fee_rate = match request.fee_rate {
+        let next_block = match (explorer, request.fee_rate, request.amendment) {
+            (Some(explorer), None, Amendment::Bump) => Some(explorer.next_block_fee_rate().await?),
+            _ => None,
+        };
+        let fee_rate = match request.fee_rate.or(next_block) {
             Some(rate) => rate,
             None => self.default_fee_rate(explorer).await?,
         };
@@ -159,6 +166,7 @@ impl HotWallet {
         Ok(AmendmentBasis {
             evicted_fee_sat: descendants.map_or(0, |(_, fee_sat)| fee_sat),
             fee_rate,
+            is_for_next_block: next_block.is_some(),
             package,
             rebuild,
             fee_from_amount: self.takes_fee_from_amount(request).await?,
@@ -222,6 +230,23 @@ impl HotWallet {
             .in_memory()
             .add_foreign_costs(&package);
         Ok(package)
+    }
+}
+
+impl Order {
+    /// Names the rate that the next block needs, if a bump aims at it and the review objects to the fee.
+    pub(super) fn explain_fee(&self, review: &mut Review) {
+        let basis = match &self.plan {
+            Plan::Amendment(_, basis) if basis.is_for_next_block => basis,
+            _ => return,
+        };
+        let reason = Finding::NextBlockRate(basis.fee_rate.to_sat_per_kwu() * 4);
+        let mut findings = review.findings.iter();
+        if findings.clone().any(|it| it.flag() == reason.flag()) {
+            review.findings.push(reason);
+        } else if findings.any(|it| matches!(it, Finding::FeeShareNotable(..))) {
+            review.notes.push(reason.to_string());
+        }
     }
 }
 

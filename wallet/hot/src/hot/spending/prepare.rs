@@ -317,6 +317,7 @@ impl HotWallet {
             now_unix: self.now().network,
             revealed: wallet.revealed(),
         });
+        order.explain_fee(&mut review);
         let continued = order
             .request
             .purpose

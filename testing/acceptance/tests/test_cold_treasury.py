@@ -1,0 +1,98 @@
+"""A treasury whose keys are on cold machines bumps fees, and moves to a new wallet."""
+
+import base64
+import json
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from embit.psbt import PSBT
+
+from network import PATIENCE_S, SOMEBODY, Network, Person, program
+
+
+class Desk:
+    """A network, a machine that watches the 2-of-2 wallet `old`, and a cold machine with both keys."""
+
+    def __init__(self, folder: Path) -> None:
+        self.network = Network(folder, "--preset", "regtest", "--nodes", "1", "--mine", "manual")
+        self.folder = folder
+        self.person = Person(folder, self.network).with_wallets_of(self.network)
+        for key in "a", "b":
+            self.person.cold("create", key)
+            self.person.cold("-w", key, "export", "key", "-o", f"{key}.key")
+
+    def share(self, name: str, needed: str) -> None:
+        for run in self.person.hot, self.person.cold:
+            run("create", name, "--multisig", needed, "--key", "a.key", "--key", "b.key")
+
+    def run(self, line: str, code: int = 0) -> subprocess.CompletedProcess[str]:
+        """Runs a command line that begins with `synod`, `hot` or `cold`."""
+        first, *words = line.split()
+        start = {"synod": [program("synod")], "hot": [program("synod-wallet")], "cold": [program("synod-wallet-cold"), "--dir", "cold"]}
+        done = subprocess.run(
+            [*start[first], *words], input="", capture_output=True, text=True, timeout=PATIENCE_S, env=self.person.environment, cwd=self.folder, check=False
+        )
+        assert done.returncode == code, (line, done.stdout, done.stderr)
+        return done
+
+    def json(self, line: str, code: int = 0) -> dict:
+        return json.loads(self.run(f"{line} --json", code).stdout)
+
+    def fund(self, amount: str, label: str = "") -> str:
+        """Pays a new address of `old`, and returns it."""
+        address = self.run("hot -w old address new" + (f" --label {label}" if label else "")).stdout.strip()
+        self.run(f"synod faucet {address} {amount}")
+        return address
+
+    def send(self, file: str) -> str:
+        self.run(f"cold psbt sign {file} -o signed.psbt --force")
+        return self.run("hot tx broadcast signed.psbt").stdout.strip()
+
+
+@pytest.fixture
+def desk(tmp_path: Path) -> Iterator[Desk]:
+    desk = Desk(tmp_path)
+    try:
+        desk.share("old", "2")
+        yield desk
+    finally:
+        assert desk.network.stop() == 0
+
+
+def test_a_bump_without_a_rate_reaches_the_next_block_and_signers_need_no_option(desk: Desk) -> None:
+    desk.fund("1btc")
+    desk.run("synod mine")
+    desk.run("synod mempool fill --blocks 3")
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:0.1btc --fee-rate 1 -o parent.psbt")
+    desk.send("parent.psbt")
+    old_fee = desk.json(f"hot -w old psbt create --to {SOMEBODY}:0.2btc --fee-rate 1 -o child.psbt")["data"]["fee_sat"]
+    stuck = desk.send("child.psbt")
+    new_fee = desk.json(f"hot -w old bump {stuck} -o bump.psbt")["data"]["fee_sat"]
+    desk.run(f"hot -w old cancel {stuck} -o cancel.psbt")
+
+    shown = desk.run("cold psbt sign bump.psbt -o bumped.psbt").stderr
+    assert f"fee bump     from {old_fee} sat to {new_fee} sat" in shown
+    refusal = desk.json("cold psbt sign cancel.psbt --yes", code=5)["error"]
+    assert refusal["code"] == "conflicts-with-signed"
+    assert f"that one pays 0.20000000 BTC to {SOMEBODY}, and this one pays nothing" in refusal["message"]
+    assert [it["message"] for it in desk.json("cold psbt inspect cancel.psbt")["data"]["findings"]] == [refusal["message"].removeprefix("refused: ")]
+
+    bumped = desk.run("hot tx broadcast bumped.psbt").stdout.strip()
+    desk.run("synod mine")
+    assert "unconfirmed" not in desk.run(f"synod tx show {bumped}").stdout
+
+
+def test_a_bump_that_the_checks_on_fees_forbid_names_the_rate(desk: Desk) -> None:
+    desk.fund("1btc")
+    desk.run("synod mine")
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:50000sat -o pay.psbt")
+    txid = desk.send("pay.psbt")
+    desk.run("synod fees set 200")
+    refusal = desk.json(f"hot -w old bump {txid} -o bump.psbt", code=5)["error"]
+    assert refusal["code"] == "fee-share-too-high"
+    assert "the next block needs a fee rate of 200.000 sat/vB" in refusal["message"]
+    assert "--fee-rate" in refusal["hint"]
+    desk.run(f"hot -w old bump {txid} -o bump.psbt --allow-high-fee")
