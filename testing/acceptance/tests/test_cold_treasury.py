@@ -96,3 +96,15 @@ def test_a_bump_that_the_checks_on_fees_forbid_names_the_rate(desk: Desk) -> Non
     assert "the next block needs a fee rate of 200.000 sat/vB" in refusal["message"]
     assert "--fee-rate" in refusal["hint"]
     desk.run(f"hot -w old bump {txid} -o bump.psbt --allow-high-fee")
+
+
+def test_missing_funds_are_stated_in_the_figures_of_the_balance(desk: Desk) -> None:
+    desk.fund("100000sat")
+    desk.fund("1000sat")
+    desk.run("synod mine")
+    spendable = desk.json("hot -w old balance")["data"]["spendable_sat"]
+    message = desk.json(f"hot -w old psbt create --to {SOMEBODY}:100000sat --fee-rate 20", code=6)["error"]["message"]
+    assert f"{spendable} sat can be spent, but 1000 sat of that" in message
+    missing = re.search(r"(\d+) sat are missing for the fee of a payment of 100000 sat", message)
+    assert missing, message
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:{100_000 - int(missing[1])}sat --fee-rate 20")

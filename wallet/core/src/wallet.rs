@@ -41,6 +41,7 @@ mod recovery;
 mod references;
 mod restore;
 mod selection;
+mod shortfall;
 mod siblings;
 mod size;
 mod stake;
@@ -84,6 +85,7 @@ pub use self::{
     raw::{Funded, RawFunding},
     raw_listings::{RawCoin, RawTransaction},
     references::check_data_size,
+    shortfall::{Need, Shortfall},
     siblings::Sibling,
     size::MAX_TRANSACTION_VB,
     stake::{MAX_STAKE_INPUTS, StakeAction, StakePlan, own_scripts},

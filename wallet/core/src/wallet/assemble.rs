@@ -110,11 +110,11 @@ impl Wallet {
                 remaining_amount,
                 change_fee,
             } if parts.needs_change() => {
+                let available = selection.selected_amount();
+                let needed = available - remaining_amount + change_fee + dust_threshold;
                 return Err(BuildError::InsufficientFunds {
-                    needed_sat: dust_threshold.to_sat(),
-                    available_sat: remaining_amount
-                        .to_sat()
-                        .saturating_sub(change_fee.to_sat()),
+                    needed_sat: needed.to_sat(),
+                    available_sat: available.to_sat(),
                 });
             }
             Excess::NoChange { .. } => {}
@@ -149,6 +149,14 @@ impl Wallet {
         if matches!(parts.fee, Fee::Rate(FeeRate::ZERO)) && !parts.outputs.is_empty() {
             return self.select_without_fee(required, optional, target, change, weight);
         }
+        // Selection does not know that a transaction may consist of its change.
+        let least_output = match parts.needs_change() {
+            true => {
+                let least = output(change.minimal_non_dust(), change.clone());
+                least.value + rate * least.weight()
+            }
+            false => Amount::ZERO,
+        };
         if matches!(parts.fee, Fee::Replacement(_)) {
             self.least_waste()
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
@@ -164,7 +172,7 @@ impl Wallet {
                 .coin_select(required, optional, rate, target, change, &mut OsRng)
         }
         .map_err(|lack| BuildError::InsufficientFunds {
-            needed_sat: lack.needed.to_sat(),
+            needed_sat: (lack.needed + least_output).to_sat(),
             available_sat: lack.available.to_sat(),
         })
     }

@@ -15,7 +15,7 @@ use crate::{
 };
 
 use super::{
-    Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Wallet,
+    Funding, MAX_NAMED_COINS, MAX_TRANSACTION_VB, Shortfall, Wallet,
     assemble::{Fee, Parts, in_key_order},
     funding::{by_value, output, split_least},
     references::Required,
@@ -36,6 +36,9 @@ pub enum BuildError {
         /// What can be spent, in satoshis.
         available_sat: u64,
     },
+    /// As [`Self::InsufficientFunds`], after [`Wallet::explain_shortfall`].
+    #[error("{0}")]
+    Shortfall(Box<Shortfall>),
     /// Nothing can be spent.
     #[error("there is nothing to spend")]
     NothingToSpend,
@@ -260,7 +263,9 @@ impl BuildError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::InsufficientFunds { .. } | Self::StakeBelowFee => "insufficient-funds",
+            Self::InsufficientFunds { .. } | Self::Shortfall(_) | Self::StakeBelowFee => {
+                "insufficient-funds"
+            }
             Self::NothingToSpend => "nothing-to-spend",
             Self::Unconfirmed { cause, .. } | Self::Immature { cause, .. } => cause.code(),
             Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
@@ -297,6 +302,7 @@ impl BuildError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::InsufficientFunds { .. }
+            | Self::Shortfall(_)
             | Self::StakeBelowFee
             | Self::NothingToSpend
             | Self::Immature { .. }

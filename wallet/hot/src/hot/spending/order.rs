@@ -4,7 +4,7 @@ use synod_wallet_core::{
     bitcoin::{Address, FeeRate, OutPoint, Psbt, Transaction, Txid},
     payment_text::PaymentText,
     psbt::{Overrides, Review},
-    wallet::{BuildError, Payment, RawFunding, StakePlan, SurplusTerms, Wallet},
+    wallet::{BuildError, Need, Payment, RawFunding, StakePlan, SurplusTerms, Wallet},
 };
 
 use super::amend::{AmendRequest, AmendmentBasis, build_amendment};
@@ -74,6 +74,22 @@ pub(in crate::hot) enum Plan {
 }
 
 impl Plan {
+    /// Returns what an error about missing funds names.
+    pub(super) fn need(&self) -> Need<'_> {
+        Need::Other(match self {
+            Self::Payment(payment) => return Need::Payment(payment),
+            Self::Batch { .. } => "the payouts and their fee",
+            Self::Amendment(..) => "the higher fee, for which only confirmed coins can be added",
+            Self::Stake(_) => "the stake and its fee",
+            Self::Raw(..) => "the outputs and the fee",
+            Self::Surplus(..)
+            | Self::Consolidation(..)
+            | Self::Conflict(..)
+            | Self::Record { .. }
+            | Self::Data(..) => "the fee and an output above the dust limit",
+        })
+    }
+
     /// Selects coins and builds the PSBT. For a retry, `retried` is the earlier attempt to conflict with. Only payments,
     /// stake and raw transactions use it; a batch has its own `earlier`.
     pub(super) fn build(

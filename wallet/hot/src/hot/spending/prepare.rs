@@ -264,7 +264,10 @@ impl HotWallet {
             .or_else(|| newest(earlier)?.transaction.as_ref());
         let psbt = match order.plan.build(wallet, retried) {
             Ok(psbt) => psbt,
-            Err(error) => return Err(self.with_holds(locked, error).await?),
+            Err(error) => {
+                let error = wallet.explain_shortfall(error, order.plan.need());
+                return Err(self.with_holds(locked, error).await?);
+            }
         };
         let spends = |coin| {
             psbt.unsigned_tx
