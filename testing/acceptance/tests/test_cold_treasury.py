@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from embit.psbt import PSBT
 
+from api_client import Api
 from network import PATIENCE_S, SOMEBODY, Network, Person, program
 
 
@@ -108,3 +109,32 @@ def test_missing_funds_are_stated_in_the_figures_of_the_balance(desk: Desk) -> N
     missing = re.search(r"(\d+) sat are missing for the fee of a payment of 100000 sat", message)
     assert missing, message
     desk.run(f"hot -w old psbt create --to {SOMEBODY}:{100_000 - int(missing[1])}sat --fee-rate 20")
+
+
+def shorten(text: str) -> str:
+    """Keeps the transaction and its signatures, as a device with a camera does."""
+    signed = PSBT.parse(base64.b64decode(text))
+    short = PSBT(signed.tx)
+    for kept, whole in zip(short.inputs, signed.inputs, strict=True):
+        kept.partial_sigs = whole.partial_sigs
+    return base64.b64encode(short.serialize()).decode()
+
+
+def test_a_psbt_with_only_signatures_is_broadcast_by_the_command_and_the_route(desk: Desk) -> None:
+    # With several wallets, none is selected.
+    desk.share("other", "1")
+    desk.fund("1btc")
+    desk.run("synod mine")
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:0.1btc -o pay.psbt")
+    signed = desk.json("cold psbt sign pay.psbt")["data"]["psbt"]
+    (desk.folder / "short.psbt").write_text(shorten(signed))
+    txid = desk.run("hot tx broadcast short.psbt").stdout.strip()
+    assert txid == PSBT.from_string(signed).tx.txid().hex()
+
+    desk.run("synod mine")
+    service = Api("wallet", desk.network.endpoints["wallet"])
+    service("createWallet", {"name": "served", "definition": desk.run("hot -w old export watch-only").stdout})
+    draft = service("createPsbt", {"recipients": [{"address": SOMEBODY, "amount_sat": 200_000}]}, name="served")
+    (desk.folder / "served.psbt").write_text(draft["psbt"])
+    signed = desk.json("cold psbt sign served.psbt")["data"]["psbt"]
+    assert service("finalizePsbt", {"psbt": shorten(signed), "broadcast": True})["txid"] == draft["txid"]

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction},
-    psbt::{ChainState, Review},
+    psbt::{self, ChainState, Review},
     references,
 };
 use synod_wallet_hot::{
@@ -48,11 +48,9 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     let args = match command {
         PsbtCommand::Create(args) => args,
         PsbtCommand::Local(offline::PsbtCommand::Finalize(args)) => {
-            let mut psbt = offline::read_psbt(&args.file)?;
-            // Any PSBT can be finalized; one that lacks its coins needs the wallet that made it.
-            if let Ok(wallet) = hot.wallet().await {
-                wallet.restore(&mut psbt).await.map_err(failure)?;
-            }
+            let mut psbts = [offline::read_psbt(&args.file)?];
+            complete(hot, &mut psbts).await?;
+            let [psbt] = psbts;
             return offline::finalize(&args, psbt);
         }
         PsbtCommand::Local(offline::PsbtCommand::Inspect(args)) => {
@@ -101,6 +99,43 @@ async fn read_whole(hot: &HotSession, file: &str) -> Result<Vec<Psbt>, Failure> 
     Ok(psbts)
 }
 
+/// Puts back what a signer has removed from PSBTs, as far as the selected wallet or those that have created them know it.
+pub(super) async fn complete(hot: &HotSession, psbts: &mut [Psbt]) -> Result<(), Failure> {
+    let mut short = Vec::from_iter(
+        psbts
+            .iter_mut()
+            .filter(|it| psbt::finalize((**it).clone()).is_err()),
+    );
+    if short.is_empty() {
+        return Ok(());
+    }
+    let work = Vec::from_iter(
+        short
+            .iter()
+            .map(|it| Work::Psbt(it.unsigned_tx.compute_txid())),
+    );
+    let mut wallets = Vec::from_iter(hot.wallet().await.ok());
+    for (name, _) in hot.session.home.wallets().unwrap_or_default() {
+        let is_open = wallets.iter().any(|it| it.name() == name.as_str());
+        if !is_open && has_work(hot, name.as_str(), &work).await {
+            wallets.extend(open(hot, name.as_str()).await);
+        }
+    }
+    for wallet in &wallets {
+        for psbt in &mut short {
+            wallet.restore(psbt).await.map_err(failure)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether a wallet has any of this work, without opening it.
+async fn has_work(hot: &HotSession, name: &str, work: &[Work]) -> bool {
+    let path = Store::last_path(hot.session.home.dir(), name, &hot.explorer).await;
+    let summary = Store::summary(&path).await.unwrap_or_default();
+    work.iter().any(|it| summary.work.contains(it))
+}
+
 /// Opens the wallet that a PSBT spends from, if there is one.
 async fn owner(hot: &HotSession, psbt: &Psbt) -> Option<HotWallet> {
     let public = offline::wallet_for(&hot.session, psbt).ok()??;
@@ -129,9 +164,7 @@ pub(super) async fn check_sendable(
         if kind == WalletKind::WatchOnly {
             continue;
         }
-        let path = Store::last_path(home.dir(), name.as_str(), &hot.explorer).await;
-        let summary = Store::summary(&path).await.unwrap_or_default();
-        if work.iter().any(|it| summary.work.contains(it))
+        if has_work(hot, name.as_str(), &work).await
             && let Some(wallet) = open(hot, name.as_str()).await
         {
             for transaction in transactions {

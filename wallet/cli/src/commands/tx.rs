@@ -20,7 +20,7 @@ use synod_wallet_hot::{
     store::{MAX_PAYMENTS_LISTED, Store},
 };
 use synod_wallet_offline::{
-    commands::psbt::read_batch_file,
+    commands::psbt::{final_transaction, read_batch_file},
     exit::{Exit, Failure},
     output::Output,
 };
@@ -206,7 +206,7 @@ async fn can_be_cancelled(hot: &HotSession, wallet: &HotWallet, txid: Txid) -> b
 }
 
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {
-    let transactions = read_transactions(&args.file)?;
+    let transactions = Box::pin(read_transactions(hot, &args.file)).await?;
     let opened = super::psbt::check_sendable(hot, &transactions).await?;
     let (home, public) = (&hot.session.home, hot.session.public_wallet().ok());
     let name = public.as_ref().map(|it| it.name.as_str());
@@ -263,13 +263,14 @@ async fn broadcast_failure(hot: &HotSession, txid: Txid, error: &ExplorerError) 
     failure
 }
 
-fn read_transactions(file: &str) -> Result<Vec<Transaction>, Failure> {
+async fn read_transactions(hot: &HotSession, file: &str) -> Result<Vec<Transaction>, Failure> {
     let bytes = read_batch_file(file)?;
     match psbt::decode_batch(&bytes) {
-        Ok(psbts) => {
+        Ok(mut psbts) => {
+            super::psbt::complete(hot, &mut psbts).await?;
             return psbts
                 .into_iter()
-                .map(|it| Ok(psbt::finalize(it)?.1))
+                .map(|it| final_transaction(file, it))
                 .collect();
         }
         Err(PsbtError::NoMagic) => {}

@@ -16,7 +16,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     amount::Ticker,
-    bitcoin::{Psbt, bip32::Fingerprint, consensus::encode::serialize_hex},
+    bitcoin::{Psbt, Transaction, bip32::Fingerprint, consensus::encode::serialize_hex},
     keystore::Revealed,
     psbt::{self, ChainState, Context, Finding, Overrides, Review},
     stake::find_ticker,
@@ -326,21 +326,30 @@ fn combine(args: &CombineArgs) -> Result<Output, Failure> {
 /// # Errors
 /// [`Exit::Incomplete`] when a signature is missing, or the coin that it signs for.
 pub fn finalize(args: &FinalizeArgs, psbt: Psbt) -> Result<Output, Failure> {
+    let transaction = final_transaction(&args.file, psbt)?;
+    let hex = serialize_hex(&transaction);
+    let data =
+        json!({"txid": transaction.compute_txid(), "hex": hex, "size_vb": transaction.vsize()});
+    Ok(Output::new(data, hex))
+}
+
+/// Returns the transaction of a fully signed PSBT, which was read from `file`.
+///
+/// # Errors
+/// As [`finalize`].
+pub fn final_transaction(file: &str, psbt: Psbt) -> Result<Transaction, Failure> {
     let lacks_coins = psbt
         .inputs
         .iter()
         .any(|input| input.witness_utxo.is_none() && input.non_witness_utxo.is_none());
     let (_, transaction) = psbt::finalize(psbt).map_err(|error| {
         let failure = Failure::from(error);
-let file = quote_file(&args.file);
+        let file = quote_file(file);
         failure.hint(if lacks_coins {
             format!("the signer returned its signatures only; `synod-wallet psbt combine ORIGINAL {file}` restores the rest")
         } else {
             format!("`synod-wallet psbt inspect {file}` shows the missing signatures; `synod-wallet psbt combine {file} OTHER` adds those of another signer")
         })
     })?;
-    let hex = serialize_hex(&transaction);
-    let data =
-        json!({"txid": transaction.compute_txid(), "hex": hex, "size_vb": transaction.vsize()});
-    Ok(Output::new(data, hex))
+    Ok(transaction)
 }

@@ -7,8 +7,8 @@ use axum::{
 use synod_api::wallet::{FinalizePsbt, FinalizedPsbt};
 use synod_service::{ApiError, Json};
 use synod_wallet_core::{
-    bitcoin::{Transaction, consensus::encode::serialize_hex},
-    psbt,
+    bitcoin::{Psbt, Transaction, consensus::encode::serialize_hex},
+    psbt::{self, PsbtError},
 };
 use synod_wallet_hot::{
     hot::{HotError, unsigned_txid},
@@ -27,7 +27,8 @@ use crate::{
 
 /// Finalize a fully signed PSBT
 ///
-/// No wallet is needed. With `broadcast` the transaction is sent. If the explorer does not respond, it is safe to retry: a
+/// No wallet is needed, unless a signer has returned only its signatures: the wallet that created the PSBT then adds the rest.
+/// With `broadcast` the transaction is sent. If the explorer does not respond, it is safe to retry: a
 /// transaction is paid once, and one that is confirmed by then counts as sent. A request that has succeeded is not sent again
 /// when it is repeated with its `Idempotency-Key`, which is kept for at least 30 days (`request-id-taken` for another request).
 #[utoipa::path(
@@ -50,11 +51,15 @@ pub(crate) async fn finalize(
     headers: HeaderMap,
     Json(body): Json<FinalizePsbt>,
 ) -> Result<(HeaderMap, Json<FinalizedPsbt>), ApiError> {
-    let signed = read(&body.psbt)?;
-    // Checking the signatures of many inputs takes a core for a while.
-    let made = tokio::task::spawn_blocking(move || psbt::finalize(signed));
-    let made = made.await.map_err(ApiError::internal)?;
-    let (_, transaction) = made.map_err(refused)?;
+    let mut signed = read(&body.psbt)?;
+    let transaction = match extract(signed.clone()).await? {
+        Err(PsbtError::Incomplete(_)) => {
+            Box::pin(complete(&state, &mut signed)).await?;
+            extract(signed).await?
+        }
+        made => made,
+    };
+    let transaction = transaction.map_err(refused)?;
     let request = format!("{} {}", transaction.compute_txid(), body.broadcast);
     let keyed = match idempotency_key(&headers)? {
         Some(key) => Some(state.wallets.begin_finalization(&key, request).await?),
@@ -78,6 +83,25 @@ pub(crate) async fn finalize(
         broadcast: body.broadcast,
     };
     Ok((headers, Json(finalized)))
+}
+
+/// Checking the signatures of many inputs takes a core for a while.
+async fn extract(signed: Psbt) -> Result<Result<Transaction, PsbtError>, ApiError> {
+    let made = tokio::task::spawn_blocking(move || Ok(psbt::finalize(signed)?.1));
+    made.await.map_err(ApiError::internal)
+}
+
+/// Puts back what a signer has removed from a PSBT that one of the wallets has created.
+async fn complete(state: &AppState, signed: &mut Psbt) -> Result<(), ApiError> {
+    let work = Work::Psbt(signed.unsigned_tx.compute_txid());
+    let mut round = state.wallets.complete_round(work).await?;
+    while let Some(wallet) = round.next().await {
+        // The round includes unrelated wallets. What stays missing is reported by the caller.
+        if let Err(error) = wallet.hot().restore(signed).await {
+            tracing::debug!(wallet = wallet.hot().name(), %error, "a PSBT was not completed");
+        }
+    }
+    Ok(())
 }
 
 /// Sends a transaction unless a wallet holds it, and hands it to the wallets whose coins it spends.
