@@ -16,6 +16,7 @@ mod finding;
 mod history;
 mod limits;
 mod ownership;
+mod paid_wallets;
 mod record;
 mod restore;
 mod review;
@@ -45,6 +46,7 @@ pub use self::{
         FEE_SHARE_FLOOR_SAT, MAX_FEE_RATE_SAT_PER_KVB, MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT,
         MAX_INDEX_AHEAD, RECOVERY_GAP, WARN_FEE_SHARE_PERCENT, exceeds_share,
     },
+    paid_wallets::{PaidWallet, name_paid_wallet},
     record::RecordView,
     restore::restore_coins,
     review::{ApprovedPsbt, Overrides, Review, review, spends_from},

@@ -233,6 +233,7 @@ pub(super) fn output_views(
             payee: None,
             label: None,
             reference: None,
+            wallet: None,
         });
     }
     views

@@ -3,7 +3,7 @@
 use bdk_wallet::bitcoin::OutPoint;
 use serde::Serialize;
 
-use super::Review;
+use super::{PaidWallet, Review};
 use crate::{
     payment_text::PaymentText,
     references,
@@ -83,6 +83,9 @@ pub struct OutputView {
     /// The public reference that its payee sees.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
+    /// The other wallet of the reviewer that it pays.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wallet: Option<PaidWallet>,
 }
 
 impl Review {

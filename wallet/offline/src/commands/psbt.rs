@@ -34,7 +34,7 @@ pub use self::{
     },
     sign_shared::{missing_signatures, sign_shared},
 };
-use super::{PublicWallet, Session, shared};
+use super::{PublicWallet, Session, address::VERIFIED, read_public_wallet, shared};
 use crate::{
     exit::{Exit, Failure},
     hints::quote_file,
@@ -204,6 +204,18 @@ pub fn wallet_for(session: &Session, psbt: &Psbt) -> Result<Option<PublicWallet>
     }
 }
 
+/// Names the wallets of the directory that outputs pay; damaged files are left out.
+fn name_paid_wallets(session: &Session, reviews: &mut [Review]) {
+    let wallets = session.home.wallets().unwrap_or_default();
+    // Speed: the directory of a wallet service can have thousands of wallets.
+    let count = if wallets.len() <= 20 { VERIFIED } else { 20 };
+    for (name, kind) in wallets {
+        if let Ok(public) = read_public_wallet(&session.home, name, kind) {
+            psbt::name_paid_wallet(reviews, public.name.as_str(), &public.descriptors, count);
+        }
+    }
+}
+
 /// Names the coin as the file does, unless the network has named it.
 fn adopt_ticker(psbts: &[Psbt]) {
     Ticker::select(Ticker::current().or_else(|| find_ticker(psbts.first()?)));
@@ -236,6 +248,7 @@ pub fn inspect(
         },
     );
     review.set_chain_state(chain_state);
+    name_paid_wallets(session, std::slice::from_mut(&mut review));
     if args.require_complete && !is_complete {
         return Err(Failure::new(
             Exit::Incomplete,

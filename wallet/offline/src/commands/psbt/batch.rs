@@ -74,7 +74,8 @@ pub(super) fn inspect(
         signed: &[],
         revealed: chain_state.revealed,
     };
-    let reviews = psbt::review_batch(psbts, context, chain_state);
+    let mut reviews = psbt::review_batch(psbts, context, chain_state);
+    super::name_paid_wallets(session, &mut reviews);
     let data = json!({"reviews": reviews, "is_complete": is_complete});
     let output = Output::new(data, render_batch(session, &reviews));
     Ok(output.warn_all(unknown_indexes(&reviews, chain_state)))
@@ -120,7 +121,8 @@ pub(super) fn sign(
         signed: &records,
         revealed: revealed.max_each(chain_state.revealed),
     };
-    let reviews = psbt::review_batch(psbts, context, chain_state);
+    let mut reviews = psbt::review_batch(psbts, context, chain_state);
+    super::name_paid_wallets(session, &mut reviews);
     let warnings: BTreeMap<_, _> = reviews
         .iter()
         .flat_map(Review::warnings)

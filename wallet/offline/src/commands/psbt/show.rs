@@ -8,7 +8,7 @@ use std::{
 use synod_cli_output::{UNBROKEN_SPACE, wrap};
 use synod_wallet_core::{
     amount::{SAT_PER_BTC, Ticker, format_btc, format_rate, in_coins},
-    psbt::{Finding, InputView, OutputView, Review, Role, Severity},
+    psbt::{Finding, InputView, OutputView, PaidWallet, Review, Role, Severity},
     text::grouped,
 };
 
@@ -53,6 +53,12 @@ fn render_for(session: &Session, review: &Review, is_terminal: bool) -> String {
     outputs.sort_by_key(|output| output.payee.unwrap_or(usize::MAX));
     for output in outputs {
         text.push_str(&output_text(output, is_terminal));
+        if let Some(PaidWallet { name, index }) = &output.wallet {
+            let _ = writeln!(
+                text,
+                "wallet       that is receiving address {index} of '{name}'"
+            );
+        }
         if let Some(reference) = &output.reference {
             let _ = writeln!(text, "reference    \"{reference}\"");
         }

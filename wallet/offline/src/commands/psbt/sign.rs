@@ -156,6 +156,7 @@ impl Approval {
         review: &mut Review,
     ) -> Result<Vec<String>, Failure> {
         review.set_chain_state(self.chain_state);
+        super::name_paid_wallets(session, std::slice::from_mut(review));
         let refusals = review.refusals(self.allow.overrides());
         if !refusals.is_empty() {
             eprintln!("{}", render_prompt(session, review));
