@@ -238,9 +238,15 @@ def test_an_offline_signer_follows_the_change_of_a_shared_wallet_past_index_10_0
     sign("a", 9_999)
     assert json.loads(sign("a", 10_000))["warnings"] == []
     sign("a", 19_998, 19_999)
-    for indexes, is_explained in ([0], False), ([600], True), ([20_000], True), ([0, 20_000], True):
+    for indexes, is_far in ([0], False), ([600], False), ([20_000], False), ([0, 20_000], False), ([30_000], True):
         write("a", indexes)
-        assert ("counts addresses from 0" in cold("-w", "a", "psbt", "inspect", "unsigned.psbt", "--json")) == is_explained
+        unlocked = cold("-w", "a", "psbt", "inspect", "unsigned.psbt")
+        assert ("REFUSED" in unlocked) == is_far and "unchecked" not in unlocked
+        password = run.person.environment.pop("SYNOD_WALLET_PASSWORD_FILE")
+        locked = cold("-w", "a", "psbt", "inspect", "unsigned.psbt")
+        run.person.environment["SYNOD_WALLET_PASSWORD_FILE"] = password
+        assert "REFUSED" not in locked and "unchecked    whether this replaces" in locked
+        assert (f"address {indexes[-1]} is too far ahead" in locked) == (indexes != [0])
     assert "--allow-unverified-change" in sign("a", 30_000, code=5)
     sign("a", 29_999)
     # Another wallet of the same signers starts from its own first address.

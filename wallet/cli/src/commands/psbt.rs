@@ -55,17 +55,16 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         }
         PsbtCommand::Local(offline::PsbtCommand::Inspect(args)) => {
             let psbts = read_whole(hot, &args.file).await?;
-            let chain_state = chain_state(hot, owner(hot, &psbts[0]).await, &psbts[0]).await;
-            return offline::inspect(&hot.session, &args, psbts, chain_state);
+            let owner = owner(hot, &psbts[0]).await;
+            let refusal = check_all_unpaid(hot, owner.as_ref(), &psbts).await.err();
+            let refusal = refusal.map(|it| format!("`psbt sign` refuses this: {}", it.message()));
+            let chain_state = chain_state(hot, owner, &psbts[0]).await;
+            return Ok(offline::inspect(&hot.session, &args, psbts, chain_state)?.warn_all(refusal));
         }
         PsbtCommand::Local(offline::PsbtCommand::Sign(args)) => {
             let psbts = read_whole(hot, &args.file).await?;
             let owner = owner(hot, &psbts[0]).await;
-            if let Some(wallet) = &owner {
-                for psbt in &psbts {
-                    check_unpaid(hot, wallet, &psbt.unsigned_tx).await?;
-                }
-            }
+            check_all_unpaid(hot, owner.as_ref(), &psbts).await?;
             let chain_state = chain_state(hot, owner, &psbts[0]).await;
             return offline::run_sign(&hot.session, &args, psbts, chain_state);
         }
@@ -174,6 +173,19 @@ pub(super) async fn check_sendable(
         }
     }
     Ok(opened)
+}
+
+async fn check_all_unpaid(
+    hot: &HotSession,
+    owner: Option<&HotWallet>,
+    psbts: &[Psbt],
+) -> Result<(), Failure> {
+    if let Some(wallet) = owner {
+        for psbt in psbts {
+            check_unpaid(hot, wallet, &psbt.unsigned_tx).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Fails if another copy of the wallet may have paid the request of a PSBT.

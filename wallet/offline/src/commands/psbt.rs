@@ -3,6 +3,7 @@
 mod batch;
 mod contract;
 mod device;
+mod inspect;
 mod output;
 mod qr;
 mod show;
@@ -17,14 +18,14 @@ use serde_json::json;
 use synod_wallet_core::{
     amount::Ticker,
     bitcoin::{Psbt, Transaction, bip32::Fingerprint, consensus::encode::serialize_hex},
-    keystore::Revealed,
-    psbt::{self, ChainState, Context, Finding, Overrides, Review},
+    psbt::{self, ChainState, Overrides, Review},
     stake::find_ticker,
 };
 
 pub use self::{
     batch::{batch_output, read_batch_file, read_psbts, render_batch},
     device::{DeviceSigned, REFERENCE_FAILURES, sign_on_device},
+    inspect::inspect,
     output::{OutputArgs, psbt_output},
     qr::QrArgs,
     show::{render, render_prompt},
@@ -219,67 +220,6 @@ fn name_paid_wallets(session: &Session, reviews: &mut [Review]) {
 /// Names the coin as the file does, unless the network has named it.
 fn adopt_ticker(psbts: &[Psbt]) {
     Ticker::select(Ticker::current().or_else(|| find_ticker(psbts.first()?)));
-}
-
-/// Runs `psbt inspect` on a decoded PSBT or batch.
-///
-/// # Errors
-/// When the wallet that was named cannot be read, or signatures are missing that `args` require.
-pub fn inspect(
-    session: &Session,
-    args: &InspectArgs,
-    psbts: Vec<Psbt>,
-    chain_state: ChainState,
-) -> Result<Output, Failure> {
-    adopt_ticker(&psbts);
-    if psbts.len() > 1 {
-        return batch::inspect(session, args, psbts, chain_state);
-    }
-    let psbt = batch::single(psbts)?;
-    let public = wallet_for(session, &psbt)?;
-    let is_complete = psbt::finalize(psbt.clone()).is_ok();
-    let descriptors = public.as_ref().map(|public| &public.descriptors);
-    let mut review = psbt::review(
-        psbt,
-        Context {
-            descriptors,
-            signed: &[],
-            revealed: chain_state.revealed,
-        },
-    );
-    review.set_chain_state(chain_state);
-    name_paid_wallets(session, std::slice::from_mut(&mut review));
-    if args.require_complete && !is_complete {
-        return Err(Failure::new(
-            Exit::Incomplete,
-            "psbt-incomplete",
-            "the PSBT is not fully signed",
-        ));
-    }
-    let mut data = json!(review);
-    data["is_complete"] = json!(is_complete);
-    data["wallet"] = json!(public.as_ref().map(|public| public.name.as_str()));
-    let mut text = render(session, &review);
-    if let Some(missing) = review.missing_signatures() {
-        data["missing_signatures"] = json!(missing);
-        text = format!("{text}\n{}", missing_text(missing, is_complete));
-    }
-    if public.is_none() {
-        text.push_str("\nno wallet is selected: all inputs and outputs count as foreign");
-    }
-    Ok(Output::new(data, text).warn_all(unknown_indexes(&[review], chain_state)))
-}
-
-/// Warns that an address may only seem far ahead, because the indexes in use are in the locked keystore.
-fn unknown_indexes(reviews: &[Review], chain_state: ChainState) -> Option<String> {
-    let mut findings = reviews.iter().flat_map(|it| &it.findings);
-    let is_distant =
-        findings.any(|it| matches!(it, Finding::FarIndex(..) | Finding::BeyondScan(..)));
-    (is_distant && chain_state.revealed == Revealed::default()).then(|| {
-        "`psbt inspect` does not unlock the wallet, so it counts addresses from 0; `psbt sign` counts from the last one \
-         that it has signed for"
-            .to_owned()
-    })
 }
 
 /// Reports how many signatures a shared wallet's payment still needs.

@@ -56,11 +56,16 @@ pub(crate) async fn sign_psbt(
     let has_references = !references::by_output(&psbt.unsigned_tx).is_empty();
     let signed = call_device(&state, move || {
         let descriptors = wallet.hot().descriptors();
-        sign_on_device((signer, descriptors), psbt, |review| {
-            let mut review = review.clone();
-            review.set_chain_state(chain_state);
-            check_unattended(&review)
-        })
+        sign_on_device(
+            (signer, descriptors),
+            psbt,
+            chain_state.revealed,
+            |review| {
+                let mut review = review.clone();
+                review.set_chain_state(chain_state);
+                check_unattended(&review)
+            },
+        )
     });
     let signed = signed.await.map_err(|error| {
         match has_references && REFERENCE_FAILURES.contains(&error.problem().code.as_str()) {

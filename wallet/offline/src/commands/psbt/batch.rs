@@ -1,4 +1,4 @@
-//! `psbt inspect` and `psbt sign` for a batch: one password, one review, and either all signatures or none.
+//! `psbt sign` for a batch: one password, one review, and either all signatures or none.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,8 +19,8 @@ use synod_wallet_core::{
 };
 
 use super::{
-    InspectArgs, OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding,
-    render, shared, sign::check_warnings, sign_shared::known_revealed, unknown_indexes, wallet_for,
+    OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding, render,
+    shared, sign::check_warnings, sign_shared::known_revealed,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -59,26 +59,6 @@ pub(super) fn single(mut psbts: Vec<Psbt>) -> Result<Psbt, Failure> {
 fn unsupported(what: &str) -> Failure {
     Failure::new(Exit::Usage, "psbt-batch", format!("{what} takes one PSBT, not a batch"))
         .hint("`psbt inspect`, `psbt sign` and `tx broadcast` take a batch in base64; each of its lines is one PSBT")
-}
-
-pub(super) fn inspect(
-    session: &Session,
-    args: &InspectArgs,
-    psbts: Vec<Psbt>,
-    chain_state: ChainState,
-) -> Result<Output, Failure> {
-    let public = wallet_for(session, &psbts[0])?;
-    let is_complete = check_complete(&psbts, args.require_complete)?;
-    let context = Context {
-        descriptors: public.as_ref().map(|public| &public.descriptors),
-        signed: &[],
-        revealed: chain_state.revealed,
-    };
-    let mut reviews = psbt::review_batch(psbts, context, chain_state);
-    super::name_paid_wallets(session, &mut reviews);
-    let data = json!({"reviews": reviews, "is_complete": is_complete});
-    let output = Output::new(data, render_batch(session, &reviews));
-    Ok(output.warn_all(unknown_indexes(&reviews, chain_state)))
 }
 
 pub(super) fn sign(
@@ -174,7 +154,7 @@ fn approve(
         .collect()
 }
 
-fn check_complete(psbts: &[Psbt], is_required: bool) -> Result<bool, Failure> {
+pub(super) fn check_complete(psbts: &[Psbt], is_required: bool) -> Result<bool, Failure> {
     match psbts
         .iter()
         .position(|it| psbt::finalize(it.clone()).is_err())

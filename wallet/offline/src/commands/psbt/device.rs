@@ -4,6 +4,7 @@ use serde_json::json;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, bip32::Fingerprint},
     descriptors::Descriptors,
+    keystore::Revealed,
     psbt::{self, Context, Review},
     references::{self, DEVICE_LIMITS},
 };
@@ -43,12 +44,14 @@ pub struct DeviceSigned {
 pub fn sign_on_device(
     (signer, descriptors): (Fingerprint, &Descriptors),
     mut psbt: Psbt,
+    revealed: Revealed,
     approve: impl FnOnce(&Review) -> Result<(), Failure>,
 ) -> Result<DeviceSigned, Failure> {
     descriptors.add_global_xpubs(&mut psbt);
     let context = Context {
         descriptors: Some(descriptors),
-        ..Context::default()
+        signed: &[],
+        revealed,
     };
     let review = psbt::review(psbt, context);
     approve(&review)?;
@@ -102,11 +105,16 @@ pub(super) fn sign(
 ) -> Result<Output, Failure> {
     let public = session.public_wallet()?;
     let mut warnings = Vec::new();
-    let signed = sign_on_device((signer, &public.descriptors), psbt, |review| {
-        warnings = approval.check(session, &mut review.clone())?;
-        eprintln!("Compare and confirm on the device.");
-        Ok(())
-    })?;
+    let signed = sign_on_device(
+        (signer, &public.descriptors),
+        psbt,
+        approval.chain_state.revealed,
+        |review| {
+            warnings = approval.check(session, &mut review.clone())?;
+            eprintln!("Compare and confirm on the device.");
+            Ok(())
+        },
+    )?;
     if args.require_complete && !signed.is_complete {
         let message = "other signatures are still missing";
         return Err(Failure::new(Exit::Incomplete, "psbt-incomplete", message));
