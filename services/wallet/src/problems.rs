@@ -15,6 +15,8 @@ synod_service::problems! {
     AddressProblem {
         /// The wallet was restored, and needs `min_index`
         Restored = 409 => "addresses-restored",
+        /// Another wallet has replaced this one
+        Retired = 409 => "wallet-retired",
         /// `min_index` is more than 10,000 above the next index
         BadIndex = 422 => "address-index",
     }

@@ -34,7 +34,8 @@ class Desk:
         first, *words = line.split()
         start = {"synod": [program("synod")], "hot": [program("synod-wallet")], "cold": [program("synod-wallet-cold"), "--dir", "cold"]}
         done = subprocess.run(
-            [*start[first], *words], input="", capture_output=True, text=True, timeout=PATIENCE_S, env=self.person.environment, cwd=self.folder, check=False
+            [*start[first], *words],
+            input="", capture_output=True, text=True, timeout=PATIENCE_S, env=self.person.environment, cwd=self.folder, check=False,
         )
         assert done.returncode == code, (line, done.stdout, done.stderr)
         return done
@@ -79,7 +80,8 @@ def test_a_bump_without_a_rate_reaches_the_next_block_and_signers_need_no_option
     refusal = desk.json("cold psbt sign cancel.psbt --yes", code=5)["error"]
     assert refusal["code"] == "conflicts-with-signed"
     assert f"that one pays 0.20000000 BTC to {SOMEBODY}, and this one pays nothing" in refusal["message"]
-    assert [it["message"] for it in desk.json("cold psbt inspect cancel.psbt")["data"]["findings"]] == [refusal["message"].removeprefix("refused: ")]
+    findings = desk.json("cold psbt inspect cancel.psbt")["data"]["findings"]
+    assert [f"refused: {it['message']}" for it in findings] == [refusal["message"]]
 
     bumped = desk.run("hot tx broadcast bumped.psbt").stdout.strip()
     desk.run("synod mine")
@@ -138,3 +140,49 @@ def test_a_psbt_with_only_signatures_is_broadcast_by_the_command_and_the_route(d
     (desk.folder / "served.psbt").write_text(draft["psbt"])
     signed = desk.json("cold psbt sign served.psbt")["data"]["psbt"]
     assert service("finalizePsbt", {"psbt": shorten(signed), "broadcast": True})["txid"] == draft["txid"]
+
+
+def test_retiring_moves_coins_with_their_labels_and_names_the_rest(desk: Desk) -> None:
+    desk.share("new", "1")
+    for amount, label in ("0.1btc", "Reserve"), ("0.2btc", "Reserve"), ("0.4btc", "Payroll"), ("0.05btc", ""), ("400sat", "Tip"):
+        desk.fund(amount, label)
+    disputed = desk.fund("0.07btc")
+    desk.run("synod mine")
+    frozen = next(it["outpoint"] for it in desk.json("hot -w old utxo list")["data"] if it["address"] == disputed)
+    desk.run(f"hot -w old utxo freeze {frozen}")
+    desk.run(f"hot -w old label set {SOMEBODY} Landlord")
+    desk.fund("0.03btc")
+    desk.run("hot -w old retire --to old", code=2)
+    desk.run("hot -w old retire --to nowhere", code=3)
+
+    moved = desk.json("hot -w old retire --to new --fee-rate 2 -o move.psbt")
+    left = {it["amount_sat"]: it["reason"] for it in moved["data"]["left"]}
+    assert "are missing" in left.pop(400)
+    assert left == {7_000_000: "it is frozen", 3_000_000: "it is unconfirmed"}
+    assert any(frozen in it for it in moved["warnings"])
+    assert desk.run("cold psbt sign move.psbt -o signed.psbt").stderr.count("of 'new'") == 3
+    stuck = desk.run("hot -w old tx broadcast signed.psbt").stdout.split()[0]
+    desk.run(f"hot -w old bump {stuck} --fee-rate 5 -o bump.psbt")
+    desk.send("bump.psbt")
+    desk.run("synod mine")
+
+    coins = desk.json("hot -w new utxo list")["data"]
+    assert {it.get("label"): round(it["amount_sat"], -5) for it in coins} == {"Reserve": 30_000_000, "Payroll": 40_000_000, None: 5_000_000}
+    labels = desk.run("hot -w new label list").stdout
+    assert "Landlord" in labels and "Tip" not in labels
+    for line in "-w old address new", "-w old address unused", "-w new psbt create --to old:0.01btc", "-w new retire --to old":
+        assert desk.json(f"hot {line}", code=5)["error"]["code"] == "wallet-retired"
+    assert "is retired, but has 0.03000400 BTC in 2 coins" in desk.json("hot -w old balance")["warnings"][0]
+    desk.run("hot -w old payout queue")
+    desk.run("hot -w old retire --undo")
+    desk.run("hot -w old address new")
+
+
+def test_the_service_issues_no_address_of_a_wallet_that_was_retired_while_it_runs(desk: Desk) -> None:
+    service = Api("wallet", desk.network.endpoints["wallet"])
+    service("createWallet", {"name": "served", "definition": desk.run("hot -w old export watch-only").stdout})
+    service("createAddress", {}, name="served")
+    desk.share("new", "1")
+    desk.run("hot -w served retire --to new")
+    status, problem = service.send("createAddress", {}, name="served")
+    assert (status, problem["code"]) == (409, "wallet-retired")

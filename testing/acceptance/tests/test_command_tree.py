@@ -31,6 +31,7 @@ ARGUMENTS = {
     "synod-wallet contract compile": "--template vault",
     "synod-wallet label import": "file",
     "synod-wallet record put": "store key value",
+    "synod-wallet retire": "--to other",
     "synod-wallet stake redelegate": f"--from {TXID} --delegate {TXID}",
     "synod-wallet stake unbond": f"--delegate {TXID}",
     "synod-wallet stamp verify": "file",

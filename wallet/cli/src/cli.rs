@@ -16,7 +16,8 @@ use synod_wallet_offline::{
 
 use crate::commands::{
     HotSession, address, amend, backup, consolidate, contract, create, export, history, label,
-    manage, money, payout, psbt, record, reserves, send, serve, stake, stamp, sweep, treasury, tx,
+    manage, money, payout, psbt, record, reserves, retire, send, serve, stake, stamp, sweep,
+    treasury, tx,
 };
 use crate::{
     failure::NO_EXPLORER,
@@ -136,6 +137,8 @@ enum Command {
     Label(label::LabelCommand),
     /// Rename a wallet
     Rename(offline_manage::RenameArgs),
+    /// Move all coins and labels to another wallet, and issue no more addresses
+    Retire(retire::RetireArgs),
     /// Delete a wallet
     Delete(offline_manage::DeleteArgs),
     /// Back up a wallet to one encrypted file
@@ -355,6 +358,7 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::History(args) => history::run(&hot, &args).await,
         Command::Label(command) => label::run(&hot, &command).await,
         Command::Rename(args) => manage::rename(&hot, &args).await,
+        Command::Retire(args) => Box::pin(retire::run(&hot, &args)).await,
         Command::Delete(args) => manage::delete(&hot, &args).await,
         Command::Backup(args) => backup::run(&hot, &args).await,
         Command::Restore(args) => backup::restore(&hot, &args).await,

@@ -20,6 +20,7 @@ mod recipients;
 pub(crate) mod record;
 pub(crate) mod recover;
 pub(crate) mod reserves;
+pub(crate) mod retire;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod stake;
@@ -279,5 +280,6 @@ impl HotSession {
         for notice in wallet.take_notices().await {
             let _ = print_warning(&self.invocation.complete_text(&notice));
         }
+        self.warn_all(retire::late_coins(wallet).await);
     }
 }

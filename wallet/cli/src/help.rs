@@ -32,7 +32,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "Manage wallets",
-        &["create", "list", "info", "rename", "delete", "passwd"],
+        &[
+            "create", "list", "info", "rename", "retire", "delete", "passwd",
+        ],
     ),
     ("Back up", &["backup", "restore", "seed", "export"]),
     (

@@ -92,6 +92,9 @@ pub enum HotError {
     /// The spendable coins do not suffice, and others are reserved or frozen.
     #[error("{0}; {1}")]
     Held(BuildError, Box<Holds>),
+    /// The first wallet was replaced by the second.
+    #[error("wallet '{0}' is retired and issues no address; use one of '{1}'")]
+    Retired(String, String),
     /// The request timed out before its transaction was signed.
     #[error("timed out waiting for the wallet's other payments; this request stored nothing")]
     Busy,
@@ -168,6 +171,7 @@ impl HotError {
         match self {
             Self::Store(e) => e.code(),
             Self::Build(e) | Self::Held(e, _) => e.code(),
+            Self::Retired(..) => "wallet-retired",
             Self::Busy | Self::ChainFull => "wallet-busy",
             Self::RetryUnsafe(_) => "payment-undecided",
             Self::Psbt(e) => e.code(),
@@ -208,7 +212,7 @@ impl HotError {
             Self::MaybePaid(_) => ErrorKind::MaybePaid,
             Self::MaybeStored(..) => ErrorKind::Unsent,
             Self::NotFound(_) | Self::NotPayer(..) => ErrorKind::NotFound,
-            Self::AlreadySent(_) => ErrorKind::Refused,
+            Self::AlreadySent(_) | Self::Retired(..) => ErrorKind::Refused,
         }
     }
 }
@@ -308,6 +312,7 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
+        self.check_not_retired().await?;
         let mut locked = self.lock_recent().await?;
         let mut candidates = Vec::from_iter(
             locked

@@ -35,6 +35,7 @@ pub(crate) mod recipient_labels;
 mod requests;
 mod responses;
 pub(crate) mod restore;
+mod retirement;
 mod revert;
 mod row;
 mod schema;

@@ -134,7 +134,10 @@ pub fn copy_output(path: &Path, mut source: impl io::Read, force: bool) -> Resul
 }
 
 /// Refuses a file that [`write_output`] would refuse, before the user is asked for anything.
-pub(crate) fn check_output(path: Option<&Path>, force: bool) -> Result<(), Failure> {
+///
+/// # Errors
+/// When the file exists and may not be overwritten.
+pub fn check_output(path: Option<&Path>, force: bool) -> Result<(), Failure> {
     let taken = path.filter(|it| !force && it.symlink_metadata().is_ok());
     taken.map_or(Ok(()), |path| Err(file_exists(path)))
 }

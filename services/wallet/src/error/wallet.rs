@@ -47,6 +47,7 @@ pub fn of_hot(error: HotError) -> ApiError {
             "Nothing was sent. GET /v1/wallets/{name}/payout-queue lists the transactions that no request has claimed, in `unclaimed_outputs`."
         }
         HotError::Payout(PayoutError::Foreign(_)) => return ScopeProblem::Insufficient.error(text),
+        HotError::Retired(..) => return AddressProblem::Retired.error(text),
         HotError::Payout(PayoutError::AddressesRestored) => {
             return AddressProblem::Restored.error(text);
         }

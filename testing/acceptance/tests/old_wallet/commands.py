@@ -201,6 +201,7 @@ def whole_history(run: Run) -> None:
     run.command("delete", "renamed")
     run.command("sync", "--full", case="full", whole=True)
     run.command("create", "other")
+    run.command("retire", "--undo")
     (run.folder / "new-password").touch(0o600)
     (run.folder / "new-password").write_text(PASSPHRASE.upper())
     run.command("passwd", "--new-password-file", "new-password")

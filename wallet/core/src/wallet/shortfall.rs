@@ -128,7 +128,7 @@ mod tests {
         let wallet = funded(ScriptKind::Wpkh, coins);
         let payment = Payment {
             recipients: vec![Recipient {
-                address: foreign_address(),
+                address: foreign_address(1),
                 amount: sat.map(Amount::from_sat),
                 reference: None,
             }],

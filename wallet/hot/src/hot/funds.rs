@@ -5,4 +5,5 @@ pub(super) mod coins;
 pub(super) mod gap_limit;
 pub(super) mod label_list;
 pub(super) mod labels;
+mod retirement;
 pub(super) mod siblings;

@@ -19,7 +19,8 @@ pub(crate) const UNECONOMICAL: &str = "the fee would exceed 10 % of its batch; i
 impl Store {
     pub(crate) async fn payout_queue(&self) -> Result<PayoutQueue, StoreError> {
         // Unlike `sum`, `total` cannot overflow. It is exact up to the 21 million coins that it is limited to.
-        let query = "SELECT *, (SELECT sweep FROM surplus_sweep) AS sweep, (SELECT error FROM surplus_sweep) AS sweep_error \
+        let query = "SELECT *, json_remove(settings, '$.successor') AS queue_settings, \
+            (SELECT sweep FROM surplus_sweep) AS sweep, (SELECT error FROM surplus_sweep) AS sweep_error \
             FROM payout_queue, (SELECT is_reconciling AS is_restored FROM restore), \
              (SELECT count(*) AS queued, count(error) FILTER (WHERE hold IS NULL) AS set_aside, nullif(count(hold), 0) AS held, \
              count(*) FILTER (WHERE NOT is_held) AS payable, \
@@ -35,7 +36,7 @@ impl Store {
         let number = |column: &'static str| unsigned::<u64>(TABLE, column, row.try_get(column)?);
         let broken = |what| StoreError::Broken { table: TABLE, what };
         let mut queue = PayoutQueue::default();
-        queue.settings = row::json(TABLE, "settings", &row)?;
+        queue.settings = row::json(TABLE, "queue_settings", &row)?;
         queue.restored = row.try_get("is_restored")?;
         queue.queued = row.try_get("queued")?;
         queue.held = row.try_get("held")?;
@@ -63,9 +64,11 @@ impl Store {
 
     /// Returns the settings alone, without reading the queued payouts.
     pub(crate) async fn payout_settings(&self) -> Result<PayoutSettings, StoreError> {
-        let row = sqlx::query("SELECT settings FROM payout_queue")
-            .fetch_one(&mut *self.connection().await?)
-            .await?;
+        let row = sqlx::query(
+            "SELECT json_remove(settings, '$.successor') AS settings FROM payout_queue",
+        )
+        .fetch_one(&mut *self.connection().await?)
+        .await?;
         row::json(TABLE, "settings", &row)
     }
 

@@ -29,6 +29,7 @@ impl HotWallet {
         &self,
         locked: &mut LockedWallet<'_, RecentWallet>,
     ) -> Result<IndexedAddress, HotError> {
+        self.check_not_retired().await?;
         if self.store.restore().await?.lacks_addresses {
             return Err(PayoutError::AddressesRestored.into());
         }
