@@ -4,6 +4,7 @@ import base64
 import json
 import re
 import subprocess
+import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import pytest
 from embit.psbt import PSBT
 
 from api_client import Api
-from network import PATIENCE_S, SOMEBODY, Network, Person, program
+from network import PATIENCE_S, SOMEBODY, Network, Person, program, request
 
 
 class Desk:
@@ -186,3 +187,13 @@ def test_the_service_issues_no_address_of_a_wallet_that_was_retired_while_it_run
     desk.run("hot -w served retire --to new")
     status, problem = service.send("createAddress", {}, name="served")
     assert (status, problem["code"]) == (409, "wallet-retired")
+
+
+def test_the_explorer_finalizes_a_signed_psbt_before_it_sends_it(desk: Desk) -> None:
+    desk.fund("1btc")
+    desk.run("synod mine")
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:0.1btc -o pay.psbt")
+    signed = desk.json("cold psbt sign pay.psbt")["data"]["psbt"]
+    form = urllib.parse.urlencode({"raw": signed, "action": "send"})
+    request("POST", f"{desk.network.pages}/developer/transaction", form, {"Content-Type": "application/x-www-form-urlencoded"})
+    desk.run(f"synod tx show {PSBT.from_string(signed).tx.txid().hex()}")

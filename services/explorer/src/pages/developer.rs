@@ -104,7 +104,14 @@ pub(crate) async fn transaction(
 
 /// Reads a transaction in hex, or one that a PSBT is about.
 fn parse(raw: &str) -> Result<Transaction, String> {
-    if let Ok(psbt) = raw.parse::<bitcoin::Psbt>() {
+    /// Security: finalizing verifies signatures, for any visitor.
+    const MAX_FINALIZED_INPUTS: usize = 100;
+    if let Ok(mut psbt) = raw.parse::<bitcoin::Psbt>() {
+        if psbt.inputs.len() <= MAX_FINALIZED_INPUTS && psbt.fee().is_ok() {
+            let curve = bitcoin::secp256k1::Secp256k1::verification_only();
+            // An input that lacks signatures stays as it is, so that the page can still show it.
+            let _ = miniscript::psbt::PsbtExt::finalize_mut(&mut psbt, &curve);
+        }
         let signed = psbt.extract_tx_unchecked_fee_rate();
         let bytes = bitcoin::consensus::serialize(&signed);
         return Transaction::decode(&bytes.into()).map_err(|error| error.to_string());
