@@ -129,7 +129,7 @@ async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) 
     let has = |code| errors.iter().any(|it| it.problem().code == code);
     if has(HotError::ExplorerBehind(0).code()) {
         check.fail(
-            "a wallet, which the log names, waits until the explorer has a final block; only if the network was restored or \
+            "a wallet, which the log names, waits until the explorer has a final block, or one that has settled a payment; only if the network was restored or \
              recovered without that block, POST /v1/wallets/{name}/rescan",
         );
     } else if has(WalletError::CannotConnect.code()) {

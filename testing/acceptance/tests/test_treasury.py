@@ -291,10 +291,10 @@ def test_a_deposit_keeps_its_time_through_a_bump_and_a_reward_matures(network, h
     network.mine(to=payee.new_address("mining"))
     bumped, reward = sorted(payee.deposits(state="confirmed"), key=lambda it: "immature" in it)
     assert (bumped["first_seen_at"], bumped["payment_id"], reward["immature"]) == (first["first_seen_at"], txid, True)
-    for blocks, is_immature in (98, True), (1, False):
+    for blocks, expected in (98, ("deposit.confirmed", True)), (1, ("deposit.settled", False)):
         network.mine(blocks)
         last = [it for it in payee.account_events() if it["deposit"]["id"] == reward["id"]][-1]
-        assert (last["type"], "immature" in last["deposit"]) == ("deposit.settled", is_immature)
+        assert (last["type"], "immature" in last["deposit"]) == expected
 
 
 @pytest.fixture

@@ -45,7 +45,7 @@ impl IntoFailure for HotError {
                 .hint("do not pay again unless it is missing from `synod-wallet tx list` once the disk works; retrying with the same --request-id is always safe")
                 .with_output(json!({"txid": txid}), txid.to_string()),
             Self::MaybePaid(txid) => plain.hint(format!(
-                "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final or has 6 confirmations; for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
+                "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final (under pow: has 6 confirmations); for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
             )),
             _ => plain,
         }

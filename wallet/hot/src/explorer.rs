@@ -41,6 +41,7 @@ use synod_wallet_core::{
 pub use self::contract::{ContractSpend, ContractState, MAX_CONTRACT_TRANSACTIONS};
 pub use self::feed::FeedPage;
 pub use self::records::{ProblemKind, ReadError};
+use crate::finality::Finality;
 
 /// Requests that run at a time in one sync.
 const PARALLEL_REQUESTS: usize = 4;
@@ -324,11 +325,27 @@ impl Explorer {
     /// Returns the height up to which nothing can be reverted; `None` where blocks are never final, and from
     /// explorers that do not report it.
     pub async fn final_height(&self) -> Option<u32> {
-        self.stake_status().await.ok()?.final_height
+        self.finality().await.height
     }
 
-    async fn stake_status(&self) -> Result<StakeStatus, ExplorerError> {
-        self.http.send("/stake", None).await?.json()
+    /// Returns what the explorer reports about finality; nothing if the request fails. An Esplora server that names no engine
+    /// has none.
+    pub async fn finality(&self) -> Finality {
+        let Ok(response) = self.http.send("/stake", None).await else {
+            return Finality::default();
+        };
+        match response.json::<StakeStatus>() {
+            Ok(status) => Finality {
+                is_supported: Some(status.engine != "pow"),
+                height: status.final_height,
+            },
+            Err(_) => Finality {
+                is_supported: (matches!(response.status, 404 | 405)
+                    || self.is_plain() && response.status < 429)
+                    .then_some(false),
+                height: None,
+            },
+        }
     }
 
     async fn find(&self, txid: Txid) -> Result<Option<Tx>, ExplorerError> {

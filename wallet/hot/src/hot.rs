@@ -114,9 +114,9 @@ pub enum HotError {
     /// A request to the explorer failed.
     #[error(transparent)]
     Explorer(#[from] ExplorerError),
-    /// The explorer lacks the final block at this height, which has a transaction of the wallet.
+    /// The explorer lacks the block at this height, which is final and has a transaction of the wallet, or has settled one.
     #[error(
-        "the explorer lacks block {0}, which the wallet knows to be final; the wallet waits until the explorer has it"
+        "the explorer lacks block {0}, which the wallet knows to be final or to have settled a payment; the wallet waits until the explorer has it"
     )]
     ExplorerBehind(u32),
     /// The wallet's state is broken.

@@ -33,7 +33,7 @@
 //! | withdrawal | an outgoing payment other than a batch, with all its attempts |
 //! | owed payout | a payout that the spendable coins have yet to pay |
 //! | turn | the exclusive right to select coins and to broadcast |
-//! | deep | in a block that has at least six confirmations |
+//! | irreversible | in a final block or, under an engine without finality, in one with six confirmations ([`finality`]) |
 //! | settled history | the transactions up to the checkpoint, which are read from the database on demand |
 //!
 //! An *attempt* is one transaction of a request. A retry or a fee bump is another attempt.
@@ -46,7 +46,7 @@
 //! | void | it is never sent again although nobody abandoned it, for example because its parent was replaced. The database and released messages call that `lost` |
 //! | exposed | a node may have it and it can confirm, so a retry must conflict with it |
 //! | displaced | it has a conflict in the mempool or in a block |
-//! | excluded | it has a conflict that is final or deep, so it cannot confirm |
+//! | excluded | it has an irreversible conflict, so it cannot confirm |
 //!
 //! A restored wallet finds transactions that it has no request for.
 //!
@@ -78,6 +78,7 @@
 pub mod clock;
 pub mod contract;
 pub mod explorer;
+pub mod finality;
 pub mod history;
 pub mod holdings;
 pub mod hot;

@@ -9,7 +9,7 @@ use synod_wallet_offline::exit::{Exit, Failure};
 
 use crate::problems::RestoredPaymentProblem;
 
-pub(super) const RESTORED: &str = "If it has, repeat a payment with `?restored=true`, after DELETE .../psbts/{payment} if it is a draft, or with `?paid_by=TXID` if the transaction lacks its references and is final or has 6 confirmations; for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
+pub(super) const RESTORED: &str = "If it has, repeat a payment with `?restored=true`, after DELETE .../psbts/{payment} if it is a draft, or with `?paid_by=TXID` if the transaction lacks its references and is final (under pow: has 6 confirmations); for payouts, begin with PUT /v1/wallets/{name}/payout-queue?restored=true. If not, add `?restored=false` to POST .../payments, or send PUT /v1/wallets/{name}/payout-queue?dismiss=TXID.";
 
 pub(super) const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one. The wallets of `synod wallet create` are in another directory, which `synod wallet serve --listen ADDRESS` serves.";
 

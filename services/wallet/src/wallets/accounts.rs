@@ -30,10 +30,10 @@ impl OpenWallet {
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<(Accounts<'a>, bool), ApiError>> {
         Box::pin(async move {
-            let final_height = explorer.final_height().await;
+            let finality = explorer.finality().await;
             self.refresh(explorer).await?;
             let mut index = self.account_index.lock().await;
-            let accounts = Accounts::new(&self.hot, explorer, final_height)
+            let accounts = Accounts::new(&self.hot, explorer, finality)
                 .await
                 .map_err(of_hot)?;
             if index.reduce_backlog(accounts).await.map_err(of_hot)? {

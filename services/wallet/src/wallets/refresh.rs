@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, WalletError};
 use synod_wallet_hot::{
     explorer::Explorer,
+    finality::Finality,
     hot::{FeedStatus, HotError, ScanExtent, SyncScope},
 };
 
@@ -214,7 +215,11 @@ impl OpenWallet {
     /// Stores a final height before an event can report it, so that no later sync takes that event back.
     async fn set_final_height(&self, height: Option<u32>) -> Result<(), HotError> {
         if height.is_some() {
-            self.hot.accept_final_height(height).await?;
+            let reported = Finality {
+                is_supported: None,
+                height,
+            };
+            self.hot.accept_finality(reported).await?;
         }
         self.reporter.lock().await.set_final_height(height);
         Ok(())

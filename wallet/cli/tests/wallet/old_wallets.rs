@@ -150,7 +150,7 @@ async fn a_backlog_reports_the_end_of_an_earlier_deposit_before_new_ones() {
     let taken_back = test.mock.pay(&own(1), &[50_000]);
     let read = async |after| {
         test.sync().await;
-        let accounts = Accounts::new(&test.wallet, &test.explorer, None);
+        let accounts = Accounts::new(&test.wallet, &test.explorer, test.explorer.finality().await);
         let accounts = accounts.await.unwrap();
         AccountIndex::default().update(accounts).await.unwrap();
         accounts.events(after, 1000).await.unwrap()

@@ -145,7 +145,7 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
     for entry in &mut history {
         entry.time = entry.height.and(entry.time);
     }
-    let accounts = Accounts::new(wallet, explorer, None)
+    let accounts = Accounts::new(wallet, explorer, explorer.finality().await)
         .await
         .expect("accounts");
     AccountIndex::default()
@@ -350,7 +350,8 @@ async fn the_change_feed_does_not_disconnect_a_final_block() {
     let test = TestWallet::new(&[900_000]).await;
     test.mock.mine();
     test.sync().await;
-    test.wallet.accept_final_height(Some(1)).await.unwrap();
+    test.mock.chain().final_height = Some(1);
+    test.wallet.final_height(Some(&test.explorer)).await.unwrap();
     for (fork_height, applied) in [(0, 0), (1, 1)] {
         let change = ChainChange {
             previous_tip: test.wallet.read_recent(RecentWallet::tip).await.unwrap(),

@@ -124,7 +124,7 @@ impl Wallet {
     pub fn is_displaced(&self, transaction: &Transaction) -> bool {
         matches!(
             self.obstacle(transaction),
-            Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase)
+            Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase(_))
         ) || self
             .conflicts(transaction)
             .into_iter()

@@ -15,8 +15,8 @@ use crate::references;
 pub enum Obstacle {
     /// This confirmed transaction conflicts with it or with an ancestor.
     Conflict(Txid),
-    /// It descends from the coinbase transaction of a stale block.
-    StaleCoinbase,
+    /// It descends from the coinbase transaction of a stale block at this height.
+    StaleCoinbase(u32),
     /// It descends from this transaction, which has left the network and may return.
     MissingAncestor(Arc<Transaction>),
 }
@@ -112,7 +112,9 @@ impl Wallet {
         let (mut visited, mut missing) = (HashSet::new(), None);
         while let Some(next) = waiting.pop() {
             if next.is_coinbase() {
-                return Some(Obstacle::StaleCoinbase);
+                let node = graph.get_tx_node(next.compute_txid());
+                let height = node.and_then(|it| Some(it.anchors.first()?.block_id.height));
+                return Some(Obstacle::StaleCoinbase(height.unwrap_or(0)));
             }
             if let Some(winner) = self
                 .conflicts(&next)

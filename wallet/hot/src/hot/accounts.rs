@@ -16,11 +16,12 @@ use synod_wallet_core::{
 };
 
 pub use self::index::AccountIndex;
-use super::{HotError, HotWallet, sending::exposure::CONFLICT_CONFIRMATIONS};
+use super::{HotError, HotWallet};
 use crate::{
     explorer::Explorer,
+    finality::Finality,
     responses::{amount, count, txid_hex},
-    store::accounts::{AccountFilter, AccountStore, Entry, Kind},
+    store::accounts::{AccountFilter, AccountStore, Entry, Kind, name},
 };
 
 /// The deposits, withdrawals and events of a synced wallet.
@@ -28,24 +29,24 @@ use crate::{
 pub struct Accounts<'a> {
     hot: &'a HotWallet,
     explorer: &'a Explorer,
-    final_height: Option<u32>,
+    finality: Finality,
 }
 
 /// # Errors
 /// When the database or a request to the explorer fails.
 impl<'a> Accounts<'a> {
-    /// Creates the view. `final_height` must have been read from the explorer before the sync, so that its block is on the
+    /// Creates the view. `finality` must have been read from the explorer before the sync, so that its block is on the
     /// wallet's chain.
     pub async fn new(
         hot: &'a HotWallet,
         explorer: &'a Explorer,
-        final_height: Option<u32>,
+        finality: Finality,
     ) -> Result<Self, HotError> {
-        let final_height = hot.accept_final_height(final_height).await?;
+        let finality = hot.accept_finality(finality).await?;
         Ok(Self {
             hot,
             explorer,
-            final_height,
+            finality,
         })
     }
 
@@ -119,6 +120,7 @@ impl<'a> Accounts<'a> {
     async fn deposit(self, entry: &Entry) -> Result<Option<Deposit>, HotError> {
         let outpoint: OutPoint = entry.parse_id()?;
         let (txids, is_reported) = ([outpoint.txid], entry.reported.state.is_some());
+        let was_settled = entry.reported.state == Some(name(DepositState::Settled));
         let found = self.hot.read_about(&txids, |wallet| {
             let output = wallet.own_output(outpoint)?;
             let is_change = wallet.is_change(&output.script_pubkey);
@@ -137,11 +139,17 @@ impl<'a> Accounts<'a> {
                 .to_string();
             deposit.amount_sat = amount(output.value.to_sat()).ok()?;
             deposit.reference = wallet.reference(outpoint).map(|it| it.to_string());
+            deposit.immature = wallet.is_immature(outpoint);
             if let Location::Block(height) = location {
                 deposit.confirmations = confirmations(wallet.height(), height);
-                deposit.is_final = Some(height) <= self.final_height;
+                deposit.is_final = Some(height) <= self.finality.height;
+                let counted = self.finality.or_counted();
+                if was_settled && counted.is_irreversible(height, wallet.height()) {
+                    deposit.state = DepositState::Settled;
+                } else if deposit.immature {
+                    deposit.state = DepositState::Confirmed;
+                }
             }
-            deposit.immature = wallet.is_immature(outpoint);
             Some((deposit, wallet.find_progress(outpoint.txid)?, is_change))
         });
         let Some((mut deposit, progress, is_change)) = found.await? else {
@@ -170,10 +178,7 @@ impl<'a> Accounts<'a> {
 
     /// Returns the state that deposits in a transaction have; `None` if it has not reached the network.
     fn stage(self, tip: u32, location: Location) -> Option<DepositState> {
-        let is_settled = |height| {
-            Some(height) <= self.final_height
-                || confirmations(tip, height) >= CONFLICT_CONFIRMATIONS
-        };
+        let is_settled = |height| self.finality.is_irreversible(height, tip);
         Some(match location {
             Location::Block(height) if is_settled(height) => DepositState::Settled,
             Location::Block(_) => DepositState::Confirmed,

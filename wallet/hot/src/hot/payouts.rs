@@ -30,10 +30,7 @@ pub use self::{
     surplus::Surplus,
 };
 pub(super) use self::{build::build_batch, selection::Limits, surplus::build_sweep};
-use super::{
-    HotError, HotWallet, RecentWallet, restore::payouts::unclaimed_outputs,
-    sending::exposure::CONFLICT_CONFIRMATIONS,
-};
+use super::{HotError, HotWallet, RecentWallet, restore::payouts::unclaimed_outputs};
 use crate::{
     explorer::{Explorer, ExplorerError},
     request::Caller,
@@ -85,7 +82,7 @@ pub enum PayoutError {
     /// A payout that was to be cancelled is in a batch that has confirmed or still can.
     #[error(
         "payout {0} is in a batch that has confirmed or still can, so do not refund it yet; it will not be retried, and becomes \
-         cancelled once the transactions that conflict with its batch are final or have {CONFLICT_CONFIRMATIONS} confirmations"
+         cancelled once the transactions that conflict with its batch are final (under pow: have 6 confirmations)"
     )]
     Batched(i64),
     /// A payout that was to be retried has not failed.
@@ -95,7 +92,7 @@ pub enum PayoutError {
     NotFailed(i64),
     /// This transaction from another program has replaced a batch, and pays some of its recipients.
     #[error(
-        "transaction {0} replaced the batch and pays some of its recipients; when it is deep enough, queue the others again"
+        "transaction {0} replaced the batch and pays some of its recipients; cancel the other payouts, and queue them again once they are `cancelled`"
     )]
     PartlyPaid(Txid),
     /// A payout that was to be approved or rejected is not waiting for that decision.

@@ -7,6 +7,7 @@ mod arrivals;
 mod feed;
 mod finality;
 mod revert;
+mod settled;
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::{
@@ -85,7 +86,7 @@ impl<'w> Syncer<'w> {
     /// As [`HotWallet::sync`] without [`Self::finish`]. Returns the state after which the change feed continues.
     ///
     /// # Errors
-    /// When a request to the explorer fails, it lacks a final block, or it serves another network than the one that the wallet
+    /// When a request to the explorer fails, it lacks an irreversible block, or it serves another network than the one that the wallet
     /// was opened on.
     pub fn sync_scripts(
         self,
@@ -104,6 +105,8 @@ impl<'w> Syncer<'w> {
             self.follow_revert(explorer).await?;
             self.inherit_records(explorer).await?;
             self.hot.allocation(Some(explorer)).await?;
+            let is_rescan = scope != SyncScope::Incremental;
+            Box::pin(self.hot.update_finality(explorer, is_rescan)).await?;
             self.hot.store.watch_spends().await?;
             Ok(shown)
         })
@@ -150,6 +153,9 @@ impl<'w> Syncer<'w> {
                     final_block.take_if(|it| finality::lacks_block(&query, &news, *it))
                 {
                     self.give_up_final_block(explorer, scope, block).await?;
+                }
+                if scope == SyncScope::Incremental {
+                    self.check_settled_response(explorer, &query, &news).await?;
                 }
                 if run.is_at_first_scripts() {
                     shown = Some(state);
@@ -217,6 +223,9 @@ impl<'w> Syncer<'w> {
         gap: u32,
     ) -> Result<(), HotError> {
         self.check_final_block(explorer, scope).await?;
+        if scope == SyncScope::Incremental {
+            self.check_settled_block(explorer).await?;
+        }
         let is_scan =
             scope != SyncScope::Incremental || self.hot.store.synced_at().await?.is_none();
         let mut is_done = self.sync_by_address(explorer, gap, is_scan).await?;

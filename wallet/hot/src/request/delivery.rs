@@ -35,7 +35,7 @@ impl Undelivered {
     pub(crate) fn step(&self) -> Step<'_> {
         match (&self.obstacle, self.payer, self.parent) {
             (Some(Obstacle::Conflict(winner)), ..) => Step::Exclude(Some(*winner)),
-            (Some(Obstacle::StaleCoinbase), ..) => Step::Exclude(None),
+            (Some(Obstacle::StaleCoinbase(_)), ..) => Step::Exclude(None),
             (Some(Obstacle::MissingAncestor(ancestor)), ..) => Step::Requeue(ancestor),
             (None, Some(payer), _) => Step::Hold(payer),
             (None, None, Some(parent)) => Step::Wait(parent),
@@ -131,7 +131,7 @@ mod tests {
             (None, Some(a), Some(b), Step::Hold(b)),
             (Some(conflict), None, Some(b), Step::Exclude(Some(a))),
             (
-                Some(Obstacle::StaleCoinbase),
+                Some(Obstacle::StaleCoinbase(1)),
                 None,
                 None,
                 Step::Exclude(None),

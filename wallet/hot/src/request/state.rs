@@ -57,7 +57,7 @@ pub(crate) struct Facts {
     pub(crate) was_accepted: bool,
     /// Whether it was rejected at once each time that it was built, so that no node has it.
     pub(crate) is_rejected: bool,
-    /// Whether it was found to have a conflict that is final or deep.
+    /// Whether it was found to have an irreversible conflict.
     pub(crate) is_excluded: bool,
 }
 

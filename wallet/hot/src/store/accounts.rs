@@ -277,6 +277,13 @@ impl AccountStore<'_> {
             .await
     }
 
+    /// Returns whether the last event of a withdrawal has reported it as cancelled.
+    pub(crate) async fn is_reported_cancelled(self, id: Txid) -> Result<bool, StoreError> {
+        let query = "SELECT EXISTS (SELECT 1 FROM account_entries WHERE kind = 'withdrawal' AND id = ? AND +state = 'cancelled')";
+        let query = sqlx::query_scalar(query).bind(id.to_string());
+        Ok(query.fetch_one(&mut *self.0.connection().await?).await?)
+    }
+
     /// Returns the sequence number of an event.
     pub(crate) async fn find_sequence(self, id: &str) -> Result<Option<i64>, StoreError> {
         let query = sqlx::query_scalar("SELECT sequence FROM account_events WHERE id = ?").bind(id);

@@ -10,6 +10,7 @@ use super::{
     Store, StoreError,
     row::{hash, signed, unsigned},
 };
+use crate::finality::Finality;
 
 // These tables are not part of the loaded wallet, so a write leaves the revision as it is.
 impl Store {
@@ -50,6 +51,37 @@ impl Store {
         let row = sqlx::query_as(query)
             .fetch_optional(&mut *self.connection().await?)
             .await?;
+        row.map(block_id).transpose()
+    }
+
+    /// Returns the finality that was last seen. Its height is that of [`Self::final_block`].
+    pub(crate) async fn finality(&self) -> Result<Finality, StoreError> {
+        let is_supported = sqlx::query_scalar("SELECT has_finality FROM engine")
+            .fetch_optional(&mut *self.connection().await?)
+            .await?;
+        Ok(Finality {
+            is_supported,
+            height: self.final_block().await?.map(|it| it.height),
+        })
+    }
+
+    pub(crate) async fn set_has_finality(&self, has_finality: bool) -> Result<(), StoreError> {
+        sqlx::query("REPLACE INTO engine VALUES (1, ?)")
+            .bind(has_finality)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the block of the newest transaction above a height that the account index has reported as settled.
+    pub(crate) async fn settled_block_above(
+        &self,
+        height: u32,
+    ) -> Result<Option<BlockId>, StoreError> {
+        let query = r#"SELECT height, hash FROM anchors CROSS JOIN blocks USING (height) CROSS JOIN account_transactions USING (txid)
+            WHERE height > ? AND hash = block_hash AND stage = '"settled"' ORDER BY height DESC LIMIT 1"#;
+        let query = sqlx::query_as(query).bind(height);
+        let row = query.fetch_optional(&mut *self.connection().await?).await?;
         row.map(block_id).transpose()
     }
 

@@ -190,5 +190,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "old wallets",
             include_str!("../../../../migrations/wallet/0037_old_wallets.sql"),
         ),
+        (
+            38,
+            "finality",
+            include_str!("../../../../migrations/wallet/0038_finality.sql"),
+        ),
     ],
 );

@@ -60,16 +60,17 @@ impl Summaries<'_> {
         .await
     }
 
-    /// Returns those whose mark in the account index may be outdated: the new ones, and those that have or had too few
-    /// confirmations because the chain became shorter.
+    /// Returns those whose mark in the account index may be outdated: the new ones, and those that are not irreversible, or
+    /// were not when they were marked.
     pub(crate) async fn unindexed(
         self,
-        deep_height: u32,
+        irreversible_height: u32,
     ) -> Result<Vec<TransactionSummary>, StoreError> {
         let query = r#"SELECT * FROM checkpoint_transactions WHERE sequence > (SELECT settled FROM account_progress)
             UNION ALL SELECT * FROM checkpoint_transactions WHERE height > ?
             UNION ALL SELECT * FROM checkpoint_transactions WHERE txid IN (SELECT txid FROM account_transactions WHERE stage = '"confirmed"')"#;
-        self.fetch(sqlx::query(query).bind(deep_height)).await
+        self.fetch(sqlx::query(query).bind(irreversible_height))
+            .await
     }
 
     /// Returns those about which a webhook has yet to get an event.

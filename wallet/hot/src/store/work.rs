@@ -33,6 +33,12 @@ const QUERIES: &[(Work, &str)] = &[
          SELECT txid FROM anchors JOIN blocks USING (height) \
          WHERE hash = block_hash AND height + 5 <= (SELECT max(height) FROM blocks))) LIMIT 1",
     ),
+    // Under an engine with finality, it is followed until it is final.
+    (
+        Work::Sync,
+        "SELECT 1 FROM engine CROSS JOIN payments CROSS JOIN anchors USING (txid) CROSS JOIN blocks USING (height) \
+         WHERE has_finality AND hash = block_hash AND blocks.height > coalesce((SELECT height FROM last_final), 0) LIMIT 1",
+    ),
     (
         Work::Payouts,
         "SELECT 1 FROM payouts WHERE stage = 'queued' LIMIT 1",

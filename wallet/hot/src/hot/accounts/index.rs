@@ -23,7 +23,8 @@ use synod_wallet_core::{
 
 use super::Accounts;
 use crate::{
-    hot::{HotError, RecentWallet, sending::exposure::CONFLICT_CONFIRMATIONS},
+    finality::Finality,
+    hot::{HotError, RecentWallet},
     responses::{count, txid_hex},
     store::{
         accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
@@ -39,8 +40,8 @@ const STEP: u32 = 250;
 pub struct AccountIndex {
     /// The stored marks of the recent transactions; `None` before the first update, and after an interrupted one.
     marks: Option<HashMap<Txid, Mark>>,
-    /// The wallet's revision and final height when the marks were last compared.
-    compared: Option<(i64, Option<u32>)>,
+    /// The wallet's revision and finality when the marks were last compared.
+    compared: Option<(i64, Finality)>,
     /// Whether the last thing that it did was a step of a backlog.
     is_in_backlog: bool,
 }
@@ -55,7 +56,7 @@ impl AccountIndex {
             while self.reduce_backlog(accounts).await? {}
             let was_completed = self.marks.is_some();
             let marks = self.marks.take().unwrap_or_default();
-            let version = Some((accounts.hot.revision().await?, accounts.final_height));
+            let version = Some((accounts.hot.revision().await?, accounts.finality));
             // When nodes refuse to take an evicted payment back, its state changes although the database's revision does not.
             let undelivered = accounts.hot.read_recent(RecentWallet::undelivered).await?;
             let undelivered = Vec::from_iter(undelivered.iter().map(|it| it.compute_txid()));
@@ -113,6 +114,12 @@ impl Update<'_> {
 
     /// Opens the entries of some transactions, and stores their new marks.
     async fn open(&mut self, marks: &[(Txid, Mark)]) -> Result<(), HotError> {
+        // Correctness: after a restart, the wallet must know the blocks that have settled a deposit, in order to wait for them.
+        if self.accounts.finality.counts_blocks()
+            && marks.iter().any(|(_, it)| it.stage == Some(Stage::Settled))
+        {
+            self.accounts.hot.syncer().save_tip().await?;
+        }
         let txids = Vec::from_iter(marks.iter().map(|(txid, _)| *txid));
         let found = Discovery {
             entries: self.find_entries(&txids).await?,
@@ -133,8 +140,8 @@ impl Update<'_> {
         let locked = accounts.hot.lock_recent().await?;
         let (wallet, mut marks, mut cursor) = (locked.wallet(), HashMap::new(), None);
         if locked.checkpoint_height.is_some() {
-            let deep_height = wallet.height().saturating_sub(CONFLICT_CONFIRMATIONS - 1);
-            for settled in summaries.unindexed(deep_height).await? {
+            let irreversible = accounts.finality.irreversible_height(wallet.height());
+            for settled in summaries.unindexed(irreversible.unwrap_or(0)).await? {
                 marks.insert(
                     settled.txid,
                     settled_mark(accounts, wallet.height(), &settled),
@@ -195,12 +202,7 @@ impl Update<'_> {
 
     /// Derives the states of the open entries after a position.
     async fn revise_open(&mut self, mut after: i64, is_unchanged: bool) -> Result<(), HotError> {
-        let (
-            Accounts {
-                hot, final_height, ..
-            },
-            store,
-        ) = (self.accounts, self.accounts.store());
+        let (Accounts { hot, finality, .. }, store) = (self.accounts, self.accounts.store());
         loop {
             let entries = store.open_entries(after, STEP, is_unchanged).await?;
             let Some(last) = entries.last() else {
@@ -214,7 +216,7 @@ impl Update<'_> {
                 .collect::<Result<_, _>>()?;
             let mut payouts = hot
                 .payouts()
-                .describe_all(&ids, final_height, Some(self.accounts.explorer))
+                .describe_all(&ids, finality, Some(self.accounts.explorer))
                 .await?;
             self.accounts.prefetch(&entries).await?;
             let txids = entries.iter().filter_map(Entry::txid).collect();
@@ -262,12 +264,13 @@ impl Update<'_> {
     }
 
     async fn revise_withdrawal(&mut self, entry: &Entry) -> Result<Option<Revision>, HotError> {
-        let Some(withdrawal) = self.accounts.withdrawal(entry.parse_id()?).await? else {
+        let derived = self.accounts.derive_withdrawal(entry.parse_id()?).await?;
+        let Some((withdrawal, is_counted)) = derived else {
             return Ok(None);
         };
         let (state, txid) = (withdrawal.state, withdrawal.txid);
         let is_closed = match state {
-            WithdrawalState::Cancelled => true,
+            WithdrawalState::Cancelled => !is_counted,
             WithdrawalState::Confirmed => self.is_in_block(txid).await?,
             WithdrawalState::Pending => txid.map(txid_of).is_some_and(|txid| {
                 self.stage(txid) == Some(Stage::Pending) && !self.undelivered.contains(&txid)

@@ -8,6 +8,7 @@ use synod_wallet_core::{bitcoin::Txid, wallet::Wallet};
 
 use super::Accounts;
 use crate::{
+    finality::Finality,
     hot::{
         HotError, PaymentFilter,
         sending::attempts::{Attempt, current, newest},
@@ -25,6 +26,14 @@ impl<'a> Accounts<'a> {
     /// # Errors
     /// When the database or a request to the explorer fails.
     pub fn withdrawal(self, txid: Txid) -> BoxFuture<'a, Result<Option<Withdrawal>, HotError>> {
+        Box::pin(async move { Ok(self.derive_withdrawal(txid).await?.map(|it| it.0)) })
+    }
+
+    /// As [`Self::withdrawal`], and returns whether its state rests on [`Finality::or_counted`].
+    pub(super) fn derive_withdrawal(
+        self,
+        txid: Txid,
+    ) -> BoxFuture<'a, Result<Option<(Withdrawal, bool)>, HotError>> {
         Box::pin(async move {
             let locked = self.hot.lock_about(&[txid]).await?;
             let Some(id) = self.withdrawal_id(locked.wallet(), txid).await? else {
@@ -35,7 +44,15 @@ impl<'a> Accounts<'a> {
             let mut withdrawal = Withdrawal::default();
             withdrawal.id = id.to_string();
             withdrawal.txid = current(&attempts).map(|it| txid_hex(it.txid));
-            let (state, payer) = self.report(&request, &mut attempts).await?;
+            let (mut state, mut payer) =
+                self.report(&request, &mut attempts, self.finality).await?;
+            let is_counted = state == State::Suspended
+                && !self.finality.counts_blocks()
+                && self.store().is_reported_cancelled(id).await?;
+            if is_counted {
+                let counted = self.finality.or_counted();
+                (state, payer) = self.report(&request, &mut attempts, counted).await?;
+            }
             (withdrawal.state, _) = state.names();
             withdrawal.metadata = request.metadata;
             withdrawal.requested_by = request.token;
@@ -56,7 +73,7 @@ impl<'a> Accounts<'a> {
             {
                 last.error = Some(suspension_reason(last, payer));
             }
-            Ok(Some(withdrawal))
+            Ok(Some((withdrawal, is_counted)))
         })
     }
 
@@ -117,12 +134,13 @@ impl<'a> Accounts<'a> {
         self,
         request: &Request,
         attempts: &mut [Attempt],
+        finality: Finality,
     ) -> Result<(State, Option<Txid>), HotError> {
         let mut payer = None;
         if current(attempts).is_none() {
             payer = self.hot.find_other_payer(request, attempts).await?;
             self.hot
-                .mark_excluded(attempts, self.final_height, Some(self.explorer))
+                .mark_excluded(attempts, finality, Some(self.explorer))
                 .await?;
         }
         match (

@@ -1,6 +1,6 @@
-//! The history, and its parts that only the explorer knows: fees of incoming payments, and finality.
+//! The history, and the fees of incoming payments, which only the explorer knows.
 //!
-//! Both are stored, so that the history stays the same offline and while the explorer is down.
+//! They are stored, so that the history stays the same offline and while the explorer is down.
 
 use std::{collections::HashMap, ops::RangeInclusive};
 
@@ -180,44 +180,5 @@ impl HotWallet {
         }
         self.store.insert_reported_fees(&new).await?;
         Ok(explorer.is_some())
-    }
-
-    /// Returns a height up to which the wallet's transactions are known to be final.
-    pub async fn final_height(&self, explorer: Option<&Explorer>) -> Result<Option<u32>, HotError> {
-        let reported = match explorer {
-            Some(explorer) => explorer.final_height().await,
-            None => None,
-        };
-        self.accept_final_height(reported).await
-    }
-
-    /// Stores the final height that the explorer has reported, so that syncs keep the transactions up to it. Returns the stored
-    /// height if that is higher, because an explorer that has just started may report less than before.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn accept_final_height(
-        &self,
-        reported: Option<u32>,
-    ) -> Result<Option<u32>, HotError> {
-        let stored = self.store.final_block().await?.map(|it| it.height);
-        let Some(final_height) = reported.filter(|_| reported > stored) else {
-            return Ok(stored);
-        };
-        let (mut newest, checkpoint) = self
-            .read_recent(|wallet| {
-                (
-                    wallet.last_confirmed(final_height),
-                    wallet.checkpoint_height(),
-                )
-            })
-            .await?;
-        if checkpoint.is_some() && newest.map(|(height, _)| height) <= checkpoint {
-            newest = Summaries(&self.store).last_confirmed(final_height).await?;
-        }
-        if let Some((height, txid)) = newest.filter(|(height, _)| Some(*height) > stored) {
-            self.store.set_last_final(height, txid).await?;
-        }
-        Ok(reported)
     }
 }

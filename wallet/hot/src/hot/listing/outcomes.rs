@@ -113,7 +113,7 @@ impl HotWallet {
                 .is_ok_and(|it| it.wallet().is_canonical(*txid))
         });
         void.map(|(txid, reason)| {
-            format!("payment {txid} is lost and its recipients were not paid: {reason}; it can still confirm until a conflict is final or has 6 confirmations; `synod-wallet tx list` shows all payments")
+            format!("payment {txid} is lost and its recipients were not paid: {reason}; it can still confirm until a conflict is final (under pow: has 6 confirmations); `synod-wallet tx list` shows all payments")
         })
         .collect()
     }

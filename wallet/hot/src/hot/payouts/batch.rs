@@ -168,9 +168,9 @@ impl<'w> Payouts<'w> {
                 return Err(PayoutError::NotFailed(payout).into());
             }
             self.check_unpaid(&payouts, &status.attempts).await?;
-            let final_height = self.hot.final_height(explorer).await?;
+            let finality = self.hot.finality(explorer).await?;
             self.hot
-                .mark_excluded(&mut status.attempts, final_height, explorer)
+                .mark_excluded(&mut status.attempts, finality, explorer)
                 .await?;
             let exposed = status
                 .attempts

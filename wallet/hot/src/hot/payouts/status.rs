@@ -12,6 +12,7 @@ use synod_wallet_core::{
 use super::{PayoutError, fees::share};
 use crate::{
     explorer::Explorer,
+    finality::Finality,
     hot::{
         HotError, Paid, Payouts,
         sending::attempts::{Attempt, current},
@@ -57,7 +58,7 @@ impl<'w> Payouts<'w> {
         limit: usize,
         explorer: Option<&Explorer>,
     ) -> Result<PayoutPage, HotError> {
-        let final_height = self.hot.final_height(explorer).await?;
+        let finality = self.hot.finality(explorer).await?;
         let (mut page, mut batches, mut examined) = (PayoutPage::default(), HashMap::new(), 0);
         loop {
             let rows = self
@@ -76,7 +77,7 @@ impl<'w> Payouts<'w> {
                 examined += 1;
                 filter.before = Some(row.id);
                 let batch = self.cached_status(&row, &mut batches).await?;
-                let payout = self.report(row, batch, final_height, explorer).await?;
+                let payout = self.report(row, batch, finality, explorer).await?;
                 if filter.state.is_none_or(|state| state == payout.state) {
                     page.items.push(payout);
                 }
@@ -88,16 +89,13 @@ impl<'w> Payouts<'w> {
     pub(in crate::hot) async fn describe_all(
         self,
         ids: &[i64],
-        final_height: Option<u32>,
+        finality: Finality,
         explorer: Option<&Explorer>,
     ) -> Result<HashMap<i64, Payout>, HotError> {
         let (mut payouts, mut batches) = (HashMap::new(), HashMap::new());
         for row in self.hot.store.find_payouts(ids).await? {
             let batch = self.cached_status(&row, &mut batches).await?;
-            payouts.insert(
-                row.id,
-                self.report(row, batch, final_height, explorer).await?,
-            );
+            payouts.insert(row.id, self.report(row, batch, finality, explorer).await?);
         }
         Ok(payouts)
     }
@@ -123,12 +121,11 @@ impl<'w> Payouts<'w> {
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let Some(attempt) = row.attempt else {
-            return self.report(row, None, None, None).await;
+            return self.report(row, None, Finality::default(), None).await;
         };
-        let final_height = self.hot.final_height(explorer).await?;
+        let finality = self.hot.finality(explorer).await?;
         let mut batch = self.batch_status(attempt).await?;
-        self.report(row, Some(&mut batch), final_height, explorer)
-            .await
+        self.report(row, Some(&mut batch), finality, explorer).await
     }
 
     /// Describes a payout, and records when it has become cancelled.
@@ -136,7 +133,7 @@ impl<'w> Payouts<'w> {
         self,
         row: PayoutRow,
         mut batch: Option<&mut BatchStatus>,
-        final_height: Option<u32>,
+        finality: Finality,
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let attempts = batch.as_mut().map_or(&mut [][..], |it| &mut it.attempts);
@@ -145,9 +142,7 @@ impl<'w> Payouts<'w> {
             && current(attempts).is_none();
         let mut may_be_paid = false;
         if is_ending {
-            self.hot
-                .mark_excluded(attempts, final_height, explorer)
-                .await?;
+            self.hot.mark_excluded(attempts, finality, explorer).await?;
             may_be_paid = match self
                 .check_unpaid(std::slice::from_ref(&row), attempts)
                 .await
@@ -165,7 +160,7 @@ impl<'w> Payouts<'w> {
             self.hot.store.cancel_payout(row.id, row.attempt).await?;
             batch = None;
         }
-        Ok(payout_body(row, state, batch.as_deref(), final_height)?)
+        Ok(payout_body(row, state, batch.as_deref(), finality.height)?)
     }
 
     /// Returns the current attempt of the batch with this payment id.

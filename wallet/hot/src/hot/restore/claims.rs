@@ -315,8 +315,8 @@ impl HotWallet {
         }
         drop(locked);
         for (spend, attempt) in displaced {
-            let final_height = self.final_height(None).await?;
-            if self.is_excluded(&attempt, final_height, None).await? {
+            let finality = self.finality(None).await?;
+            if self.is_excluded(&attempt, finality, None).await? {
                 found.explained.push(spend.txid);
             } else {
                 found.lost.push(spend);

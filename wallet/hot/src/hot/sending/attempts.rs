@@ -9,6 +9,7 @@ use synod_wallet_core::{
 use super::payment_id::unsigned_txid;
 use crate::{
     explorer::{Explorer, ExplorerError},
+    finality::Finality,
     hot::{HotError, HotWallet, Paid, SyncScope},
     request::{
         Instruction, Request,
@@ -89,12 +90,16 @@ impl Attempt {
     }
 
     /// Returns whether a node may have it and it can still confirm, so that a retry must conflict with it.
-    pub(in crate::hot) fn is_exposed(&self, wallet: &Wallet) -> bool {
+    pub(in crate::hot) fn is_exposed(&self, wallet: &Wallet, finality: Finality) -> bool {
+        let excluded_at = match wallet.obstacle(&self.transaction) {
+            Some(Obstacle::Conflict(winner)) => {
+                wallet.find_history_entry(winner).and_then(|it| it.height)
+            }
+            Some(Obstacle::StaleCoinbase(height)) => Some(height),
+            Some(Obstacle::MissingAncestor(_)) | None => None,
+        };
         self.facts.state() != State::Cancelled
-            && !matches!(
-                wallet.obstacle(&self.transaction),
-                Some(Obstacle::Conflict(_) | Obstacle::StaleCoinbase)
-            )
+            && !excluded_at.is_some_and(|it| finality.is_irreversible(it, wallet.height()))
     }
 }
 

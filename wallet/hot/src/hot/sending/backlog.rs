@@ -5,12 +5,10 @@ use std::collections::BTreeSet;
 use futures_util::future::BoxFuture;
 use synod_wallet_core::wallet::Location;
 
-use super::{
-    attempts::{Attempt, current},
-    exposure::CONFLICT_CONFIRMATIONS,
-};
+use super::attempts::{Attempt, current};
 use crate::{
     explorer::Explorer,
+    finality::Finality,
     hot::{HotError, HotWallet},
     request::{
         owed::PayoutGroup,
@@ -53,11 +51,10 @@ impl HotWallet {
             if ended.is_empty() {
                 return Ok(backlog);
             }
-            let final_height = self.final_height(Some(explorer)).await?;
+            let finality = self.finality(Some(explorer)).await?;
             let (mut suspended, mut closed) = (BTreeSet::new(), Vec::new());
             for row in ended {
-                let (state, is_irreversible) =
-                    self.examine_ended(&row, final_height, explorer).await?;
+                let (state, is_irreversible) = self.examine_ended(&row, finality, explorer).await?;
                 let is_open = if state > State::Suspended {
                     !is_irreversible
                 } else if row.request.purpose.batch().is_some() {
@@ -112,17 +109,17 @@ impl HotWallet {
         })
     }
 
-    /// Returns the state of an ended attempt's request, and whether one of its attempts is in a final or deep block.
+    /// Returns the state of an ended attempt's request, and whether one of its attempts is in an irreversible block.
     async fn examine_ended(
         &self,
         row: &PaymentRow,
-        final_height: Option<u32>,
+        finality: Finality,
         explorer: &Explorer,
     ) -> Result<(State, bool), HotError> {
-        let deep_height = self.height().await?.checked_sub(CONFLICT_CONFIRMATIONS - 1);
+        let tip = self.height().await?;
         let mut attempts = self.attempts_beside(row).await?;
         match self
-            .mark_excluded(&mut attempts, final_height, Some(explorer))
+            .mark_excluded(&mut attempts, finality, Some(explorer))
             .await
         {
             // An alert stays on while the explorer is unreachable.
@@ -130,7 +127,7 @@ impl HotWallet {
             result => result?,
         }
         let is_irreversible = attempts.iter().any(|it| match it.facts.location {
-            Some(Location::Block(height)) => Some(height) <= deep_height.max(final_height),
+            Some(Location::Block(height)) => finality.is_irreversible(height, tip),
             _ => false,
         });
         let mut may_be_paid = false;

@@ -10,15 +10,13 @@ use synod_wallet_core::{
 use super::attempts::Attempt;
 use crate::{
     explorer::Explorer,
+    finality::Finality,
     hot::{
         HotError, HotWallet,
         restore::claims::{describe, outputs},
     },
     request::{Instruction, Purpose, Request, lost_spend::wanted, state::State},
 };
-
-/// The confirmations after which a conflict that is not final is assumed to survive reorganizations.
-pub(in crate::hot) const CONFLICT_CONFIRMATIONS: u32 = 6;
 
 impl HotWallet {
     /// Finds a transaction that may have paid a withdrawal whose attempts have ended: another program's replacement that pays
@@ -109,13 +107,12 @@ impl HotWallet {
     pub(in crate::hot) async fn mark_excluded(
         &self,
         attempts: &mut [Attempt],
-        final_height: Option<u32>,
+        finality: Finality,
         explorer: Option<&Explorer>,
     ) -> Result<(), HotError> {
         for attempt in attempts {
             if attempt.facts.state() == State::Suspended {
-                attempt.facts.is_excluded =
-                    self.is_excluded(attempt, final_height, explorer).await?;
+                attempt.facts.is_excluded = self.is_excluded(attempt, finality, explorer).await?;
             }
         }
         Ok(())
@@ -124,13 +121,13 @@ impl HotWallet {
     pub(in crate::hot) async fn is_excluded(
         &self,
         attempt: &Attempt,
-        final_height: Option<u32>,
+        finality: Finality,
         explorer: Option<&Explorer>,
     ) -> Result<bool, HotError> {
         let read = |wallet: &Wallet| (wallet.obstacle(&attempt.transaction), wallet.height());
         let (obstacle, tip) = self.read_about(&[attempt.txid], read).await?;
         let conflict_height = match (obstacle, explorer) {
-            (Some(Obstacle::StaleCoinbase), _) => return Ok(true),
+            (Some(Obstacle::StaleCoinbase(height)), _) => Some(height),
             (Some(Obstacle::Conflict(winner)), _) => {
                 self.read_about(&[winner], |wallet| {
                     wallet.find_history_entry(winner)?.height
@@ -146,8 +143,7 @@ impl HotWallet {
             }
             (_, None) => None,
         };
-        let deep_height = tip.checked_sub(CONFLICT_CONFIRMATIONS - 1);
-        Ok(conflict_height.is_some() && conflict_height <= deep_height.max(final_height))
+        Ok(conflict_height.is_some_and(|it| finality.is_irreversible(it, tip)))
     }
 
     /// Returns the height of a block that spends one of a transaction's foreign inputs in another transaction. Syncs do not see

@@ -29,10 +29,8 @@ impl Deliveries<'_> {
                 continue;
             };
             drop(locked);
-            let final_height = hot.final_height(None).await?;
-            let is_excluded = hot
-                .is_excluded(&attempt, final_height, Some(explorer))
-                .await?;
+            let finality = hot.finality_if_supported(explorer).await?;
+            let is_excluded = hot.is_excluded(&attempt, finality, Some(explorer)).await?;
             let foreign = self
                 .foreign_conflict(explorer, &attempt.transaction)
                 .await?;

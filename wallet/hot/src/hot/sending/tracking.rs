@@ -15,7 +15,7 @@ use crate::{
     store::{PaymentRow, PaymentState},
 };
 
-/// The depth at which a payment is no longer checked.
+/// The depth from which an irreversible payment is no longer checked.
 const SETTLED_DEPTH: u32 = 100;
 
 /// The tracked payments that were found confirmed, each with the tip at that time.
@@ -52,7 +52,10 @@ impl Deliveries<'_> {
             }
             let Some(height) = height else { continue };
             confirmed.insert(payment.txid, tip.hash);
-            if tip.height.saturating_sub(height) >= SETTLED_DEPTH {
+            if tip.height.saturating_sub(height) >= SETTLED_DEPTH
+                && let finality = self.hot.finality_if_supported(explorer).await?
+                && finality.is_irreversible(height, tip.height)
+            {
                 self.hot.store.stop_tracking(payment.id).await?;
             }
         }

@@ -253,10 +253,10 @@ impl HotWallet {
         locked: &LockedWallet<'_>,
         order: &Order,
         earlier: &[Attempt],
+        exposed: &[&Attempt],
     ) -> Result<Psbt, HotError> {
         let wallet = locked.wallet();
-        let exposed = earlier.iter().rev().filter(|it| it.is_exposed(wallet));
-        let mut exposed = Vec::from_iter(exposed.map(|it| &it.transaction));
+        let mut exposed = Vec::from_iter(exposed.iter().rev().map(|it| &it.transaction));
         exposed.extend(&order.exposed);
         let retried = exposed
             .first()
@@ -295,7 +295,12 @@ impl HotWallet {
         earlier: &[Attempt],
     ) -> Result<Preview, HotError> {
         let (wallet, instead_of) = (locked.wallet(), order.instead_of());
-        let mut psbt = self.build_attempt(locked, order, earlier).await?;
+        let mut exposed = Vec::from_iter(earlier);
+        if !exposed.is_empty() {
+            let finality = self.store.finality().await?;
+            exposed.retain(|it| it.is_exposed(wallet, finality));
+        }
+        let mut psbt = self.build_attempt(locked, order, earlier, &exposed).await?;
         self.make_distinct(wallet, order, &mut psbt.unsigned_tx)
             .await?;
         self.descriptors.add_global_xpubs(&mut psbt);
@@ -338,7 +343,7 @@ impl HotWallet {
             request: order.request.clone(),
             response_key: order.response_key.clone(),
             retried: newest(earlier).map(|payment| payment.id),
-            has_exposed_attempt: earlier.iter().any(|it| it.is_exposed(wallet)),
+            has_exposed_attempt: !exposed.is_empty(),
             instead_of,
             preconditions,
             exposed: order.exposed_txids(),

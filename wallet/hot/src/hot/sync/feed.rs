@@ -65,6 +65,7 @@ impl<'w> Syncer<'w> {
                 .iter()
                 .any(|it| is_abandoned(locked.wallet(), it.0))
                 || self.drops_final_block(change).await?
+                || self.unsettles(change).await?
             {
                 break;
             }

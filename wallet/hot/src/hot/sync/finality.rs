@@ -67,7 +67,7 @@ impl Syncer<'_> {
 
     /// Returns whether a snapshot revert may have gone unnoticed, because the database does not record its network. That of a
     /// test wallet does not.
-    async fn may_be_reverted(self, explorer: &Explorer) -> Result<bool, HotError> {
+    pub(super) async fn may_be_reverted(self, explorer: &Explorer) -> Result<bool, HotError> {
         if self.hot.store.network().await?.is_some() {
             return Ok(false);
         }

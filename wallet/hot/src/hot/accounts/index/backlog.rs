@@ -22,7 +22,7 @@ impl AccountIndex {
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
             let (hot, store) = (accounts.hot, accounts.store());
-            if self.compared == Some((hot.revision().await?, accounts.final_height)) {
+            if self.compared == Some((hot.revision().await?, accounts.finality)) {
                 return Ok(false);
             }
             let is_first = !std::mem::take(&mut self.is_in_backlog);

@@ -1,0 +1,110 @@
+//! What the wallet knows about finality. It is stored, so that it holds offline and while the explorer is down.
+
+use synod_wallet_core::bitcoin::Txid;
+
+use crate::{
+    explorer::Explorer,
+    finality::Finality,
+    hot::{HotError, HotWallet},
+    store::summaries::Summaries,
+};
+
+/// # Errors
+/// When the database fails.
+impl HotWallet {
+    /// Returns a height up to which the wallet's transactions are known to be final.
+    pub async fn final_height(&self, explorer: Option<&Explorer>) -> Result<Option<u32>, HotError> {
+        Ok(self.finality(explorer).await?.height)
+    }
+
+    /// Returns the finality of the wallet's chain. Without a response from an explorer, it is as it was last seen.
+    pub(in crate::hot) async fn finality(
+        &self,
+        explorer: Option<&Explorer>,
+    ) -> Result<Finality, HotError> {
+        let stored = self.store.finality().await?;
+        let Some(explorer) = explorer else {
+            return Ok(stored);
+        };
+        let mut reported = explorer.finality().await;
+        // Correctness: the explorer may have left the wallet's branch since the last sync, and finalized another one.
+        if let Some((height, _)) = self.newly_final(reported, stored).await?
+            && let Some(block) = self.store.block_up_to(height).await?
+            && explorer.has_block(block.height, block.hash).await != Ok(true)
+        {
+            reported.height = None;
+        }
+        self.accept_finality(reported).await
+    }
+
+    /// As [`Self::finality`], without a request if the engine is known to have none.
+    pub(in crate::hot) async fn finality_if_supported(
+        &self,
+        explorer: &Explorer,
+    ) -> Result<Finality, HotError> {
+        match self.store.finality().await? {
+            stored if stored.counts_blocks() => Ok(stored),
+            _ => self.finality(Some(explorer)).await,
+        }
+    }
+
+    /// Ends a sync by asking for finality, if the engine is unknown or a confirmed transaction has yet to become final.
+    pub(in crate::hot) async fn update_finality(
+        &self,
+        explorer: &Explorer,
+        is_rescan: bool,
+    ) -> Result<(), HotError> {
+        let stored = self.store.finality().await?;
+        let is_due = match stored.is_supported {
+            Some(true) => self.last_confirmed(u32::MAX).await?.map(|it| it.0) > stored.height,
+            Some(false) => false,
+            None => true,
+        };
+        if is_due || is_rescan {
+            self.finality(Some(explorer)).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores what the explorer has reported about the wallet's chain, so that syncs keep the final transactions. Returns it with
+    /// the stored height if that is higher, because an explorer that has just started may report less than before.
+    pub async fn accept_finality(&self, reported: Finality) -> Result<Finality, HotError> {
+        let stored = self.store.finality().await?;
+        if let Some(is_supported) = reported.is_supported
+            && reported.is_supported != stored.is_supported
+        {
+            self.store.set_has_finality(is_supported).await?;
+        }
+        if let Some((height, txid)) = self.newly_final(reported, stored).await? {
+            self.store.set_last_final(height, txid).await?;
+        }
+        Ok(Finality {
+            is_supported: reported.is_supported.or(stored.is_supported),
+            height: reported.height.max(stored.height),
+        })
+    }
+
+    /// Returns the newest transaction that a report makes final, with its height.
+    async fn newly_final(
+        &self,
+        reported: Finality,
+        stored: Finality,
+    ) -> Result<Option<(u32, Txid)>, HotError> {
+        let Some(height) = reported.height.filter(|it| Some(*it) > stored.height) else {
+            return Ok(None);
+        };
+        let newest = self.last_confirmed(height).await?;
+        Ok(newest.filter(|(height, _)| Some(*height) > stored.height))
+    }
+
+    /// Returns the newest transaction that is confirmed at or below a height, with its own height.
+    async fn last_confirmed(&self, height: u32) -> Result<Option<(u32, Txid)>, HotError> {
+        let (newest, checkpoint) = self
+            .read_recent(|wallet| (wallet.last_confirmed(height), wallet.checkpoint_height()))
+            .await?;
+        if checkpoint.is_some() && newest.map(|(height, _)| height) <= checkpoint {
+            return Ok(Summaries(&self.store).last_confirmed(height).await?);
+        }
+        Ok(newest)
+    }
+}
