@@ -94,16 +94,35 @@ fn ancestors_from_others_are_fetched_and_the_review_shows_the_effective_rate() {
 }
 
 #[test]
-fn the_fee_for_own_ancestors_does_not_block_a_small_payment() {
+fn the_fee_for_own_ancestors_counts_toward_the_limit_of_a_payment_but_not_of_its_bump() {
     let program = HotProgram::funded(&[900_000]);
     let mut chain =
         Vec::from_iter((0..4).map(|_| submit(&program, "send --to @:100000 --fee-rate 1")));
+    // Its own size costs 2,820 sat, and the four ancestors lack 10,716 sat.
     let payee = format!("{ELSEWHERE}:20000");
-    // At 100 sat/vB the fee for its own size is too high.
-    program.fails(&["send", "--to", &payee, "--fee-rate", "100", "--yes"], 5);
-    let paid = program.ok(&["send", "--to", &payee, "--fee-rate", "20"]);
-    chain.push(text(&paid["txid"]).parse().expect("a txid"));
+    let send = ["send", "--to", &payee, "--fee-rate", "20", "--yes"];
+    assert_eq!(program.fails(&send, 5), "fee-share-too-high");
+    let paid = submit(&program, "send --to @:20000 --fee-rate 1");
+    chain.push(submit(&program, &format!("bump {paid} --fee-rate 20")));
     assert_rate(&program, &chain, 20);
+}
+
+#[test]
+fn a_payout_waits_for_ancestors_that_would_make_its_fee_too_high() {
+    let program = HotProgram::funded(&[900_000]);
+    for _ in 0..4 {
+        submit(&program, "send --to @:100000 --fee-rate 1");
+    }
+    program.ok(&["payout", "queue", "--fee-rate", "20"]);
+    program.ok(&["payout", "add", "--to", &format!("{ELSEWHERE}:20000")]);
+    let refusal = program.fails(&["payout", "flush", "--yes"], 5);
+    assert_eq!(refusal, "fee-share-too-high");
+    let payout = program.ok(&["payout", "show", "1"]);
+    assert_eq!(payout["state"], "queued");
+    assert!(text(&payout["error"]).contains("unconfirmed transactions with a low fee rate"));
+    program.mock.mine();
+    let batch = program.ok(&["payout", "flush", "--yes"]);
+    assert!(batch["fee_sat"].as_u64().is_some_and(|it| it < 3000));
 }
 
 #[test]

@@ -126,16 +126,19 @@ fn share_finding(fee: u64, counted: u64, sum: u64) -> Option<Finding> {
 }
 
 impl Review {
-    /// Compares the amount only with the fee for the transaction's own size. The absolute limits apply to the whole fee.
-    pub(crate) fn exempt_ancestor_fee(&mut self) {
+    /// Notes what part of a high fee is for ancestors. If that part `is_exempt`, only the rest is compared with the amount. The
+    /// absolute limits apply to the whole fee.
+    pub(crate) fn explain_ancestor_fee(&mut self, is_exempt: bool) {
         let (Some(fee), Some(rate)) = (self.fee_sat, self.effective_fee_rate_sat_per_kvb) else {
             return;
         };
         let sum = self.weighed_sat();
         if let Some(finding) = share_finding(fee, fee, sum) {
             let own = rate.saturating_mul(self.size_vb) / 1000;
-            self.findings.retain(|other| other.code() != finding.code());
-            self.findings.extend(share_finding(fee, own, sum));
+            if is_exempt {
+                self.findings.retain(|other| other.code() != finding.code());
+                self.findings.extend(share_finding(fee, own, sum));
+            }
             self.notes.push(format!(
                 "{} sat of the fee raise this wallet's earlier unconfirmed payments to the same rate",
                 fee.saturating_sub(own)

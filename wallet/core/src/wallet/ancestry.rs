@@ -246,8 +246,9 @@ impl Wallet {
         ancestors(&self.ancestry().0, parents).len() < MAX_CHAIN
     }
 
-    /// Adds to a review what the unconfirmed ancestors of its transaction do to the fee rate.
-    pub fn review_ancestors(&self, review: &mut Review) {
+    /// Adds to a review what the unconfirmed ancestors of its transaction do to the fee rate. What it pays for them counts
+    /// toward the limit on the fee's share, unless they are the wallet's own and the caller `exempts_own`.
+    pub fn review_ancestors(&self, review: &mut Review, exempts_own: bool) {
         let Some(fee_sat) = review.fee_sat else {
             return;
         };
@@ -271,14 +272,14 @@ impl Wallet {
             .chain(&cost.parents);
         review.has_unknown_ancestors =
             all.any(|txid| self.is_unconfirmed(*txid) && !known.contains(txid));
-        // Security: others can make their transactions arbitrarily expensive, so only the wallet's own are exempt.
+        // Security: others can make their transactions arbitrarily expensive, so only the wallet's own can be exempt.
         let is_own = |txid: &Txid| {
             self.view()
                 .get(*txid)
                 .is_some_and(|ancestor| self.spends_own_coins(&ancestor.transaction))
         };
         if (review.sent_sat > 0 || review.locked_sat > 0) && known.iter().all(is_own) {
-            review.exempt_ancestor_fee();
+            review.explain_ancestor_fee(exempts_own);
         }
     }
 }

@@ -59,6 +59,8 @@ pub(super) enum Reason {
     DustChange,
     /// The spendable coins could pay it if they were confirmed.
     Unconfirmed,
+    /// What it would pay for the unconfirmed ancestors of its coins makes its fee too high.
+    Ancestors,
     /// It needs more inputs than a batch can have.
     TooLarge,
     /// Its inputs make its fee too high.
@@ -87,6 +89,9 @@ impl Reason {
             }
             Self::Unconfirmed => {
                 "its coins depend on unconfirmed transactions that are too many, too large or too costly to build on; it waits for them to confirm"
+            }
+            Self::Ancestors => {
+                "its coins come from unconfirmed transactions with a low fee rate, and paying for those would make the fee exceed 10 % of its batch, or 0.1 BTC; it waits for them to confirm, or for lower fees"
             }
             Self::TooLarge => {
                 "it needs more coins than fit into one transaction or PSBT; consolidate them, or cancel it and queue smaller payouts"

@@ -176,6 +176,12 @@ impl Order {
         }
     }
 
+    /// Returns whether what it pays for the wallet's own ancestors is exempt from the limit on the fee's share. A fee bump is
+    /// meant to raise them, and raw transactions follow Bitcoin Core.
+    pub(super) fn exempts_ancestors(&self) -> bool {
+        matches!(self.plan, Plan::Amendment(..) | Plan::Raw(..))
+    }
+
     /// Returns whether it is a payment whose recipients bear the fee.
     pub(in crate::hot) fn fee_from_amount(&self) -> bool {
         matches!(&self.plan, Plan::Payment(payment) if payment.funding.fee_from_amount)

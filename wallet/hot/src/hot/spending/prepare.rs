@@ -319,7 +319,7 @@ impl HotWallet {
         review.notes.splice(..0, notes);
         review.accept_own_record();
         review.set_payees(&order.payees);
-        wallet.review_ancestors(&mut review);
+        wallet.review_ancestors(&mut review, order.exempts_ancestors());
         review.set_chain_state(ChainState {
             height: Some(wallet.height()),
             now_unix: self.now().network,

@@ -160,7 +160,8 @@ impl<'f> Planner<'f> {
     /// Returns what keeps a payout from being paid alone.
     pub(super) fn reason(&self, payout: &Payout) -> Reason {
         let outputs = Outputs::default().with(payout);
-        if self.plan(outputs).is_some_and(|it| !it.is_fee_high) {
+        let now = self.plan(outputs);
+        if now.is_some_and(|it| !it.is_fee_high) {
             return Reason::Turn;
         }
         let (needed_sat, rate) = (self.need(outputs), self.source.fee_rate);
@@ -168,7 +169,10 @@ impl<'f> Planner<'f> {
             outputs.weight() + self.source.funds.input_weight.to_wu() + self.change_weight();
         let least_fee = fee(rate, least_wu);
         match self.take(&self.settled, outputs) {
-            Some(plan) if !plan.is_fee_high => Reason::Unconfirmed,
+            Some(plan) if !plan.is_fee_high => match now {
+                Some(now) if now.ancestor_fee_sat > 0 => Reason::Ancestors,
+                _ => Reason::Unconfirmed,
+            },
             _ if exceeds_rate(least_fee, least_wu, 1) => Reason::FeeRate,
             _ if !payout.is_own
                 && exceeds_share(least_fee, outputs.sum_sat, MAX_FEE_SHARE_PERCENT) =>
@@ -238,18 +242,15 @@ impl<'f> Planner<'f> {
             + inputs.count as u64 * self.source.funds.input_weight.to_wu()
             + change_sat.map_or(0, |_| self.change_weight());
         let fee_sat = inputs.value_sat - outputs.sum_sat - change_sat.unwrap_or(0);
-        // The check of the fee's share of the amount ignores what is paid for the wallet's own ancestors. The review estimates
-        // that part again, so 1 % is added as a margin.
-        let (shared_sat, weighed_sat) = match (inputs.ancestor_fee_sat, outputs.sent_sat) {
-            (_, 0) => (fee_sat, inputs.value_sat - fee_sat),
-            (0, sent_sat) => (fee_sat, sent_sat),
-            (exempt_sat, sent_sat) => ((fee_sat - exempt_sat) * 101 / 100, sent_sat),
+        let weighed_sat = match outputs.sent_sat {
+            0 => inputs.value_sat - fee_sat,
+            sent_sat => sent_sat,
         };
         (weight + COUNTS_WU <= 4 * inputs.max_vb).then_some(Plan {
             coins,
             fee_sat,
             ancestor_fee_sat: inputs.ancestor_fee_sat,
-            is_fee_high: exceeds_share(shared_sat, weighed_sat, MAX_FEE_SHARE_PERCENT)
+            is_fee_high: exceeds_share(fee_sat, weighed_sat, MAX_FEE_SHARE_PERCENT)
                 || fee_sat > MAX_FEE_SAT
                 || exceeds_rate(fee_sat, weight, inputs.count),
             has_reserve: self.source.cap == self.source.fee_rate

@@ -445,7 +445,7 @@ fn check_reason(world: &mut World, recipient: &Recipient, reason: Reason, tally:
             is_lack(Some(now)) && balance.total_sat > amount.to_sat().max(balance.spendable_sat)
         }
         Reason::DustChange => now == "dust-change" && later(large_coin).is_none(),
-        Reason::Unconfirmed => later(None).is_none(),
+        Reason::Unconfirmed | Reason::Ancestors => later(None).is_none(),
         Reason::TooLarge => now == "tx-too-large" && later(large_coin).is_none(),
         Reason::SmallCoins => !is_lack(later(None)) && later(large_coin).is_none(),
         Reason::SmallAmount | Reason::FeeRate => is_huge || is_fee(later(large_coin)),

@@ -251,7 +251,7 @@ impl World {
             revealed: self.wallet.revealed(),
         };
         let mut review = psbt::review(psbt, context);
-        self.wallet.review_ancestors(&mut review);
+        self.wallet.review_ancestors(&mut review, false);
         match review.refusals(Overrides::default()).first() {
             Some(finding) => Err(finding.code()),
             None => Ok(review),
