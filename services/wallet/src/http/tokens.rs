@@ -4,6 +4,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, HeaderValue, StatusCode},
 };
+use serde::Deserialize;
 use synod_api::wallet::{CreateWalletToken, TokenLimits, TokenScope, WalletToken, WalletTokenList};
 use synod_service::{
     ApiError, Json, Path, Query,
@@ -11,6 +12,7 @@ use synod_service::{
 };
 use synod_wallet_core::bitcoin::FeeRate;
 use synod_wallet_offline::commands::address::parse_address;
+use utoipa::IntoParams;
 
 use crate::{
     AppState,
@@ -135,10 +137,19 @@ pub(crate) async fn list(
     Ok(Json(page.into_body(WalletTokenList::from)))
 }
 
+/// What becomes of the payouts of a revoked token.
+#[derive(Debug, Clone, Copy, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct Revocation {
+    /// True to pay its queued payouts without approval, as when a token that has not leaked is replaced.
+    #[serde(default)]
+    keep_payouts: bool,
+}
+
 /// Revoke a wallet's token
 ///
-/// Its running requests and event streams end. The queued payouts of a token with limits are held; all else that it has stored
-/// is still sent.
+/// Its running requests and event streams end. Its queued payouts are held for approval, and so are the retries of its failed
+/// ones, unless `keep_payouts` is true. Signed payments and batches are still sent.
 #[utoipa::path(
     delete,
     path = "/v1/wallets/{name}/tokens/{token_id}",
@@ -148,6 +159,7 @@ pub(crate) async fn list(
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("token_id" = String, Path, description = "The token's `id`."),
+        Revocation,
     ),
     responses(
         (status = 204, description = "The token was revoked."),
@@ -158,7 +170,11 @@ pub(crate) async fn list(
 pub(crate) async fn revoke(
     State(state): State<AppState>,
     Path((name, id)): Path<(String, String)>,
+    Query(query): Query<Revocation>,
 ) -> Result<StatusCode, ApiError> {
-    state.wallets.revoke_token(&name, &id).await?;
+    state
+        .wallets
+        .revoke_token(&name, &id, query.keep_payouts)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -155,12 +155,18 @@ impl Wallets {
         Ok(file.tokens.iter().map(StoredToken::body).collect())
     }
 
-    /// Revokes a token, ends its running requests and, if it has limits, holds its queued payouts.
+    /// Revokes a token, ends its running requests and, unless it `keeps_payouts`, holds its queued payouts.
     ///
     /// Correctness: the hold comes first, so that a failed or interrupted revocation can be repeated.
-    pub(crate) async fn revoke_token(&self, name: &str, id: &str) -> Result<(), ApiError> {
+    pub(crate) async fn revoke_token(
+        &self,
+        name: &str,
+        id: &str,
+        keeps_payouts: bool,
+    ) -> Result<(), ApiError> {
         let tokens = self.tokens(name).await?;
-        if tokens.iter().any(|it| it.id == id && it.limits.is_some()) {
+        let may_pay = |it: &WalletToken| it.id == id && it.scope == TokenScope::Spend;
+        if !keeps_payouts && tokens.iter().any(may_pay) {
             let wallet = self.find(name).await?;
             wallet.hot.payouts().hold_token(id).await.map_err(of_hot)?;
         }

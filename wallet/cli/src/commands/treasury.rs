@@ -51,10 +51,13 @@ enum TreasuryCommand {
     Grant(GrantArgs),
     /// List the wallet's tokens
     Tokens,
-    /// Revoke a token; if it has limits, its queued payouts are held
+    /// Revoke a token, and hold its queued payouts for approval
     Revoke {
         /// The token's id
         id: String,
+        /// Pay its queued payouts without approval, as when a token that has not leaked is replaced
+        #[arg(long)]
+        keep_payouts: bool,
     },
     /// List the payouts that wait for approval
     Held,
@@ -182,8 +185,12 @@ async fn send(
             Output::new(&token, token.token.clone().unwrap_or_default())
         }
         TreasuryCommand::Tokens => list(&client.tokens(name).await?.items, format_token),
-        TreasuryCommand::Revoke { id } => {
-            client.revoke_token(name, &id).await?;
+        TreasuryCommand::Revoke { id, keep_payouts } => {
+            if keep_payouts {
+                client.revoke_token_and_keep_payouts(name, &id).await?;
+            } else {
+                client.revoke_token(name, &id).await?;
+            }
             Output::new(json!({"id": id}), format!("Revoked token {id}"))
         }
         TreasuryCommand::Held => list(&held(client, name).await?, format_payout),

@@ -135,9 +135,13 @@ impl Store {
         Ok(())
     }
 
-    /// Holds what a limited token has queued, also if it was approved, and all that it still queues.
+    /// Holds what a token has queued, also if it was approved, and all that it still queues.
+    ///
+    /// The payouts of a token without limits get empty ones, and so are approved and rejected like any others.
     pub(crate) async fn hold_token(&self, token: &str) -> Result<(), StoreError> {
         let statements = "INSERT OR IGNORE INTO revoked_tokens VALUES (?1); \
+            UPDATE payouts SET limited_by = ?1, limits = '{}' WHERE stage = 'queued' AND limited_by IS NULL \
+                AND (SELECT token FROM requests WHERE request = payouts.request) = ?1; \
             SELECT id FROM payouts WHERE limited_by = ?1 AND stage = 'queued'";
         self.write_unversioned(async |connection| {
             let ids: Vec<i64> = sqlx::query_scalar(statements)
@@ -150,6 +154,18 @@ impl Store {
             Ok(())
         })
         .await
+    }
+
+    /// Makes the retry of a payout's batch need approval for the payouts of revoked tokens that had no limits.
+    pub(crate) async fn limit_revoked(&self, payout: i64) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET limits = '{}', limited_by = (SELECT token FROM requests WHERE request = payouts.request) \
+            WHERE batch = (SELECT batch FROM payouts WHERE id = ?) AND limited_by IS NULL \
+            AND (SELECT token FROM requests WHERE request = payouts.request) IN revoked_tokens";
+        sqlx::query(update)
+            .bind(payout)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
     }
 
     /// Records the first decision on a limited payout, unless it has expired or is to be cancelled. Only a held one can be rejected.
@@ -225,7 +241,7 @@ pub(super) struct Usage {
     is_revoked: bool,
 }
 
-/// Returns the usage of a new payout's token; none if that has no limits.
+/// Returns the usage of a new payout's token; without limits, only whether it was revoked.
 pub(super) async fn usage_before(
     connection: &mut SqliteConnection,
     payout: &PayoutRow,
@@ -233,7 +249,14 @@ pub(super) async fn usage_before(
 ) -> Result<Usage, StoreError> {
     match (&payout.limits, &payout.request.token) {
         (Some(_), Some(token)) => usage(connection, &token.id, &[], now).await,
-        _ => Ok(Usage::default()),
+        (None, Some(token)) => {
+            let query = sqlx::query_scalar("SELECT ? IN revoked_tokens").bind(&token.id);
+            Ok(Usage {
+                is_revoked: query.fetch_one(connection).await?,
+                ..Usage::default()
+            })
+        }
+        (_, None) => Ok(Usage::default()),
     }
 }
 
@@ -244,7 +267,9 @@ pub(super) async fn apply_limits(
     usage: &Usage,
     now: Times,
 ) -> Result<Option<PayoutHold>, StoreError> {
-    let (Some(mut limits), Some(token)) = (payout.limits.clone(), &payout.request.token) else {
+    let limits = payout.limits.clone();
+    let limits = limits.or_else(|| usage.is_revoked.then(TokenLimits::default));
+    let (Some(mut limits), Some(token)) = (limits, &payout.request.token) else {
         return Ok(None);
     };
     let used = usage.queued_sat + usage.signed_sat;

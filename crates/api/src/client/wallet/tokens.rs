@@ -24,11 +24,24 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Revokes a token by `DELETE /v1/wallets/{name}/tokens/{token_id}`.
+    /// Revokes a token by `DELETE /v1/wallets/{name}/tokens/{token_id}`. Its queued payouts are held for approval.
     pub async fn revoke_token(&self, name: &str, id: &str) -> Result<(), ClientError> {
         let path = ["v1", "wallets", name, "tokens", id];
         self.http
             .empty(self.http.request(Method::DELETE, &path, &[]))
+            .await
+    }
+
+    /// As [`Self::revoke_token`] with `keep_payouts=true`, so that its queued payouts are still paid.
+    pub async fn revoke_token_and_keep_payouts(
+        &self,
+        name: &str,
+        id: &str,
+    ) -> Result<(), ClientError> {
+        let path = ["v1", "wallets", name, "tokens", id];
+        let query = [("keep_payouts", "true")];
+        self.http
+            .empty(self.http.request(Method::DELETE, &path, &query))
             .await
     }
 }

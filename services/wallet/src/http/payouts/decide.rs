@@ -10,7 +10,7 @@ use crate::{AppState, error::of_hot, problems::WalletProblem};
 
 /// Approve a payout
 ///
-/// Exempts the payout of a limited token from its limits. A held one joins the next batch; for one in a batch, fees can be
+/// Exempts a payout from the limits or the revocation of its token. A held one joins the next batch; for one in a batch, fees can be
 /// raised further. A repetition has no effect.
 #[utoipa::path(
     post,

@@ -40,7 +40,7 @@ impl Payouts<'_> {
         Ok(self.hot.store.ended_holds().await?)
     }
 
-    /// Holds the queued payouts of a limited token that is being revoked.
+    /// Holds the queued payouts of a token that is being revoked.
     pub async fn hold_token(self, id: &str) -> Result<(), HotError> {
         Ok(self.hot.store.hold_token(id).await?)
     }

@@ -161,6 +161,7 @@ impl<'w> Payouts<'w> {
             {
                 terms.limits.fee_rate = terms.limits.fee_rate.max(raised);
             }
+            self.hot.store.limit_revoked(payout).await?;
             let payouts = self.hot.store.batch_payouts(payout).await?;
             terms.max_data_bytes = data_limit(&payouts, explorer).await;
             let mut status = self.batch_status(attempt).await?;
