@@ -19,7 +19,7 @@ from network import PATIENCE_S, SOMEBODY, Person, bearer, get, request, wait_for
 FUNDS = 10_000_000
 NUMBERS = itertools.count(1)
 # Each test takes one. They have no password, which would cost two key derivations.
-HOT_WALLETS = [f"hot{number}" for number in range(16)]
+HOT_WALLETS = [f"hot{number}" for number in range(19)]
 
 
 @pytest.fixture(scope="module")
@@ -146,24 +146,36 @@ def test_a_held_payout_blocks_nothing_and_is_approved_rejected_or_expires(networ
     assert hot.flush_payouts()["payouts"] == [approved["id"]]
 
 
-def test_a_revocation_holds_the_payouts_of_a_limited_token_only(network, hot):
-    tokens = grant(network, hot, per_day_sat=100_000), grant(network, hot)
-    held, sent = (it.create_payout(SOMEBODY, 5000) for it in tokens)
-    for token in tokens:
-        hot.call("DELETE", f"/tokens/{token.recorded['id']}")
+@pytest.mark.parametrize("limits", [{"per_day_sat": 100_000}, {}], ids=["limited", "unlimited"])
+def test_a_revocation_holds_the_payouts_of_a_token_unless_it_keeps_them(network, hot, limits):
+    leaked, replaced = grant(network, hot, **limits), grant(network, hot, **limits)
+    held, rejected, sent = (it.create_payout(SOMEBODY, 5000) for it in (leaked, leaked, replaced))
+    hot.call("DELETE", f"/tokens/{leaked.recorded['id']}")
+    hot.call("DELETE", f"/tokens/{replaced.recorded['id']}?keep_payouts=true")
     assert hot.flush_payouts()["payouts"] == [sent["id"]]
     assert "revoked" in hot.payout(held["id"])["hold"]["reason"]
+    assert decide(hot, "reject", rejected)["state"] == "cancelled"
     decide(hot, "approve", held)
     assert hot.flush_payouts()["payouts"] == [held["id"]]
 
 
-def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(network, hot):
-    shop = grant(network, hot, per_day_sat=100_000)
-    payout = shop.create_payout(SOMEBODY, 50_000)
-    batch = hot.flush_payouts()["payment"]["txid"]
-    hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
-    hot.cancel(batch)
+def fail_batch(network, hot):
+    """Pays the queue with a batch that loses to a payment of the same coin, six blocks ago."""
+    other = hot.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}], "fee_rate_sat_vb": 20})
+    signed = hot.call("POST", "/psbts/sign", {"psbt": other["psbt"]})["psbt"]
+    hot.call("DELETE", f"/psbts/{other['txid']}")
+    hot.flush_payouts()
+    service = Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])
+    service.call("POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True})
     network.mine(6)
+
+
+@pytest.mark.parametrize("limits", [{"per_day_sat": 100_000}, {}], ids=["limited", "unlimited"])
+def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(network, hot, limits):
+    shop = grant(network, hot, **limits)
+    payout = shop.create_payout(hot.new_address(), 50_000)
+    fail_batch(network, hot)
+    hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
     hot.call("PUT", "/payout-queue", {"retry_failed": True})
     wait_for("the retry", lambda: hot.payout(payout["id"])["state"] != "failed" or "revoked" in str(hot.payout_queue()["error"]))
     assert hot.payout(payout["id"])["state"] == "failed"
@@ -171,6 +183,19 @@ def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(netw
     decide(hot, "approve", payout)
     network.mine()
     wait_for("the approved retry", lambda: hot.payout(payout["id"])["state"] in ("pending", "confirmed"))
+
+
+def test_a_cancelled_batch_is_retried_only_on_request(network, hot):
+    cancelled = hot.create_payout(SOMEBODY, 40_000)
+    hot.cancel(hot.flush_payouts()["payment"]["txid"])
+    network.mine()
+    lost = hot.create_payout(hot.new_address(), 50_000)
+    fail_batch(network, hot)
+    hot.call("PUT", "/payout-queue", {"retry_failed": True})
+    # The service examines the older batch first.
+    wait_for("the retry", lambda: hot.payout(lost["id"])["state"] == "pending")
+    assert hot.payout(cancelled["id"])["state"] == "failed"
+    assert hot.retry_payout(cancelled["id"])["payouts"] == [cancelled["id"]]
 
 
 @pytest.mark.parametrize("limit", ["per_payment_sat", "per_day_sat"])

@@ -179,7 +179,7 @@ pub struct PayoutSettings {
     /// The highest fee rate in sat/vB. Waiting batches are raised to the estimate, up to it; absent if fees are not raised.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_fee_rate_sat_vb: Option<f64>,
-    /// Retries each failed batch as soon as that is safe; absent if false.
+    /// Retries each failed batch as soon as that is safe, except a cancelled one; absent if false.
     #[serde(skip_serializing_if = "super::is_false")]
     pub retry_failed: bool,
 }

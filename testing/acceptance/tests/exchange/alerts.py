@@ -115,15 +115,20 @@ class QuietPhase:
             self.configure(fee_rate_sat_vb=1)
 
     def retry(self):
-        """Leaves the retry to a queue that is set to make it."""
+        """Leaves the retry to a queue that is set to make it, unless the batch was cancelled."""
         settings = self.operator.settings
         for payout in [it for it in self.listed("payouts", "failed") if it["error"]]:
             reasons = f"{payout['error']} {self.call('payout-queue')['error']}"
-            if settings["paused"] or not settings["retry_failed"]:
+            if settings["paused"] or not settings["retry_failed"] or self.is_cancelled(payout):
                 reasons += self.application.submit("retry", "hot", f"payouts/{payout['id']}/retry", {}).responses[-1].detail
             if "approv" in reasons and self.application.spend_of(payout).token:
                 with self.trying():
                     self.operator.approve(payout)
+
+    def is_cancelled(self, payout):
+        """Returns whether a transaction that pays no recipient has replaced the batch."""
+        payment = self.call(f"payments/{payout['txid']}")
+        return bool(payment.get("replaced_by")) and self.call(f"payments/{payment['replaced_by']}")["direction"] == "internal"
 
     def abandon(self):
         for payment in self.listed("payments", "unsent"):

@@ -95,7 +95,7 @@ pub(crate) struct QueueArgs {
     /// Do not raise fees or cap their rate
     #[arg(long, conflicts_with = "max_fee_rate")]
     no_max_fee_rate: bool,
-    /// Let the service retry each failed batch as soon as that is safe
+    /// Let the service retry each failed batch as soon as that is safe, unless you cancelled it
     #[arg(long)]
     retry_failed: bool,
     /// Retry failed batches only on request

@@ -8,6 +8,8 @@
 pub(crate) enum Trouble {
     /// All its attempts have ended.
     Failed,
+    /// A caller has cancelled it, and so has yet to say which of its payouts are to be paid.
+    Cancelled,
     /// A snapshot revert has undone it.
     Undone,
     /// It is not sent, because an unexplained spend may have paid it.
@@ -45,7 +47,7 @@ pub(crate) enum Action {
 pub(crate) fn actions(trouble: Trouble, retries: bool) -> &'static [Action] {
     match trouble {
         Trouble::Failed if retries => &[Action::Retry],
-        Trouble::Failed | Trouble::Undone | Trouble::Held => &[],
+        Trouble::Failed | Trouble::Cancelled | Trouble::Undone | Trouble::Held => &[],
         Trouble::Refused {
             has_dependent_payment: false,
         } if retries => &[Action::Bump, Action::Rebuild],
@@ -68,6 +70,7 @@ mod tests {
         for case @ (trouble, retries, expected) in [
             (Failed, true, &[Retry][..]),
             (Failed, false, &[]),
+            (Cancelled, true, &[]),
             (Undone, true, &[]),
             (Held, true, &[]),
             (refused(false), true, &[Bump, Rebuild]),

@@ -1,5 +1,7 @@
 //! Automatic fee bumps and retries of stuck or failed batches. This module loads the facts, and `request::retry` decides.
 
+use std::collections::BTreeSet;
+
 use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Txid},
@@ -7,7 +9,7 @@ use synod_wallet_core::{
     wallet::Wallet,
 };
 
-use super::{Payouts, configured_fee_rate};
+use super::{Payouts, configured_fee_rate, status::BatchStatus};
 use crate::{
     explorer::Explorer,
     hot::{AmendRequest, Amendment, HotError, HotWallet, RecentWallet, sending::attempts::current},
@@ -85,6 +87,8 @@ impl<'w> Rescue<'w> {
             (None, _) => {
                 let trouble = if is_undone {
                     Trouble::Undone
+                } else if self.retries && self.is_cancelled(&status).await? {
+                    Trouble::Cancelled
                 } else {
                     Trouble::Failed
                 };
@@ -97,6 +101,32 @@ impl<'w> Rescue<'w> {
             }
             _ => Ok(Vec::new()),
         }
+    }
+
+    /// Returns whether the network has accepted a cancellation of the newest attempt of a batch, or of one of its fee bumps.
+    async fn is_cancelled(self, status: &BatchStatus) -> Result<bool, HotError> {
+        let batch = status.newest.request.purpose.batch();
+        let earlier = batch.map_or(&[][..], |it| &it.earlier);
+        let txids = Vec::from_iter(status.attempts.iter().map(|it| it.txid));
+        let locked = self.hot.lock_about(&txids).await?;
+        let wallet = locked.wallet();
+        let conflicts = status
+            .attempts
+            .iter()
+            .flat_map(|it| wallet.conflicts(&it.transaction));
+        for txid in BTreeSet::from_iter(conflicts) {
+            let purpose = self.hot.request_of(txid).await?.purpose;
+            if let Some(cancelled) = purpose.amended(Amendment::Cancel)
+                && txids.contains(&cancelled)
+                && wallet.was_accepted(txid)
+                && !earlier
+                    .iter()
+                    .any(|it| it.1 == cancelled && it.1 != status.newest.txid)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the unconfirmed payments that have opted into fee raising.
