@@ -66,8 +66,6 @@ class Exchange:
         with self.database:
             for event in self._new_events():
                 if deposit := event.get("deposit"):
-                    if deposit.get("immature"):
-                        deposit["state"] = "immature"
                     self.database.execute("REPLACE INTO deposits VALUES (:id, :address, :amount_sat, :state)", deposit)
                 if payout := event.get("payout"):
                     self.database.execute("UPDATE withdrawals SET state = :state WHERE id = :request_id AND state != 'cancelled'", payout)

@@ -13,7 +13,6 @@ from synod_client import Wallet
 if TYPE_CHECKING:
     from synod_client.types import ContractFileBody, Deposit
 
-CONFIRMATIONS = 2
 ORDER_VALID_S = 3600
 DUST_SAT = 546
 VAULT_DELAY_S = 24 * 3600
@@ -76,7 +75,7 @@ class Shop:
 
 
 def settled(deposits: list[Deposit]) -> list[Deposit]:
-    return [it for it in deposits if (it["final"] or it["confirmations"] >= CONFIRMATIONS) and not it.get("immature")]
+    return [it for it in deposits if it["state"] == "settled"]
 
 
 def total(deposits: list[Deposit]) -> int:

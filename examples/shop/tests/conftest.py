@@ -1,5 +1,7 @@
 """One network per engine, or the one that SYNOD_TEST_NETWORK names; each test starts from the same snapshot."""
 
+import functools
+
 import pytest
 from shop import Shop
 from synod_client import Network
@@ -42,3 +44,9 @@ def shop(network):
 @pytest.fixture
 def customer(network):
     return network.wallet("customer")
+
+
+@pytest.fixture
+def settle(network, engine):
+    """Mines enough blocks to settle what is in the mempool."""
+    return functools.partial(network.mine, {"pow": 6, "pos": 25, "dpos": 15}.get(engine, 2))

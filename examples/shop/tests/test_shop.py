@@ -11,33 +11,42 @@ with_forks = pytest.mark.parametrize("engine", ["pow", "pos", "dpos"], indirect=
 with_instant_finality = pytest.mark.parametrize("engine", ["bft", "raft", "paxos"], indirect=True)
 
 
-def test_an_order_is_paid_after_two_blocks(network, shop, customer):
+def test_an_order_is_paid_once_its_deposit_is_settled(shop, customer, settle):
     order = shop.order(PRICE)
     assert shop.status(order) == "unpaid"
     customer.pay(order.address, PRICE)
     assert shop.status(order) == "pending"
-    network.mine(2)
+    settle()
     assert shop.status(order) == "paid"
 
 
-def test_one_satoshi_too_little_is_not_enough_until_the_rest_arrives(network, shop, customer):
+def test_one_satoshi_too_little_is_not_enough_until_the_rest_arrives(shop, customer, settle):
     order = shop.order(PRICE)
     customer.pay(order.address, PRICE - 1)
-    network.mine(2)
+    settle()
     assert shop.status(order) == "unpaid"
     customer.pay(order.address, 1000)
-    network.mine(2)
+    settle()
     assert shop.status(order) == "paid"
 
 
-@with_forks
-def test_a_reorganization_makes_a_payment_pending_again(network, shop, customer):
+@pytest.mark.parametrize("engine", ["pow"], indirect=True)
+def test_a_reorganization_of_six_blocks_makes_a_payment_pending_again(network, shop, customer, settle):
     order = shop.order(PRICE)
     txid = customer.pay(order.address, PRICE)
-    network.mine(2)
+    settle()
     assert shop.status(order) == "paid"
-    network.reorg(depth=2, drop=[txid])
+    network.reorg(depth=6, drop=[txid])
     assert shop.status(order) == "pending"
+
+
+@pytest.mark.parametrize("engine", ["pos", "dpos"], indirect=True)
+def test_the_blocks_of_a_minority_pay_no_order(network, shop, customer):
+    order = shop.order(PRICE)
+    network.part(["node-1"])
+    txid = customer.pay(order.address, PRICE)
+    network.mine(6, node="node-1")
+    assert (shop.wallet.payment(txid)["confirmations"], shop.status(order)) == (6, "pending")
 
 
 @with_instant_finality
@@ -50,12 +59,12 @@ def test_a_final_payment_needs_one_block_and_cannot_be_reverted(network, shop, c
         network.double_spend(txid)
 
 
-def test_a_pending_payment_is_double_spent(network, shop, customer):
+def test_a_pending_payment_is_double_spent(network, shop, customer, settle):
     order = shop.order(PRICE)
     txid = customer.pay(order.address, PRICE)
     assert shop.status(order) == "pending"
     network.double_spend(txid)
-    network.mine(2)
+    settle()
     assert shop.status(order) == "unpaid"
 
 
@@ -89,10 +98,10 @@ def test_a_fee_spike_delays_a_payment_until_its_fee_is_raised(network, shop, cus
     assert shop.wallet.payment(cheap)["replaced_by"] == raised
 
 
-def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, customer):
+def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, customer, settle):
     order, address = shop.order(PRICE), customer.new_address()
     customer.pay(order.address, PRICE)
-    network.mine(2)
+    settle()
     network.set_fees(40)
     txid = shop.refund(order, address)
     assert shop.refund(order, address) is None
@@ -102,7 +111,7 @@ def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, cust
 
 
 @pytest.mark.parametrize("engine", ["pow"], indirect=True)
-def test_partial_excess_late_and_bumped_payments_are_refunded_as_they_arrived(network, shop, customer):
+def test_partial_excess_late_and_bumped_payments_are_refunded_as_they_arrived(network, shop, customer, settle):
     def refunded(order, keep_sat=0):
         txid = shop.refund(order, customer.new_address(), keep_sat=keep_sat)
         return txid and customer.payment(txid)["amount_sat"]
@@ -113,12 +122,12 @@ def test_partial_excess_late_and_bumped_payments_are_refunded_as_they_arrived(ne
         txid = customer.pay(order.address, amount_sat)
         assert refunded(order) is None
     customer.bump(txid, fee_rate=20)
-    network.mine(2, to=mined.address)
+    settle(to=mined.address)
     assert refunded(excess, keep_sat=PRICE) == 7000
     assert [shop.status(it) for it in (partial, excess, late, bumped, mined)] == ["unpaid", "paid", "unpaid", "paid", "pending"]
     assert [refunded(it) for it in (unpaid, partial, excess, late, bumped, mined)] == [None, 20_000, PRICE, PRICE, PRICE, None]
     customer.pay(partial.address, 30_000)
-    network.mine(2)
+    settle()
     assert (shop.status(partial), refunded(partial)) == ("unpaid", 30_000)
 
 
@@ -146,7 +155,7 @@ def test_a_signed_webhook_reports_the_payment(network, shop, customer):
     assert not is_authentic(inbox.secret, message.headers, message.body.replace(b"50000", b"90000"))
 
 
-def test_a_payment_made_during_a_partition_is_confirmed_after_it(network, shop, customer):
+def test_a_payment_made_during_a_partition_is_confirmed_after_it(network, shop, customer, settle):
     order = shop.order(PRICE)
     network.part(["node-1"])
     txid = customer.pay(order.address, PRICE)
@@ -154,5 +163,5 @@ def test_a_payment_made_during_a_partition_is_confirmed_after_it(network, shop, 
     assert shop.status(order) == "pending"
     network.heal()
     network.wait(txid=txid, confirmations=0)
-    network.mine(2)
+    settle()
     assert shop.status(order) == "paid"
