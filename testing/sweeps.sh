@@ -186,7 +186,7 @@ sweep specter 'Specter against the drop-in bitcoind' \
 sweep exchange 'an exchange with concurrent clients, payouts, webhooks, reorganizations and crashes' \
     "$exchange" \
     'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120) acceptance test_exchange.py'
-sweep exchange-accounts 'the accounts of examples/exchange under restores of backups and fee spikes' \
+sweep exchange-accounts 'the accounts of examples/exchange under restores of backups, fee spikes and partitions' \
     "$exchange examples/exchange/" \
     'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) acceptance test_exchange_accounts.py'
 sweep wallet-restores "restores of a wallet's copied files, beside a second application" \

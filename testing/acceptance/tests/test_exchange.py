@@ -64,12 +64,11 @@ def run_with_faults(pool, clients, faults, calm):
 
 
 def finish_payouts(deployment, journal):
-    """Waits for the queues, and retries the failed batches once their conflicts have 6 confirmations."""
+    """Waits for the queues, and retries the failed batches once their conflicts are irreversible."""
     for wallet in PAYING_WALLETS:
         wait_for("the payout queue", lambda wallet=wallet: not deployment.call(f"wallets/{wallet}/payout-queue")["queued"])
     deployment.settle()
-    for _ in range(5):
-        deployment.mine()
+    deployment.make_irreversible()
     for wallet in PAYING_WALLETS:
         while failed := deployment.call(f"wallets/{wallet}/payouts?state=failed&limit=1")["items"]:
             journal.count("operations", "retry_batch")

@@ -24,17 +24,17 @@ MAX_DRAINING_BLOCKS = 120
 
 
 def settle(deployment, customers):
-    """Only mines, until each payout has ended and each deposit is settled."""
+    """Mines and retries the cancelled batches, until each payout has ended and each deposit is settled."""
     for _ in range(MAX_DRAINING_BLOCKS):
         deployment.mine()
         customers.sync()
+        customers.retry_batches()
         if not (waiting := [payout for payout in customers.hot.payouts() if payout["state"] not in ("confirmed", "cancelled")]):
             break
         time.sleep(0.5)
     assert not waiting
     deployment.settle()
-    for _ in range(5):
-        deployment.mine()
+    deployment.make_irreversible()
     customers.sync()
 
 
@@ -68,12 +68,15 @@ def test_every_account_matches_the_chain(tmp_path):
         restore_an_older_backup(customers)
         deployment.mine()
         faults = MarketFaults(SEED, deployment, journal, customers)
-        # Even a short run has each operation, a fee spike and a fork that reverses.
+        # Even a short run has each operation, a fee spike, and a fork that reverses or a long partition on either side.
         for operation in OPERATIONS:
             customers.perform(operation)
         deployment.control("PUT", "fees", {"sat_per_vb": 30})
         if ENGINE == "pow":
             faults.reversing_fork()
+        elif ENGINE in ("pos", "dpos"):
+            faults.losing_side()
+            faults.winning_side()
         running = pool.submit(customers.run, calm)
         try:
             faults.run(SECONDS)

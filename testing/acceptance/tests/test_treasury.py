@@ -160,20 +160,15 @@ def test_a_revocation_holds_the_payouts_of_a_token_unless_it_keeps_them(network,
 
 
 def fail_batch(network, hot):
-    """Pays the queue with a batch that loses to a payment of the same coin, six blocks ago."""
-    other = hot.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}], "fee_rate_sat_vb": 20})
-    signed = hot.call("POST", "/psbts/sign", {"psbt": other["psbt"]})["psbt"]
-    hot.call("DELETE", f"/psbts/{other['txid']}")
-    hot.flush_payouts()
-    service = Service(network.endpoints["wallet"]["url"], network.endpoints["wallet"]["token"])
-    service.call("POST", "/v1/psbts/finalize", {"psbt": signed, "broadcast": True})
+    """Pays the queue with a batch that is double spent."""
+    network.double_spend(hot.flush_payouts()["payment"]["txid"])
     network.mine(6)
 
 
 @pytest.mark.parametrize("limits", [{"per_day_sat": 100_000}, {}], ids=["limited", "unlimited"])
 def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(network, hot, limits):
     shop = grant(network, hot, **limits)
-    payout = shop.create_payout(hot.new_address(), 50_000)
+    payout = shop.create_payout(SOMEBODY, 50_000)
     fail_batch(network, hot)
     hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
     hot.call("PUT", "/payout-queue", {"retry_failed": True})
@@ -189,7 +184,7 @@ def test_a_cancelled_batch_is_retried_only_on_request(network, hot):
     cancelled = hot.create_payout(SOMEBODY, 40_000)
     hot.cancel(hot.flush_payouts()["payment"]["txid"])
     network.mine()
-    lost = hot.create_payout(hot.new_address(), 50_000)
+    lost = hot.create_payout(SOMEBODY, 50_000)
     fail_batch(network, hot)
     hot.call("PUT", "/payout-queue", {"retry_failed": True})
     # The service examines the older batch first.

@@ -9,10 +9,11 @@ import sqlite3
 import threading
 
 from embit.script import address_to_scriptpubkey
-from network import ROOT
+from network import ROOT, get, post
 from synod_client import ControlError, Wallet
 
 from .checker import read_chain
+from .deployment import successful
 from .transports import CONNECTION_ERRORS
 
 EXAMPLE = runpy.run_path(ROOT / "examples/exchange/exchange.py")
@@ -31,6 +32,8 @@ class Customers:
         self.names = ["alice", "bob", "carol"]
         # Each withdrawal has its own amount, which is also its request id.
         self.amounts, self.withdrawals, self.cancellations = itertools.count(300_000), {}, set()
+        # The deposits that the exchange has ever credited.
+        self.credited = set()
         self.passphrase, self.backup = {"passphrase": deployment.password_file.read_text()}, None
         # The application is stopped while its wallet is restored.
         self.running = threading.Lock()
@@ -49,6 +52,7 @@ class Customers:
         if self.exchange.sync() is not None:
             self.hot.finish_reconciliation()
             self.exchange.sync()
+        self.credited.update(row[0] for row in self.exchange.database.execute("SELECT id FROM deposits WHERE state = 'settled'"))
 
     def run(self, calm):
         while not calm.is_set():
@@ -115,12 +119,50 @@ class Customers:
         if txid := self.flush()["txid"]:
             self.hot.cancel(txid)
 
+    def retry_batches(self):
+        """The queue leaves the retry of a cancelled batch to its operator."""
+        for payout in self.hot.payouts(state="failed"):
+            with contextlib.suppress(ControlError):
+                self.hot.retry_payout(payout["id"])
+
+    def send_across(self, raw):
+        """Hands a transaction to the second node, which a partition has cut off from the exchange."""
+        post(f"{self.deployment.network.node(1)}/v1/transactions", raw)
+
+    def rpc(self, method, *params):
+        url = f"{self.deployment.rpc.url}/wallet/customers"
+        return successful(post(url, {"id": 1, "method": method, "params": params}, headers=self.deployment.rpc_auth))["result"]
+
+    def split_deposit(self):
+        """The customer spends the coin of a deposit otherwise on the other side."""
+        coins = [it for it in self.deployment.items("customers", "coins") if it["confirmations"] and it["spendable"]]
+        if not coins:
+            return
+        coin = max(coins, key=lambda it: it["amount_sat"])
+        txid, vout = coin["outpoint"].split(":")
+        output = {self.outside.new_address(): (coin["amount_sat"] - 20_000) / 10**8}
+        raw = self.rpc("signrawtransactionwithwallet", self.rpc("createrawtransaction", [{"txid": txid, "vout": int(vout)}], output))["hex"]
+        recipients = [{"address": self.any_address(), "amount_sat": 1_000_000}]
+        self.outside.call("POST", "/payments", {"recipients": recipients, "from": [coin["outpoint"]]})
+        self.send_across(raw)
+
+    def split_payout(self):
+        """The exchange cancels a payout with its batch, which the other side confirms."""
+        if txid := (payout := self.flush())["txid"]:
+            self.send_across(get(f"{self.deployment.explorer.url}/api/tx/{txid}/hex").text)
+            self.hot.cancel(txid)
+            self.cancellations.add(payout["amount_sat"])
+            self.hot.cancel_payout(payout["id"])
+
     def check(self):
-        """Compares the accounts with the node's blocks."""
-        paid = collections.defaultdict(list)
+        """Compares the accounts with the node's blocks. Where blocks become final, no credit was ever taken back."""
+        paid, confirmed = collections.defaultdict(list), set()
         for transaction in read_chain(self.deployment):
+            confirmed.add(transaction.GetTxid()[::-1].hex())
             for output in transaction.vout:
                 paid[bytes(output.scriptPubKey)].append(output.nValue)
+        if self.deployment.engine != "pow" and (lost := [it for it in self.credited if it.split(":")[0] not in confirmed]):
+            self.journal.violation("wrong-credit", f"the settled deposits {lost} are in no block")
         expected = {name: sum(paid[address_to_scriptpubkey(self.exchange.deposit_address(name)).data]) for name in self.names}
         for amount_sat, (customer, address) in self.withdrawals.items():
             count = paid[address_to_scriptpubkey(address).data].count(amount_sat)

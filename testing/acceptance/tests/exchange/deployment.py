@@ -149,6 +149,16 @@ class Deployment:
         wait_for("a block", lambda: self.control("POST", "mine", {}))
         self.wait_for_explorer()
 
+    def make_irreversible(self):
+        """Mines until the present tip is final or, under proof of work, has 6 confirmations."""
+        height = self.read_node("chain")["height"]
+        for _ in range(MAX_SETTLING_BLOCKS):
+            chain = self.read_node("chain")
+            if height <= (chain["height"] - 5 if self.engine == "pow" else (chain.get("finalized") or {"height": 0})["height"]):
+                return
+            self.mine()
+        raise AssertionError(f"block {height} is not final after {MAX_SETTLING_BLOCKS} blocks")
+
     def wait_for_explorer(self):
         wait_for("the explorer", lambda: self.explorer_tip() == self.read_node("chain")["best_block_hash"])
 

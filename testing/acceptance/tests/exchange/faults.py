@@ -4,7 +4,7 @@ import contextlib
 import random
 import time
 
-from network import wait_for
+from network import get, wait_for
 
 from .deployment import RequestFailed
 
@@ -113,10 +113,35 @@ class Faults:
 
 
 class MarketFaults(Faults):
-    """Adds fee spikes, forks that reverse, and restores of an older backup."""
+    """Adds fee spikes, forks that reverse, long partitions, and restores of an older backup."""
 
-    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork", "back_up", "restore")
+    kinds = (*FAULTS, "fee_spike", "fee_spike", "reversing_fork", "losing_side", "winning_side", "back_up", "restore")
 
     def __init__(self, seed, deployment, journal, customers):
         super().__init__(seed, deployment, journal)
-        self.back_up, self.restore = customers.back_up, customers.restore
+        self.customers, self.back_up, self.restore = customers, customers.back_up, customers.restore
+
+    def losing_side(self):
+        self.long_partition([NODES[0]], NODES[1:], blocks=(7, 20))
+
+    def winning_side(self):
+        self.long_partition([NODES[0], NODES[2]], [NODES[1]], blocks=(20, 7))
+
+    def long_partition(self, own, other, blocks):
+        """Both sides add more than six blocks, which disagree about a deposit and a payout. The exchange keeps reading its events."""
+        if self.deployment.engine not in ("pos", "dpos"):
+            raise RequestFailed("only stake has both finality and long forks")
+        control = self.deployment.control
+        self.deployment.mine()
+        try:
+            control("PUT", "partition", {"sides": [own, other]})
+            self.customers.perform("split_deposit")
+            self.customers.perform("split_payout")
+            for side, count in zip((own, other), blocks, strict=True):
+                control("POST", "mine", {"node": side[0], "blocks": count})
+            self.deployment.wait_for_explorer()
+            self.customers.perform("sync")
+        finally:
+            wait_for("the partition to end", lambda: control("DELETE", "partition"))
+        urls = [f"{self.deployment.network.node(it)}/v1/chain" for it in range(len(NODES))]
+        wait_for("one chain", lambda: len({get(it).json["best_block_hash"] for it in urls}) == 1)

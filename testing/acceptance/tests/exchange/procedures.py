@@ -347,7 +347,8 @@ class Operator:
         if self.random.random() < 0.2:
             self.send_all(address)
         if application.repeat_payments():
-            self.block(SETTLED)
+            self.block(1)
+            self.deployment.make_irreversible()
             for spend in application.repeat_payments():
                 self.journal.violation("leftover-hold", spend)
         self.sync_example()
@@ -368,7 +369,8 @@ class Operator:
         transfer = self.application.submit("transfer", "hot", "payments", body)
         if is_open(transfer):
             self.application.send_again(transfer)
-        self.block(SETTLED)
+        self.block(1)
+        self.deployment.make_irreversible()
 
     def dismiss_unmatched(self):
         """Dismisses only what the manual says cannot be matched. Any other unexplained spend keeps its alert on."""

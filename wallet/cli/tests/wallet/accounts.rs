@@ -260,6 +260,114 @@ async fn a_deposit_follows_the_chain_in_both_directions() {
     reader.running.stop().await;
 }
 
+impl Reader {
+    /// Starts on a `pos` network, where the funds are final.
+    async fn with_finality() -> Self {
+        let reader = Self::start().await;
+        reader.running.mock.chain().has_stake = true;
+        reader.finalize();
+        reader
+    }
+
+    fn finalize(&self) {
+        let mut chain = self.running.mock.chain();
+        chain.final_height = Some(chain.tip());
+    }
+
+    /// Confirms a deposit and the cancellation of a withdrawal in the next block.
+    async fn deposit_and_cancel(&mut self) -> HashHex {
+        let (client, id) = (self.running.client(), self.pay().await);
+        assert_eq!(self.amend(id, "cancel", 9).await, 201);
+        let own = client.new_address("faucet", None).await.expect("issued");
+        self.running.mock.pay(&address(&own.address), &[7_000]);
+        self.mine(1);
+        assert_eq!(
+            self.events().await,
+            "withdrawal.suspended deposit.confirmed"
+        );
+        id
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn under_an_engine_with_finality_no_number_of_blocks_settles_or_cancels() {
+    let mut reader = Reader::with_finality().await;
+    reader.deposit_and_cancel().await;
+    let known = reader.running.mock.chain().final_height;
+    for final_height in [known, None] {
+        reader.running.mock.chain().final_height = final_height;
+        reader.mine(10);
+        assert_eq!(reader.events().await, "");
+    }
+    reader.finalize();
+    assert_eq!(
+        reader.events().await,
+        "withdrawal.cancelled deposit.settled"
+    );
+    reader.running.stop().await;
+}
+
+/// The mock names `pow` at first, so that the database holds what a release that counted blocks under `pos` has left in it.
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_reported_by_a_count_of_blocks_stays_while_those_blocks_do() {
+    let mut reader = Reader::start().await;
+    let id = reader.deposit_and_cancel().await;
+    reader.mine(5);
+    assert_eq!(
+        reader.events().await,
+        "withdrawal.cancelled deposit.settled"
+    );
+    reader.running.mock.chain().has_stake = true;
+    reader.mine(1);
+    assert_eq!(reader.events().await, "");
+    assert_eq!(reader.withdrawal(id).await.state, State::Cancelled);
+    reader.running.mock.reorganize(7);
+    assert_eq!(
+        reader.events().await,
+        "withdrawal.suspended deposit.pending"
+    );
+    reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn under_pow_only_a_longer_branch_or_a_rescan_takes_back_a_settled_deposit() {
+    // The explorer lacks the sixth confirmation, or the deposit too, and may be on a branch of its own.
+    for (is_plain, lost, mined) in [
+        (false, 2, 0),
+        (false, 7, 0),
+        (false, 7, 7),
+        (true, 2, 0),
+        (true, 7, 7),
+    ] {
+        let mut reader = Reader::start().await;
+        let (client, mock) = (reader.running.client(), &reader.running.mock);
+        let own = client.new_address("faucet", None).await.expect("issued");
+        mock.fund(&address(&own.address), &[7_000]);
+        reader.mine(6);
+        assert_eq!(reader.events().await, "deposit.settled");
+        reader.running.mock.shorten(1);
+        assert_eq!(reader.events().await, "");
+        reader.mine(1);
+        assert_eq!(reader.events().await, "");
+
+        reader.running.mock.chain().is_plain = is_plain;
+        reader.running.mock.shorten(lost);
+        reader.running.mock.lose_mempool();
+        reader.mine(mined);
+        let refusal = code(client.account_events("faucet", &[]).await);
+        assert_eq!(refusal, (503, "explorer-behind".to_owned()));
+        if mined > 0 {
+            reader.mine(1);
+        } else {
+            let rescan = call(&reader.running, "faucet/rescan", "key", Some(json!({})));
+            assert_eq!(rescan.await.0, 200);
+        }
+        let expected = if lost == 2 { "confirmed" } else { "dropped" };
+        assert_eq!(reader.events().await, format!("deposit.{expected}"));
+        reader.running.stop().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_payout_to_a_receiving_address_is_a_deposit_and_its_batch_no_withdrawal() {
     let mut reader = Reader::start().await;

@@ -254,9 +254,11 @@ async fn the_retry_of_an_abandoned_payment_waits_until_that_cannot_confirm() {
         .await
         .expect("abandoned");
     pay(&test, &request(30_000, None)).await.expect("paid");
-    assert_eq!(pay(&test, &order).await.err(), Some("payment-undecided"));
-    test.mock.mine();
-    test.sync().await;
+    for _ in 0..6 {
+        assert_eq!(pay(&test, &order).await.err(), Some("payment-undecided"));
+        test.mock.mine();
+        test.sync().await;
+    }
     assert!(!pay(&test, &order).await.expect("paid").is_repeat);
 }
 

@@ -351,7 +351,10 @@ async fn the_change_feed_does_not_disconnect_a_final_block() {
     test.mock.mine();
     test.sync().await;
     test.mock.chain().final_height = Some(1);
-    test.wallet.final_height(Some(&test.explorer)).await.unwrap();
+    test.wallet
+        .final_height(Some(&test.explorer))
+        .await
+        .unwrap();
     for (fork_height, applied) in [(0, 0), (1, 1)] {
         let change = ChainChange {
             previous_tip: test.wallet.read_recent(RecentWallet::tip).await.unwrap(),
@@ -369,6 +372,15 @@ async fn the_change_feed_does_not_disconnect_a_final_block() {
         );
         assert_eq!(test.wallet.balance().await.unwrap().confirmed_sat, 900_000);
     }
+}
+
+#[tokio::test]
+async fn the_final_height_of_another_branch_makes_nothing_final() {
+    let test = TestWallet::new(&[900_000]).await;
+    test.mock.reorganize(1);
+    test.mock.chain().final_height = Some(2);
+    let height = test.wallet.final_height(Some(&test.explorer)).await;
+    assert_eq!(height.unwrap(), None);
 }
 
 #[tokio::test]
