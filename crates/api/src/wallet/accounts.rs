@@ -36,12 +36,12 @@ pub struct Deposit {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
-    /// True for a block reward that cannot be spent yet; absent otherwise. An event reports when it matures.
+    /// True for a block reward that cannot be spent yet; absent otherwise. It settles only once it has matured.
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub immature: bool,
 }
 
-/// The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final, or with 6 confirmations)
+/// The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final; under `pow`, with 6 confirmations)
 /// or `dropped` (replaced or evicted). Until it is final, any state can follow any other.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -52,7 +52,7 @@ pub enum DepositState {
     Pending,
     /// In a block that is not settled.
     Confirmed,
-    /// Final, or with 6 confirmations.
+    /// Final; under `pow`, with 6 confirmations.
     Settled,
     /// The network no longer has it.
     Dropped,
@@ -111,7 +111,7 @@ pub enum WithdrawalState {
     Confirmed,
     /// No attempt is in the network or being sent, but one can still confirm.
     Suspended,
-    /// Each attempt was rejected at once, or has a conflict that is final or has 6 confirmations.
+    /// Each attempt was rejected at once, or has a conflict that is final or, under `pow`, has 6 confirmations.
     Cancelled,
 }
 
