@@ -12,7 +12,7 @@ const { Control } = require('./control.js');
 const { EventStream } = require('./events.js');
 const { Explorer } = require('./explorer.js');
 const { checkOptions } = require('./options.js');
-const { fetchEndpoints, parseToken, parseUrl } = require('./remote.js');
+const { asReached, fetchEndpoints, parseToken, parseUrl } = require('./remote.js');
 const { Service } = require('./service.js');
 const { WALLET_PASSPHRASE, Wallet } = require('./wallet.js');
 
@@ -303,7 +303,8 @@ class Network {
   }
 
   async #updateNodes() {
-    this.endpoints = { ...this.endpoints, nodes: (await this.#control.request('GET', 'endpoints')).nodes };
+    const listed = asReached(await this.#control.request('GET', 'endpoints'), this.endpoints.control.url);
+    this.endpoints = { ...this.endpoints, nodes: listed.nodes };
   }
 }
 

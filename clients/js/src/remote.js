@@ -13,6 +13,8 @@ const CONNECT_TIMEOUT_MS = 60_000;
 const LEASE_TTL_MS = 30_000;
 /** One late or lost renewal must not cost the lease. */
 const RENEWALS_PER_TTL = 3;
+/** The path of the control plane at a shared port. */
+const SHARED_PATH = '/services/control';
 
 /**
  * Returns a base URL. The error does not repeat the text, which may hold a secret.
@@ -73,7 +75,23 @@ async function fetchEndpoints(url, token, tokenName) {
   if (!endpoints?.control) {
     throw new Error(`${url} is not the shared port of a network; use the URL that \`synod up --listen\` prints`);
   }
-  return endpoints;
+  return asReached(endpoints, url);
+}
+
+/**
+ * Gives the URLs of a shared port the scheme, host and path prefix of the URL from which they were read.
+ * Behind a proxy, a shared port lists URLs without the proxy's TLS. A token must not follow them.
+ * @param {{ control: { url: string } }} endpoints
+ * @param {string} url
+ */
+function asReached(endpoints, url) {
+  if (!endpoints.control.url.endsWith(SHARED_PATH)) {
+    return endpoints;
+  }
+  const [inside, outside] = [endpoints.control.url, url].map((it) => (it.endsWith(SHARED_PATH) ? it.slice(0, -SHARED_PATH.length) : it));
+  return JSON.parse(JSON.stringify(endpoints), (_, value) =>
+    typeof value === 'string' && value.startsWith(inside) ? outside + value.slice(inside.length) : value,
+  );
 }
 
 /**
@@ -97,4 +115,4 @@ async function lease(control, options) {
   };
 }
 
-module.exports = { fetchEndpoints, lease, parseToken, parseUrl };
+module.exports = { asReached, fetchEndpoints, lease, parseToken, parseUrl };

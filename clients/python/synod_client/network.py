@@ -25,7 +25,7 @@ from .answers import (
 from .control import Control
 from .events import EventStream
 from .explorer import Explorer
-from .remote import fetch_endpoints, parse_token, parse_url
+from .remote import as_reached, fetch_endpoints, parse_token, parse_url
 from .service import Service
 from .wallet import WALLET_PASSPHRASE, Wallet
 
@@ -313,7 +313,8 @@ class Network:
         self._control.request("DELETE", f"snapshots/{name}")
 
     def _update_nodes(self) -> None:
-        self.endpoints = {**self.endpoints, "nodes": self._control.request("GET", "endpoints")["nodes"]}
+        listed = as_reached(self._control.request("GET", "endpoints"), self.endpoints["control"]["url"])
+        self.endpoints = {**self.endpoints, "nodes": listed["nodes"]}
 
 
 def _nodes(answer: Dict[str, Any]) -> List[NetworkNode]:

@@ -18,6 +18,8 @@ CONNECT_TIMEOUT_S = 60
 LEASE_TTL_MS = 30_000
 # One late or lost renewal must not cost the lease.
 RENEWALS_PER_TTL = 3
+# The path of the control plane at a shared port.
+SHARED_PATH = "/services/control"
 
 
 def parse_url(text: str | None, name: str) -> str:
@@ -58,7 +60,25 @@ def fetch_endpoints(url: str, token: str, token_name: str) -> dict[str, Any]:
         endpoints = None
     if not isinstance(endpoints, dict) or "control" not in endpoints:
         raise ConnectionError(f"{url} is not the shared port of a network; use the URL that `synod up --listen` prints")
-    return endpoints
+    return as_reached(endpoints, url)
+
+
+def as_reached(endpoints: dict[str, Any], url: str) -> dict[str, Any]:
+    """Gives the URLs of a shared port the scheme, host and path prefix of the URL from which they were read.
+
+    Behind a proxy, a shared port lists URLs without the proxy's TLS. A token must not follow them.
+    """
+    control: str = endpoints["control"]["url"]
+    inside, outside = control.removesuffix(SHARED_PATH), url.removesuffix(SHARED_PATH)
+
+    def moved(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {name: moved(it) for name, it in value.items()}
+        if isinstance(value, list):
+            return [moved(it) for it in value]
+        return outside + value.removeprefix(inside) if isinstance(value, str) and value.startswith(inside) else value
+
+    return dict(moved(endpoints)) if control.endswith(SHARED_PATH) else endpoints
 
 
 class Lease:

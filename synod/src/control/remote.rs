@@ -107,7 +107,7 @@ pub(super) async fn connect(url: &str) -> Result<(Liveness, AllEndpoints), Failu
         Ok(endpoints) => return Ok((Liveness::Remote(control), endpoints)),
         Err(error) => error,
     };
-    let start_one = "check the URL; `synod up --listen 0.0.0.0` prints it, and it has no path";
+    let start_one = "check the URL; `synod up --listen 0.0.0.0` prints it";
     Err(match error.status() {
         Some(401) => {
             let message = format!("the network at {url} has another token");

@@ -5,6 +5,7 @@ mod steps;
 use std::time::Duration;
 
 use reqwest::Method;
+use serde_json::Value;
 
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
@@ -20,6 +21,21 @@ use crate::endpoints::AllEndpoints;
 const LONG_WORK_TIMEOUT: Duration = Duration::from_secs(600);
 /// The control plane's default timeout.
 const DEFAULT_WAIT: Duration = Duration::from_secs(600);
+/// The path of the control plane at a shared port.
+const SHARED_PATH: &str = "/services/control";
+
+/// Security: behind a proxy, a shared port lists URLs without the proxy's TLS. A token must not follow them.
+fn replace_root(value: &mut Value, inside: &str, outside: &str) {
+    let replace = |it| replace_root(it, inside, outside);
+    match value {
+        Value::Object(fields) => fields.values_mut().for_each(replace),
+        Value::Array(items) => items.iter_mut().for_each(replace),
+        Value::String(text) if text.starts_with(inside) => {
+            text.replace_range(..inside.len(), outside);
+        }
+        _ => {}
+    }
+}
 
 /// A client of `/control/v1`.
 #[derive(Clone)]
@@ -39,10 +55,17 @@ impl ControlClient {
     }
 
     /// Reads the URLs and tokens of all services, as this caller reaches them: `GET /control/v1/endpoints` (token).
-    /// A network that is starting responds when it is ready.
+    /// A network that is starting responds when it is ready. The URLs of a shared port get this client's scheme, host and path prefix.
     pub async fn endpoints(&self) -> Result<AllEndpoints, ClientError> {
         let request = self.http.get(&["control", "v1", "endpoints"], &[]);
-        self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
+        let mut listed: Value = self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await?;
+        let control = listed["control"]["url"].as_str();
+        if let Some(inside) = control.and_then(|it| it.strip_suffix(SHARED_PATH)) {
+            let (inside, own) = (inside.to_owned(), self.http.root());
+            let outside = own.strip_suffix(SHARED_PATH).unwrap_or(own);
+            replace_root(&mut listed, &inside, outside);
+        }
+        serde_json::from_value(listed).map_err(|error| ClientError::Body(error.to_string()))
     }
 
     /// Pays an address: `POST /control/v1/faucet` (token).
