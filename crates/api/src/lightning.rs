@@ -31,6 +31,8 @@ pub struct LightningNode {
     pub usable_channels: u32,
     /// The number of connected peers.
     pub connected_peers: u32,
+    /// The name of the network's coin; null for BTC.
+    pub ticker: Option<String>,
 }
 
 /// The node's balances: `GET /v1/balance`.
@@ -48,6 +50,9 @@ pub struct LightningBalance {
     pub onchain_sat: AmountSat,
     /// Unclaimed payments, and funds still locked in closed channels.
     pub pending: Vec<PendingBalance>,
+    /// This side's funds in open channels that it cannot pay with: the reserve of each channel, its anchor outputs, and
+    /// settled payments that an offline peer has yet to acknowledge.
+    pub channel_reserve_msat: u64,
 }
 
 /// A pending balance: neither usable in a channel nor in the on-chain wallet yet.
@@ -147,6 +152,8 @@ pub struct LightningChannel {
     /// The blocks that this side waits for its funds after a force close, during which the other side can penalize a
     /// revoked state.
     pub delay_blocks: Option<u16>,
+    /// True while a cooperative close waits for payments in flight or for the peer. `state` is `offline` then.
+    pub closing: bool,
 }
 
 /// The state of a channel.
@@ -272,6 +279,24 @@ pub struct LightningPayment {
     pub reason: Option<String>,
     /// When it last changed, in Unix seconds.
     pub time: u64,
+    /// The state of this node's invoice; null for other payments.
+    pub invoice_state: Option<InvoiceState>,
+}
+
+/// The state of an invoice. Only `held` is money that is arriving.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum InvoiceState {
+    /// No payment has arrived.
+    Unpaid,
+    /// A payment has arrived, and waits for the secret.
+    Held,
+    /// It was paid.
+    Paid,
+    /// It was cancelled, and payments of it are returned.
+    Cancelled,
+    /// It expired unpaid.
+    Expired,
 }
 
 /// The status of a payment.

@@ -14,14 +14,12 @@ use ldk_node::{BalanceDetails, ChannelDetails, LightningBalance as Claim};
 use lightning::ln::channelmanager::PaymentId;
 use lightning::ln::types::ChannelId;
 use synod_api::AmountSat;
-use synod_api::lightning::{LightningBalance, PendingState};
+use synod_api::lightning::{InvoiceState, LightningBalance, PendingState};
 use synod_service::ApiError;
 use tokio::time::timeout;
 
 pub(crate) use self::claims::{Line, Lines};
 use self::closed::Closing;
-use crate::bodies::{BalanceBody, BalanceFields};
-use crate::invoices::InvoiceState;
 use crate::state::State;
 
 /// The two anchor outputs of a channel, which its funder pays (BOLT 3).
@@ -35,7 +33,7 @@ const PAUSE_LIMIT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// The library panicked.
-pub(crate) async fn read(state: &State) -> Result<BalanceBody, ApiError> {
+pub(crate) async fn read(state: &State) -> Result<LightningBalance, ApiError> {
     let mut reads = 1;
     loop {
         let seen = state.chain.catch_up().await;
@@ -50,7 +48,10 @@ pub(crate) async fn read(state: &State) -> Result<BalanceBody, ApiError> {
 }
 
 /// Reads the balance, and whether a closed channel is involved.
-async fn read_once(state: &State, has_explorer: bool) -> Result<(BalanceBody, bool), ApiError> {
+async fn read_once(
+    state: &State,
+    has_explorer: bool,
+) -> Result<(LightningBalance, bool), ApiError> {
     let paused = timeout(PAUSE_LIMIT, state.chain.pause()).await;
     let both = state.ask(|node| (node.list_channels(), node.list_balances()));
     let (mut channels, balances) = both.await?;
@@ -79,11 +80,9 @@ async fn read_once(state: &State, has_explorer: bool) -> Result<(BalanceBody, bo
         reserved_sat: amount(balances.total_anchor_channels_reserve_sats),
         onchain_sat: amount(balances.total_onchain_balance_sats),
         pending: lines.0.iter().map(Line::body).collect(),
-    };
-    let more = BalanceFields {
         channel_reserve_msat,
     };
-    Ok((BalanceBody { body, more }, has_closed))
+    Ok((body, has_closed))
 }
 
 /// Removes what has left the channels that are not open, and returns whether there are such channels.

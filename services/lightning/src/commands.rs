@@ -7,14 +7,11 @@ pub(crate) mod payments;
 use std::io::{ErrorKind, IsTerminal as _};
 use std::path::Path;
 
-use serde::de::DeserializeOwned;
-use synod_api::client::Method;
 use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount, unit_warning};
 use synod_api::{AmountSat, LightningClient};
 use synod_service::Token;
 
 use crate::answer::{Answer, Exit, Failure};
-use crate::bodies::NodeBody;
 
 /// The file in the data directory that says where the service answers.
 pub(crate) const URL_FILE: &str = "url";
@@ -50,27 +47,21 @@ impl Service {
         Ok(Self { client })
     }
 
-    /// Reads a route, with the fields that the client's types lack.
-    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
-        let body = self.client.call(Method::GET, path, None, None).await?;
-        Ok(serde_json::from_value(body).map_err(anyhow::Error::from)?)
-    }
-
     /// Makes this thread parse and show amounts in the network's coin.
     ///
     /// # Errors
     /// The service does not respond.
     pub(crate) async fn select_ticker(self) -> Result<Self, Failure> {
-        let node: NodeBody = self.get("/v1/node").await?;
-        Ticker::select(node.more.ticker.and_then(|it| it.parse().ok()));
+        let node = self.client.node().await?;
+        Ticker::select(node.ticker.and_then(|it| it.parse().ok()));
         Ok(self)
     }
 }
 
 /// Prints the address that other nodes connect to.
 pub(crate) async fn node(service: &Service) -> Result<Answer, Failure> {
-    let node: NodeBody = service.get("/v1/node").await?;
-    let text = node.body.address.clone();
+    let node = service.client.node().await?;
+    let text = node.address.clone();
     Answer::new(node, text)
 }
 

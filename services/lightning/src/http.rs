@@ -17,7 +17,6 @@ use synod_service::{Token, docs, idempotent, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::bodies;
 use crate::saved::Saved;
 use crate::state::State;
 
@@ -48,9 +47,7 @@ const GUIDE: docs::Guide = docs::Guide::new(
 
 /// Returns the document that the service's own routes are added to.
 pub(crate) fn document() -> utoipa::openapi::OpenApi {
-    let mut document = Document::openapi();
-    bodies::describe(document.components.get_or_insert_default());
-    document
+    Document::openapi()
 }
 
 /// Routes that answer at once. Who the node is and what was announced may be read by everybody; what it has and does is the

@@ -17,8 +17,8 @@ use lightning::ln::channelmanager::PaymentId;
 use lightning::types::payment::{PaymentHash, PaymentPreimage};
 use lightning::util::persist::KVStoreSync;
 use serde::{Deserialize, Serialize};
+use synod_api::lightning::InvoiceState;
 use synod_service::ApiError;
-use utoipa::ToSchema;
 
 use crate::balance::Lines;
 use crate::http::problems::{InvoiceProblem, unexpected};
@@ -28,22 +28,6 @@ use crate::store::{NOTES, WitnessedStore};
 const INVOICES: &str = "invoices";
 /// The smallest payment that gets an output when its channel is closed (BOLT 3).
 const DUST_LIMIT_MSAT: u64 = 354_000;
-
-/// The state of an invoice. Only `held` is money that is arriving.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum InvoiceState {
-    /// No payment has arrived.
-    Unpaid,
-    /// A payment has arrived, and waits for the secret.
-    Held,
-    /// It was paid.
-    Paid,
-    /// It was cancelled, and payments of it are returned.
-    Cancelled,
-    /// It expired unpaid.
-    Expired,
-}
 
 /// What the library does not record of an invoice.
 #[derive(Default, Serialize, Deserialize)]

@@ -12,7 +12,6 @@
 mod answer;
 mod app;
 mod balance;
-mod bodies;
 mod chain;
 mod cli;
 mod commands;

@@ -8,7 +8,6 @@ use synod_api::lightning::{ChannelState, LightningChannel, OpenChannel};
 
 use super::{Service, amount, coins_of_msat, typed_amount};
 use crate::answer::{Answer, Exit, Failure};
-use crate::bodies::{ChannelBody, ChannelFields, ChannelsBody};
 
 /// Options of `open`.
 #[derive(Args)]
@@ -42,11 +41,11 @@ pub(crate) struct CloseArgs {
 
 /// Shows the channels.
 pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
-    let found: ChannelsBody = service.get("/v1/channels").await?;
+    let found = service.client.channels().await?;
     let mut text = String::new();
     for channel in &found.channels {
         // Writing to a string does not fail.
-        let _ = writeln!(text, "{}", line(&channel.body, channel.more.closing));
+        let _ = writeln!(text, "{}", line(channel));
     }
     if found.channels.is_empty() {
         text =
@@ -55,9 +54,9 @@ pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
     Answer::new(found, text)
 }
 
-fn line(channel: &LightningChannel, is_closing: bool) -> String {
+fn line(channel: &LightningChannel) -> String {
     let state = match channel.state {
-        _ if is_closing => "closing".to_owned(),
+        _ if channel.closing => "closing".to_owned(),
         ChannelState::Opening => {
             let (has, needs) = (channel.confirmations, channel.confirmations_required);
             format!("opening, {has} of {needs} confirmations")
@@ -81,10 +80,9 @@ pub(crate) async fn open(service: &Service, args: &OpenArgs) -> Result<Answer, F
         push_sat: args.push.as_deref().map(amount).transpose()?,
         private: args.private,
     };
-    let body = service.client.open_channel(&wanted).await?;
-    let text = line(&body, false);
-    let more = ChannelFields { closing: false };
-    Answer::new(ChannelBody { body, more }, text)
+    let channel = service.client.open_channel(&wanted).await?;
+    let text = line(&channel);
+    Answer::new(channel, text)
 }
 
 /// Closes a channel.

@@ -3,11 +3,10 @@
 use std::fmt::Write as _;
 
 use clap::Args;
-use synod_api::lightning::{OnchainPayment, PendingBalance, PendingState};
+use synod_api::lightning::{LightningBalance, OnchainPayment, PendingBalance, PendingState};
 
 use super::{Service, amount, coins, coins_of_msat};
 use crate::answer::{Answer, Failure};
-use crate::bodies::BalanceBody;
 
 /// Options of `send`.
 #[derive(Args)]
@@ -20,12 +19,12 @@ pub(crate) struct SendArgs {
 
 /// Shows what the node has.
 pub(crate) async fn balance(service: &Service) -> Result<Answer, Failure> {
-    let balance: BalanceBody = service.get("/v1/balance").await?;
+    let balance = service.client.balance().await?;
     let text = table(&balance);
     Answer::new(balance, text)
 }
 
-fn table(BalanceBody { body, more }: &BalanceBody) -> String {
+fn table(body: &LightningBalance) -> String {
     let mut text = String::new();
     let mut row = |name: &str, amount: String, more: &str| {
         // Writing to a string does not fail.
@@ -34,8 +33,8 @@ fn table(BalanceBody { body, more }: &BalanceBody) -> String {
     let (payable, receivable) = (body.payable_msat, body.receivable_msat);
     row("channels", coins_of_msat(payable), "can be paid to others");
     row("", coins_of_msat(receivable), "can be received");
-    if more.channel_reserve_msat > 0 {
-        let reserve = coins_of_msat(more.channel_reserve_msat);
+    if body.channel_reserve_msat > 0 {
+        let reserve = coins_of_msat(body.channel_reserve_msat);
         row(
             "",
             reserve,

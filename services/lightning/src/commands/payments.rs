@@ -6,12 +6,12 @@ use std::io::Read as _;
 use clap::Args;
 use serde_json::json;
 use synod_api::HashHex;
-use synod_api::lightning::{CreateInvoice, PayInvoice, PaymentState};
+use synod_api::lightning::{
+    CreateInvoice, InvoiceState, LightningPayment, PayInvoice, PaymentState,
+};
 
 use super::{Service, amount, coins_of_msat, typed_amount};
 use crate::answer::{Answer, Exit, Failure};
-use crate::bodies::{PaymentBody, PaymentsBody};
-use crate::invoices::InvoiceState;
 
 /// The most bytes of standard input that are read: a secret in hex, and the end of its line.
 const MAX_SECRET_INPUT: u64 = 70;
@@ -121,11 +121,10 @@ fn secret(input: &[u8]) -> Option<HashHex> {
 
 /// Cancels a hold invoice, and gives a held payment back.
 pub(crate) async fn cancel(service: &Service, args: &HeldArgs) -> Result<Answer, Failure> {
-    let path = format!("/v1/payments/{}", args.payment_hash);
     // If there is no such invoice, the next request says so.
-    let before = service.get::<PaymentBody>(&path).await.ok();
+    let before = service.client.payment(args.payment_hash).await.ok();
     service.client.cancel(args.payment_hash).await?;
-    let text = match before.and_then(|it| it.more.invoice_state) {
+    let text = match before.and_then(|it| it.invoice_state) {
         Some(InvoiceState::Held) => "The payment is being returned.",
         _ => "The invoice is cancelled; any payment of it will be returned.",
     };
@@ -134,7 +133,7 @@ pub(crate) async fn cancel(service: &Service, args: &HeldArgs) -> Result<Answer,
 
 /// Shows the last payments.
 pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
-    let found: PaymentsBody = service.get("/v1/payments").await?;
+    let found = service.client.payments().await?;
     let mut text = String::new();
     for payment in &found.payments {
         // Writing to a string does not fail.
@@ -146,16 +145,11 @@ pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
     Answer::new(found, text)
 }
 
-fn line(
-    PaymentBody {
-        body: payment,
-        more,
-    }: &PaymentBody,
-) -> String {
+fn line(payment: &LightningPayment) -> String {
     let amount = payment
         .amount_msat
         .map_or("any amount".to_owned(), coins_of_msat);
-    let without_money = match more.invoice_state {
+    let without_money = match payment.invoice_state {
         Some(InvoiceState::Unpaid) => Some("unpaid"),
         Some(InvoiceState::Expired) => Some("expired"),
         Some(InvoiceState::Cancelled) => Some("cancelled"),

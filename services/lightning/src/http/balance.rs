@@ -4,7 +4,6 @@ use axum::extract::State as Extract;
 use synod_api::lightning::LightningBalance;
 use synod_service::{ApiError, Json};
 
-use crate::bodies::BalanceBody;
 use crate::state::State;
 
 /// Get the balances
@@ -19,6 +18,8 @@ use crate::state::State;
     security(("bearer" = [])),
     responses((status = 200, description = "The amounts.", body = LightningBalance)),
 )]
-pub(crate) async fn balance(Extract(state): Extract<State>) -> Result<Json<BalanceBody>, ApiError> {
+pub(crate) async fn balance(
+    Extract(state): Extract<State>,
+) -> Result<Json<LightningBalance>, ApiError> {
     crate::balance::read(&state).await.map(Json)
 }

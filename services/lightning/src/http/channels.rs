@@ -9,7 +9,6 @@ use ldk_node::ChannelDetails;
 use synod_api::lightning::{ChannelState, LightningChannel};
 use synod_api::{AmountSat, HashHex};
 
-use crate::bodies::{ChannelBody, ChannelFields};
 use crate::state::channel_name;
 
 /// Returns whether a cooperative close has begun. The library then reports the channel as not ready, like one that is
@@ -19,14 +18,14 @@ pub(super) fn is_closing(channel: &ChannelDetails) -> bool {
 }
 
 /// Describes a channel.
-fn body(channel: &ChannelDetails) -> ChannelBody {
+fn body(channel: &ChannelDetails) -> LightningChannel {
     let closing = is_closing(channel);
     let state = match (channel.is_channel_ready || closing, channel.is_usable) {
         (false, _) => ChannelState::Opening,
         (true, false) => ChannelState::Offline,
         (true, true) => ChannelState::Ready,
     };
-    let body = LightningChannel {
+    LightningChannel {
         id: channel_name(channel.user_channel_id.0),
         channel_id: HashHex::from_bytes(channel.channel_id.0),
         peer: channel.counterparty_node_id.to_string(),
@@ -40,7 +39,6 @@ fn body(channel: &ChannelDetails) -> ChannelBody {
         confirmations_required: channel.confirmations_required.unwrap_or(0),
         announced: channel.is_announced,
         delay_blocks: channel.force_close_spend_delay,
-    };
-    let more = ChannelFields { closing };
-    ChannelBody { body, more }
+        closing,
+    }
 }

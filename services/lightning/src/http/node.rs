@@ -4,7 +4,6 @@ use axum::extract::State as Extract;
 use synod_api::lightning::LightningNode;
 use synod_service::Json;
 
-use crate::bodies::{NodeBody, NodeFields};
 use crate::state::State;
 
 /// Get the node's identity
@@ -17,7 +16,7 @@ use crate::state::State;
     tag = "node",
     responses((status = 200, description = "The node.", body = LightningNode)),
 )]
-pub(crate) async fn node(Extract(state): Extract<State>) -> Json<NodeBody> {
+pub(crate) async fn node(Extract(state): Extract<State>) -> Json<LightningNode> {
     let node = &state.node;
     let count = |it: usize| u32::try_from(it).unwrap_or(u32::MAX);
     let usable = node
@@ -28,7 +27,7 @@ pub(crate) async fn node(Extract(state): Extract<State>) -> Json<NodeBody> {
     let peers = node.list_peers();
     let connected = peers.iter().filter(|it| it.is_connected).count();
     let node_id = node.node_id().to_string();
-    let body = LightningNode {
+    Json(LightningNode {
         address: format!("{node_id}@{}", state.peer_address),
         node_id,
         alias: node
@@ -38,8 +37,6 @@ pub(crate) async fn node(Extract(state): Extract<State>) -> Json<NodeBody> {
         height: node.status().current_best_block.height,
         usable_channels: count(usable),
         connected_peers: count(connected),
-    };
-    let ticker = state.chain.ticker();
-    let more = NodeFields { ticker };
-    Json(NodeBody { body, more })
+        ticker: state.chain.ticker(),
+    })
 }

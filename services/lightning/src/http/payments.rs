@@ -6,12 +6,11 @@ pub(super) mod show;
 
 use ldk_node::payment::{PaymentDetails, PaymentDirection, PaymentKind, PaymentStatus};
 use synod_api::HashHex;
-use synod_api::lightning::{LightningPayment, PaymentState};
+use synod_api::lightning::{InvoiceState, LightningPayment, PaymentState};
 use synod_service::ApiError;
 
 use super::problems::InvoiceProblem;
-use crate::bodies::{PaymentBody, PaymentFields};
-use crate::invoices::{InvoiceState, Invoices};
+use crate::invoices::Invoices;
 
 /// 21 million coins.
 const MAX_MSAT: u64 = 2_100_000_000_000_000_000;
@@ -34,7 +33,7 @@ fn id(payment: &PaymentDetails) -> HashHex {
 }
 
 /// Describes a payment.
-fn body(invoices: &Invoices, payment: &PaymentDetails) -> PaymentBody {
+fn body(invoices: &Invoices, payment: &PaymentDetails) -> LightningPayment {
     let is_outgoing = payment.direction == PaymentDirection::Outbound;
     let (is_onchain, preimage) = match &payment.kind {
         PaymentKind::Onchain { .. } => (true, None),
@@ -52,7 +51,7 @@ fn body(invoices: &Invoices, payment: &PaymentDetails) -> PaymentBody {
         Some(InvoiceState::Cancelled) => Some("the invoice was cancelled"),
         _ => None,
     };
-    let body = LightningPayment {
+    LightningPayment {
         id: id(payment),
         outgoing: is_outgoing,
         onchain: is_onchain,
@@ -67,7 +66,6 @@ fn body(invoices: &Invoices, payment: &PaymentDetails) -> PaymentBody {
         preimage: proof.map(|it| HashHex::from_bytes(it.0)),
         reason: reason.map(str::to_owned),
         time: payment.latest_update_timestamp,
-    };
-    let more = PaymentFields { invoice_state };
-    PaymentBody { body, more }
+        invoice_state,
+    }
 }

@@ -6,7 +6,6 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 
 use super::body;
-use crate::bodies::ChannelsBody;
 use crate::state::State;
 
 /// List channels
@@ -24,11 +23,11 @@ use crate::state::State;
 pub(crate) async fn list(
     Extract(state): Extract<State>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Paged<ChannelsBody>>, ApiError> {
+) -> Result<Json<Paged<LightningChannels>>, ApiError> {
     let mut channels = state.node.list_channels();
     channels.sort_by_key(|it| it.channel_id.0);
     let page = query.select(channels, ALL, |it| it.channel_id.0)?;
-    Ok(Json(page.into_body(|channels| ChannelsBody {
+    Ok(Json(page.into_body(|channels| LightningChannels {
         channels: channels.iter().map(body).collect(),
     })))
 }

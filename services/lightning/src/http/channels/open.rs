@@ -11,7 +11,6 @@ use tokio::sync::broadcast;
 use tokio::time::timeout;
 
 use super::body;
-use crate::bodies::ChannelBody;
 use crate::http::peers::{parse_peer, unreachable};
 use crate::http::problems::{
     BroadcastProblem, ChannelProblem, FundsProblem, PeerProblem, insufficient, no_explorer,
@@ -44,7 +43,7 @@ const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) async fn open(
     Extract(state): Extract<State>,
     Json(wanted): Json<OpenChannel>,
-) -> Result<(StatusCode, Json<ChannelBody>), ApiError> {
+) -> Result<(StatusCode, Json<LightningChannel>), ApiError> {
     let (peer, address) = parse_peer(&wanted.peer)?;
     let address = state.relay.inner_address(&address);
     let sat = wanted.amount_sat.to_sat();
@@ -78,7 +77,7 @@ pub(crate) async fn open(
 }
 
 /// Describes a channel once its funding transaction has arrived.
-async fn funded(state: &State, id: &str) -> Result<ChannelBody, ApiError> {
+async fn funded(state: &State, id: &str) -> Result<LightningChannel, ApiError> {
     if let Some(funding) = state.channel(id)?.funding_txo
         && !state.chain.wait_for_transaction(funding.txid).await
     {

@@ -6,11 +6,10 @@ use axum::extract::State as Extract;
 use axum::http::StatusCode;
 use ldk_node::lightning::types::payment::{PaymentHash, PaymentPreimage};
 use synod_api::HashHex;
-use synod_api::lightning::SettleInvoice;
+use synod_api::lightning::{InvoiceState, SettleInvoice};
 use synod_service::{ApiError, Json, Path};
 
 use crate::http::problems::InvoiceProblem;
-use crate::invoices::InvoiceState;
 use crate::poll::within;
 use crate::state::State;
 

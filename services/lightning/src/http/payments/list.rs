@@ -8,7 +8,6 @@ use synod_service::page::{CursorGone, MAX_LIMIT, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 
 use super::body;
-use crate::bodies::PaymentsBody;
 use crate::state::State;
 
 /// List payments
@@ -27,14 +26,14 @@ use crate::state::State;
 pub(crate) async fn list(
     Extract(state): Extract<State>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Paged<PaymentsBody>>, ApiError> {
+) -> Result<Json<Paged<LightningPayments>>, ApiError> {
     let mut payments = state.ask(ldk_node::Node::list_payments).await?;
     payments.sort_by_key(|it| (Reverse(it.latest_update_timestamp), it.id.0));
     let page = query.select(payments, MAX_LIMIT, |it| {
         (it.latest_update_timestamp, it.id.0)
     })?;
     let described = state.ask_invoices(move |invoices| {
-        page.into_body(|payments| PaymentsBody {
+        page.into_body(|payments| LightningPayments {
             payments: payments.iter().map(|it| body(invoices, it)).collect(),
         })
     });

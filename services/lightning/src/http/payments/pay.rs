@@ -18,7 +18,6 @@ use tokio::time::timeout;
 
 use super::{body, check_amount};
 use crate::balance::Lines;
-use crate::bodies::PaymentBody;
 use crate::http::problems::{InvoiceProblem, unexpected};
 use crate::poll::within;
 use crate::state::State;
@@ -47,7 +46,7 @@ const COMMIT_LIMIT: Duration = Duration::from_secs(2);
 pub(crate) async fn pay(
     Extract(state): Extract<State>,
     Json(wanted): Json<PayInvoice>,
-) -> Result<Json<PaymentBody>, ApiError> {
+) -> Result<Json<LightningPayment>, ApiError> {
     check_amount(wanted.amount_msat)?;
     let invoice = parse(&wanted.invoice)?;
     let hash = HashHex::from_bytes(*invoice.payment_hash().as_ref());
@@ -74,8 +73,8 @@ pub(crate) async fn pay(
     let payment = state.node.payment(&id).ok_or_else(missing)?;
     let mut payment = body(&state.invoices, &payment);
     if let Ok(Some(reason)) = ended {
-        payment.body.state = PaymentState::Failed;
-        payment.body.reason = Some(reason);
+        payment.state = PaymentState::Failed;
+        payment.reason = Some(reason);
     }
     Ok(Json(payment))
 }

@@ -6,7 +6,6 @@ use synod_api::lightning::LightningPayment;
 use synod_service::{ApiError, Json, Path};
 
 use super::body;
-use crate::bodies::PaymentBody;
 use crate::http::problems::InvoiceProblem;
 use crate::state::State;
 
@@ -28,7 +27,7 @@ use crate::state::State;
 pub(crate) async fn show(
     Extract(state): Extract<State>,
     Path(id): Path<HashHex>,
-) -> Result<Json<PaymentBody>, ApiError> {
+) -> Result<Json<LightningPayment>, ApiError> {
     let payments = state.ask(ldk_node::Node::list_payments).await?;
     let found = payments.into_iter().find(|it| super::id(it) == id);
     let missing = || InvoiceProblem::NotFound.error("There is no payment with this id.");
