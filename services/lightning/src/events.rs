@@ -25,10 +25,12 @@ pub(crate) async fn take_events(state: State, metrics: LightningMetrics) {
         {
             state.saved.wait().await;
             metrics.count(name);
-            let publish = state.events.publish(topic, name, |id| LightningEvent {
-                id,
-                kind: kind.clone(),
-            });
+            let publish = state
+                .events
+                .publish(topic, name, |event_id| LightningEvent {
+                    event_id,
+                    kind: kind.clone(),
+                });
             if let Err(error) = publish {
                 tracing::error!(%error, "cannot store an event");
             }

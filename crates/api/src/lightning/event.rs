@@ -3,71 +3,29 @@
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
 use crate::HashHex;
 
-/// One event; its id is the SSE id that `Last-Event-ID` resumes from.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(into = "EventBody")]
-pub struct LightningEvent {
-    /// Grows with each event of the service; `event_id` in JSON.
-    pub id: u64,
-    /// The event type and its data.
-    pub kind: LightningEventKind,
-}
-
 /// One event of a payment or a channel.
-#[derive(Serialize, ToSchema)]
-struct EventBody {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+pub struct LightningEvent {
     /// Grows with each event of the service; `Last-Event-ID` resumes from it.
-    event_id: u64,
-    /// The same as `event_id`; channel events have the channel's id instead.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = u64, required)]
-    id: Option<u64>,
+    pub event_id: u64,
     /// The event type and its data.
     #[serde(flatten)]
-    kind: LightningEventKind,
-}
-
-impl From<LightningEvent> for EventBody {
-    fn from(LightningEvent { id, kind }: LightningEvent) -> Self {
-        use LightningEventKind::{ChannelClosed, ChannelOpening, ChannelReady};
-        let has_own_id = matches!(
-            kind,
-            ChannelOpening { .. } | ChannelReady { .. } | ChannelClosed { .. }
-        );
-        Self {
-            event_id: id,
-            id: (!has_own_id).then_some(id),
-            kind,
-        }
-    }
+    pub kind: LightningEventKind,
 }
 
 impl<'de> Deserialize<'de> for LightningEvent {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let body = Value::deserialize(deserializer)?;
-        // Services before 0.5 send only `id`.
-        let id = body["event_id"].as_u64().or(body["id"].as_u64());
+        // The journal replays events as they were stored, and its oldest ones have their number in `id`.
+        let event_id = body["event_id"].as_u64().or(body["id"].as_u64());
         Ok(Self {
-            id: id.ok_or_else(|| D::Error::missing_field("event_id"))?,
+            event_id: event_id.ok_or_else(|| D::Error::missing_field("event_id"))?,
             kind: LightningEventKind::deserialize(body).map_err(D::Error::custom)?,
         })
-    }
-}
-
-impl PartialSchema for LightningEvent {
-    fn schema() -> RefOr<Schema> {
-        EventBody::schema()
-    }
-}
-
-impl ToSchema for LightningEvent {
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        EventBody::schemas(schemas);
     }
 }
 
@@ -144,11 +102,11 @@ mod tests {
             ),
             (
                 LightningEventKind::PaymentForwarded { fee_msat: Some(3) },
-                r#"{"event_id":7,"id":7,"type":"payment_forwarded","fee_msat":3}"#,
+                r#"{"event_id":7,"type":"payment_forwarded","fee_msat":3}"#,
             ),
         ];
         for (kind, json) in cases {
-            let event = LightningEvent { id: 7, kind };
+            let event = LightningEvent { event_id: 7, kind };
             assert_eq!(serde_json::to_string(&event).expect("JSON"), json);
             let read: LightningEvent = serde_json::from_str(json).expect("an event");
             assert_eq!(read, event);
@@ -156,9 +114,13 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_event_of_an_older_service_is_read() {
-        let json = r#"{"id":7,"type":"payment_forwarded","fee_msat":null}"#;
-        let event: LightningEvent = serde_json::from_str(json).expect("an event");
-        assert_eq!(event.id, 7);
+    fn stored_payment_events_with_an_id_are_read() {
+        for json in [
+            r#"{"id":7,"type":"payment_forwarded","fee_msat":null}"#,
+            r#"{"event_id":7,"id":7,"type":"payment_forwarded","fee_msat":null}"#,
+        ] {
+            let event: LightningEvent = serde_json::from_str(json).expect("an event");
+            assert_eq!(event.event_id, 7);
+        }
     }
 }
