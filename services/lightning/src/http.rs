@@ -13,7 +13,7 @@ pub(crate) mod problems;
 
 use axum::extract::State as Extract;
 use axum::response::Response;
-use synod_service::{Token, docs, idempotent, routes};
+use synod_service::{Token, docs, idempotent, idempotent_payment, routes};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -87,13 +87,13 @@ fn owners() -> OpenApiRouter<State> {
         .routes(routes!(payments::list::list))
         .routes(routes!(payments::show::show))
         .routes(routes!(onchain::address::address))
-        .routes(idempotent(routes!(onchain::pay::pay)))
+        .routes(idempotent_payment(routes!(onchain::pay::pay)))
 }
 
 fn waiting() -> OpenApiRouter<State> {
     OpenApiRouter::new()
         .routes(routes!(peers::connect::connect))
-        .routes(idempotent(routes!(channels::open::open)))
+        .routes(idempotent_payment(routes!(channels::open::open)))
         .routes(idempotent(routes!(payments::pay::pay)))
         .routes(routes!(events::events))
 }

@@ -31,6 +31,7 @@ mod proxy;
 mod publish;
 mod reconnect;
 mod relay;
+mod requests;
 mod saved;
 mod start;
 mod state;

@@ -81,8 +81,10 @@ class LightningNode:
         if with_witness:
             shutil.copy(f"{folder}.shown", f"{self.data}.shown")
 
-    def ask(self, method, path, body=None, status=None):
+    def ask(self, method, path, body=None, status=None, key=None):
         headers = bearer((self.data / "token").read_text().strip())
+        if key:
+            headers["Idempotency-Key"] = key
         url = f"http://127.0.0.1:{self.port}/v1/{path}"
         answer = request(method, url, body, headers=headers)
         assert answer.status == status if status else answer.status < 300, (path, answer.text)

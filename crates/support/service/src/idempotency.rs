@@ -1,7 +1,8 @@
 //! The header `Idempotency-Key`: a repeated request gets the response of the first one.
 //!
 //! The keys are in memory, and shared by all routes of a service. The routes of a wallet do not use this module:
-//! their keys are stored in its database.
+//! their keys are stored in its database. Other routes that pay also store the key with the payment
+//! ([`idempotent_payment`]).
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
@@ -53,6 +54,9 @@ const DESCRIPTION: &str = "A unique text of up to 128 printable characters. A re
     with the same key is executed once and gets the first response, also if that was an error. The \
     service keeps the newest 10,000 keys for 24 hours, or until it stops.";
 
+const PAYMENT_DESCRIPTION: &str = "A unique text of up to 128 printable characters. A key pays once, also \
+    across a restart. A repeated request gets the first response, for up to 24 hours also if that was an error.";
+
 const TAKEN: ProblemKind = ProblemKind {
     status: 409,
     code: "request-id-taken",
@@ -60,23 +64,54 @@ const TAKEN: ProblemKind = ProblemKind {
 };
 
 /// Makes a POST route accept `Idempotency-Key`, and documents that:
-/// `.routes(idempotent(routes!(faucet::pay)))`.
+/// `.routes(idempotent(routes!(chain::mine)))`.
 ///
 /// A request with a key runs to its end even if the client disconnects.
-pub fn idempotent<S>((schemas, mut paths, router): UtoipaMethodRouter<S>) -> UtoipaMethodRouter<S>
+pub fn idempotent<S>(routes: UtoipaMethodRouter<S>) -> UtoipaMethodRouter<S>
+where
+    S: Clone + Send + Sync + 'static,
+{
+    accept_key(routes, DESCRIPTION)
+}
+
+/// As [`idempotent`], for a handler that stores the [`IdempotencyKey`] with its payment, and so recognizes a key that
+/// memory has lost.
+pub fn idempotent_payment<S>(routes: UtoipaMethodRouter<S>) -> UtoipaMethodRouter<S>
+where
+    S: Clone + Send + Sync + 'static,
+{
+    accept_key(routes, PAYMENT_DESCRIPTION)
+}
+
+/// The validated key of a request, in its extensions.
+#[derive(Clone, Debug)]
+pub struct IdempotencyKey(pub String);
+
+impl IdempotencyKey {
+    /// Returns the refusal of a key that belongs to another request.
+    pub fn taken() -> ApiError {
+        let error = TAKEN.error("This Idempotency-Key was used for a different request.");
+        error.with_hint("Use a new key for each new request.")
+    }
+}
+
+fn accept_key<S>(
+    (schemas, mut paths, router): UtoipaMethodRouter<S>,
+    description: &str,
+) -> UtoipaMethodRouter<S>
 where
     S: Clone + Send + Sync + 'static,
 {
     let posts = paths.paths.values_mut().filter_map(|it| it.post.as_mut());
-    posts.for_each(document);
+    posts.for_each(|it| document(it, description));
     (schemas, paths, router.route_layer(from_fn(middleware)))
 }
 
-fn document(operation: &mut Operation) {
+fn document(operation: &mut Operation, description: &str) {
     let mut key = Parameter::new(HEADER);
     key.parameter_in = ParameterIn::Header;
     key.required = Required::False;
-    key.description = Some(DESCRIPTION.to_owned());
+    key.description = Some(description.to_owned());
     key.schema = Some(Object::with_type(Type::String).into());
     let parameters = operation.parameters.get_or_insert_default();
     parameters.push(key.into());
@@ -99,6 +134,7 @@ async fn run_once(request: Request, next: Next) -> Result<Response, ApiError> {
         keys.ok_or_else(|| ApiError::internal("an idempotent route is outside of an App"))?;
     let body = read_body(Request::from_parts(parts.clone(), body)).await?;
     let key = parse_key(parts.headers.get(HEADER))?;
+    parts.extensions.insert(IdempotencyKey(key.clone()));
 
     let fingerprint = keys.fingerprint(&parts.uri, &body);
     let request = Request::from_parts(parts, body.into());
@@ -227,8 +263,7 @@ impl IdempotencyKeys {
             .retain(|it| it.is_running() || (now < it.received + LIFETIME && !it.is_malformed()));
         if let Some(entry) = entries.iter().find(|it| it.key == key) {
             if entry.fingerprint != fingerprint {
-                let error = TAKEN.error("This Idempotency-Key was used for a different request.");
-                return Err(error.with_hint("Use a new key for each new request."));
+                return Err(IdempotencyKey::taken());
             }
             return Ok((entry.outcome.clone(), true));
         }

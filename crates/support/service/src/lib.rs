@@ -75,7 +75,7 @@ pub use event_journal::{EVENT_LOG_FILES, NewerJournal, PastEvent};
 pub use event_log::{EventLog, EventRequest};
 pub use extract::{Json, Path, Query, RawOrHex};
 pub use health::{Check, Health};
-pub use idempotency::{IdempotencyKeys, idempotent};
+pub use idempotency::{IdempotencyKey, IdempotencyKeys, idempotent, idempotent_payment};
 pub use limits::{Limits, RouteClass};
 pub use log_once::LogOnce;
 pub use metrics::Metrics;

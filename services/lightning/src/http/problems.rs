@@ -26,6 +26,12 @@ synod_service::problems! {
         Unseen = 409 => "broadcast-pending",
     }
 
+    /// Why a repeated request has no result to show.
+    RepeatProblem {
+        /// The key was used before a restart, and its payment or channel is not found; nothing new was spent
+        Interrupted = 409 => "request-interrupted",
+    }
+
     /// Why a node is not reached.
     PeerProblem {
         /// A peer is written `NODE_ID@HOST:PORT`
@@ -90,6 +96,14 @@ pub(crate) fn unseen(txid: Txid) -> ApiError {
     BroadcastProblem::Unseen
         .error(detail)
         .with_hint("The node sends it again until the explorer takes or refuses it; look it up before you try again.")
+}
+
+/// Says why a key that was used before a restart has no result.
+pub(crate) fn interrupted(detail: impl Into<String>) -> ApiError {
+    let hint = "This key spends nothing more. Check GET /v1/payments and GET /v1/channels before you use a new one.";
+    RepeatProblem::Interrupted
+        .error(detail.into())
+        .with_hint(hint)
 }
 
 /// Says that the coins on the chain do not suffice.

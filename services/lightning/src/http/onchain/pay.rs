@@ -1,17 +1,20 @@
 //! `POST /v1/onchain/payments`.
 
+use axum::Extension;
 use axum::extract::State as Extract;
 use axum::http::StatusCode;
 use ldk_node::NodeError;
 use ldk_node::bitcoin::address::NetworkUnchecked;
-use ldk_node::bitcoin::{Address, Network};
-use synod_api::HashHex;
+use ldk_node::bitcoin::{Address, Network, Txid};
 use synod_api::lightning::{OnchainPaid, OnchainPayment};
-use synod_service::{ApiError, Json};
+use synod_api::{AmountSat, HashHex};
+use synod_service::{ApiError, IdempotencyKey, Json};
 
 use crate::http::problems::{
-    BroadcastProblem, FundsProblem, OnchainProblem, insufficient, no_explorer, unexpected, unseen,
+    BroadcastProblem, FundsProblem, OnchainProblem, RepeatProblem, insufficient, interrupted,
+    no_explorer, unexpected, unseen,
 };
+use crate::requests::SpendRequest;
 use crate::state::State;
 
 /// Send an on-chain payment
@@ -29,10 +32,12 @@ use crate::state::State;
         OnchainProblem,
         FundsProblem,
         BroadcastProblem,
+        RepeatProblem,
     ),
 )]
 pub(crate) async fn pay(
     Extract(state): Extract<State>,
+    key: Option<Extension<IdempotencyKey>>,
     Json(wanted): Json<OnchainPayment>,
 ) -> Result<(StatusCode, Json<OnchainPaid>), ApiError> {
     let parsed: Result<Address<NetworkUnchecked>, _> = wanted.address.trim().parse();
@@ -47,20 +52,53 @@ pub(crate) async fn pay(
         return Err(OnchainProblem::Dust.error(detail));
     }
     let _turn = state.chain.turn_to_spend().await.ok_or_else(no_explorer)?;
+    let request = SpendRequest::new(&state, key, &wanted);
+    let txid = match request.earlier_result()? {
+        Some(txid) => find_again(&state, &txid).await?,
+        None => send(&state, &request, address, wanted.amount_sat).await?,
+    };
+    let txid = HashHex::from_internal(*txid.as_ref());
+    Ok((StatusCode::CREATED, Json(OnchainPaid { txid })))
+}
+
+async fn send(
+    state: &State,
+    request: &SpendRequest,
+    address: Address,
+    amount: Option<AmountSat>,
+) -> Result<Txid, ApiError> {
+    request.begin().await?;
     let sent = state.ask(move |node| {
         let payments = node.onchain_payment();
-        match wanted.amount_sat {
+        match amount {
             Some(amount) => payments.send_to_address(&address, amount.to_sat(), None),
             None => payments.send_all_to_address(&address, true, None),
         }
     });
-    let txid = sent.await?.map_err(|error| match error {
-        NodeError::InsufficientFunds => insufficient(),
-        other => unexpected(other),
-    })?;
+    let txid = match sent.await? {
+        Ok(txid) => txid,
+        Err(error) => {
+            request.release()?;
+            return Err(match error {
+                NodeError::InsufficientFunds => insufficient(),
+                other => unexpected(other),
+            });
+        }
+    };
+    request.record(txid.to_string())?;
     if !state.chain.wait_for_transaction(txid).await {
         return Err(unseen(txid));
     }
-    let txid = HashHex::from_internal(*txid.as_ref());
-    Ok((StatusCode::CREATED, Json(OnchainPaid { txid })))
+    Ok(txid)
+}
+
+/// Looks up the payment of an earlier request. The turn to spend has sent all that the outbox had.
+async fn find_again(state: &State, txid: &str) -> Result<Txid, ApiError> {
+    let txid: Txid = txid.parse().map_err(ApiError::internal)?;
+    if !state.chain.wait_for_transaction(txid).await {
+        return Err(interrupted(format!(
+            "The first request with this key signed the transaction {txid}, which the explorer does not have."
+        )));
+    }
+    Ok(txid)
 }
