@@ -326,9 +326,12 @@ pub struct OnchainPayment {
     /// The recipient's address.
     #[schema(max_length = 100)]
     pub address: String,
-    /// The amount; everything but the reserve for closing channels, when absent.
+    /// The amount; required unless `all` is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount_sat: Option<AmountSat>,
+    /// Sends everything but the reserve for closing channels, in place of `amount_sat`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all: bool,
 }
 
 /// A payment on the chain that was sent.

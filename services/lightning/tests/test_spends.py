@@ -49,3 +49,12 @@ def test_a_key_that_has_spent_nothing_is_free_after_a_restart(pair, regtest):
     fund(regtest, 10_000_000, alice)
     restart(alice)
     alice.ask("POST", "onchain/payments", payment, status=201, key="car")
+
+
+def test_everything_is_sent_only_on_request(pair):
+    alice, _ = pair
+    for fields in {}, {"amount_sat": None}, {"amount_sat": 100_000, "all": True}:
+        assert alice.ask("POST", "onchain/payments", {"address": PAYEE, **fields}, status=422)["code"] == "bad-amount"
+    assert alice.onchain() == 5_000_000
+    alice.cli("send", PAYEE, "all")
+    assert alice.onchain() == 0

@@ -97,6 +97,7 @@ pub(crate) async fn send(service: &Service, args: &SendArgs) -> Result<Answer, F
     let payment = OnchainPayment {
         address: args.address.clone(),
         amount_sat,
+        all: amount_sat.is_none(),
     };
     let paid = service.client.pay_onchain(&payment).await?;
     let text = paid.txid.to_string();

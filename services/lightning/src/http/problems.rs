@@ -72,8 +72,8 @@ synod_service::problems! {
     OnchainProblem {
         /// The text is no address of this network
         BadAddress = 422 => "bad-address",
-        /// The amount is too small for an output
-        Dust = 422 => "bad-amount",
+        /// The amount is too small for an output, is missing, or is given together with `all`
+        BadAmount = 422 => "bad-amount",
     }
 }
 

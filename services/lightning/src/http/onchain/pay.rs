@@ -46,10 +46,14 @@ pub(crate) async fn pay(
         .and_then(|it| it.require_network(Network::Regtest).ok());
     let detail = "The text is not an address of this network.";
     let address = address.ok_or_else(|| OnchainProblem::BadAddress.error(detail))?;
+    if wanted.all == wanted.amount_sat.is_some() {
+        let detail = "Give either `amount_sat`, or `\"all\": true` to send everything.";
+        return Err(OnchainProblem::BadAmount.error(detail));
+    }
     let least = address.script_pubkey().minimal_non_dust().to_sat();
     if wanted.amount_sat.is_some_and(|it| it.to_sat() < least) {
         let detail = format!("A payment to this address needs at least {least} satoshis.");
-        return Err(OnchainProblem::Dust.error(detail));
+        return Err(OnchainProblem::BadAmount.error(detail));
     }
     let _turn = state.chain.turn_to_spend().await.ok_or_else(no_explorer)?;
     let request = SpendRequest::new(&state, key, &wanted);
