@@ -55,7 +55,7 @@ enum Command {
     Settle(payments::HeldArgs),
     /// Cancel a hold invoice
     Cancel(payments::HeldArgs),
-    /// List recent payments
+    /// List all payments, the most recently changed first
     Payments,
     /// Print the OpenAPI document of the service
     Openapi,

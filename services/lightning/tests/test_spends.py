@@ -1,4 +1,4 @@
-"""Requests that spend on-chain coins."""
+"""Requests that spend on-chain coins, and the list of payments."""
 
 import pytest
 from nodes import LightningNode, fund
@@ -58,3 +58,9 @@ def test_everything_is_sent_only_on_request(pair):
     assert alice.onchain() == 5_000_000
     alice.cli("send", PAYEE, "all")
     assert alice.onchain() == 0
+
+
+def test_payments_lists_more_than_one_page(pair):
+    alice, _ = pair
+    hashes = {alice.ask("POST", "invoices", {"amount_msat": 1000})["payment_hash"] for _ in range(1001)}
+    assert hashes <= {it["id"] for it in alice.json("payments")["payments"]}

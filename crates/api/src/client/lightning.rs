@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use reqwest::Method;
+use serde::Deserialize;
 
 use super::http::{Http, constructors};
 use super::{ClientError, LONG_POLL_GRACE, SLOW_TIMEOUT};
@@ -138,10 +139,24 @@ impl LightningClient {
             .await
     }
 
-    /// Reads `GET /v1/payments`.
+    /// Reads all pages of `GET /v1/payments`.
     pub async fn payments(&self) -> Result<LightningPayments, ClientError> {
-        let request = self.http.get(&["v1", "payments"], &[]);
-        self.http.json(request).await
+        #[derive(Deserialize)]
+        struct Page {
+            payments: Vec<LightningPayment>,
+            next_cursor: Option<String>,
+        }
+        let (mut payments, mut cursor) = (Vec::new(), None::<String>);
+        loop {
+            let query = Vec::from_iter(cursor.as_deref().map(|it| ("cursor", it)));
+            let request = self.http.get(&["v1", "payments"], &query);
+            let page: Page = self.http.json(request).await?;
+            payments.extend(page.payments);
+            cursor = page.next_cursor;
+            if cursor.is_none() {
+                return Ok(LightningPayments { payments });
+            }
+        }
     }
 
     /// Reads `GET /v1/payments/{id}`.

@@ -131,7 +131,7 @@ pub(crate) async fn cancel(service: &Service, args: &HeldArgs) -> Result<Answer,
     Answer::new(json!({"payment_hash": args.payment_hash}), text)
 }
 
-/// Shows the last payments.
+/// Shows the payments.
 pub(crate) async fn list(service: &Service) -> Result<Answer, Failure> {
     let found = service.client.payments().await?;
     let mut text = String::new();
