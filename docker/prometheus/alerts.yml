@@ -110,6 +110,13 @@ groups:
           summary: "the index of {{ $labels.instance }} is more than 20 blocks behind"
           runbook: docs/troubleshooting.md#explorerbehind
 
+      - alert: ExplorerWebhookBlocked
+        expr: explorer_webhook_blocked_seconds > 900
+        labels: { severity: warning }
+        annotations:
+          summary: "a webhook of {{ $labels.instance }} has been blocked for {{ $value | humanizeDuration }}"
+          runbook: docs/troubleshooting.md#explorerwebhookblocked
+
       - alert: ValidatorNotSigning
         expr: validator_signing == 0
         for: 5m
@@ -212,3 +219,10 @@ groups:
         annotations:
           summary: "payments of {{ $labels.instance }} have been unconfirmed for an hour"
           runbook: docs/troubleshooting.md#paymentsunconfirmed
+
+      - alert: WalletWebhookBlocked
+        expr: synod_wallet_webhook_blocked_seconds > 900
+        labels: { severity: warning }
+        annotations:
+          summary: "a webhook of {{ $labels.instance }} has been blocked for {{ $value | humanizeDuration }}"
+          runbook: docs/troubleshooting.md#walletwebhookblocked

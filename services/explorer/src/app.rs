@@ -215,7 +215,11 @@ fn spawn_tasks(
         tokio::spawn(fees::refresh(explorer.clone())),
         tokio::spawn(crate::pages::restore_wallet_names(explorer.clone())),
         tokio::spawn(crate::stake::record_missed_slots(explorer.clone())),
-        tokio::spawn(webhooks::run(explorer.clone(), config.handle.clone())),
+        tokio::spawn(webhooks::run(
+            explorer.clone(),
+            config.handle.clone(),
+            webhooks::register_gauge(metrics),
+        )),
     ];
     if config.database.is_some() {
         let check = health.check("database");

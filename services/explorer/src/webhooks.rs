@@ -13,9 +13,10 @@ mod scan;
 
 use std::time::Duration;
 
+use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::Notify;
 
-pub(crate) use self::deliver::{IndexOutbox, new_sender};
+pub(crate) use self::deliver::{IndexOutbox, new_sender, register_gauge};
 pub(crate) use self::positions::FeedPositions;
 use crate::handle::ExplorerHandle;
 use crate::http::state::Explorer;
@@ -24,7 +25,7 @@ use crate::http::state::Explorer;
 const POLL: Duration = Duration::from_secs(1);
 
 /// Scans and delivers until shutdown.
-pub(crate) async fn run(explorer: Explorer, handle: ExplorerHandle) {
+pub(crate) async fn run(explorer: Explorer, handle: ExplorerHandle, blocked: Gauge) {
     if let Err(error) = revert::resume(&explorer, &handle.webhooks).await {
         tracing::warn!(%error, "webhooks were not notified of the revert");
     }
@@ -32,7 +33,7 @@ pub(crate) async fn run(explorer: Explorer, handle: ExplorerHandle) {
     let working = async {
         tokio::join!(
             scan::run(&explorer, &queued, &handle.webhooks),
-            deliver::run(&explorer, &queued)
+            deliver::run(&explorer, &queued, &blocked)
         );
     };
     tokio::select! {

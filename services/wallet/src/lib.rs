@@ -252,10 +252,15 @@ async fn sync_and_serve(
     let supervisor = payouts::Supervisor::new(&metrics, config.sync_interval);
     let payouts = Box::pin(payouts::pay_when_due(state.clone(), supervisor));
     let payouts = tokio::spawn(ticker::scope(Arc::clone(&wallets), payouts));
+    let blocked = webhooks::register_gauge(&metrics);
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
         tokio::spawn(Arc::clone(&wallets).maintain(config.sync_interval, shutdown.clone()));
-    let webhooks = tokio::spawn(webhooks::deliver(Arc::clone(&wallets), shutdown.clone()));
+    let webhooks = tokio::spawn(webhooks::deliver(
+        Arc::clone(&wallets),
+        blocked,
+        shutdown.clone(),
+    ));
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,

@@ -11,7 +11,7 @@ use synod_webhooks::UsedSequences;
 use tokio::sync::{Notify, watch};
 
 pub(crate) use self::{
-    deliver::{WalletOutbox, deliver, new_sender},
+    deliver::{WalletOutbox, deliver, new_sender, register_gauge},
     events::{Depth, Transition, add_events},
 };
 use crate::error::of_hot;

@@ -303,6 +303,29 @@ def test_a_full_outbox_catches_up_when_it_has_capacity(network, proxied, receive
     assert receiver.types(txid) == ["confirmed"]
 
 
+def test_a_wallets_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked(network, proxied, receiver, tmp_path):
+    shop, _ = proxied
+    receiver.refusals += [(500, {})] * 100
+    webhook = shop.add_webhook(receiver.url)["id"]
+    network.control.faucet(shop.new_address(), 5000)
+    wait_for("an attempt", lambda: any(it["attempts"] for it in shop.deliveries(webhook)))
+    with contextlib.closing(sqlite3.connect(tmp_path / "own" / "shop.sqlite")) as database, database:
+        database.execute("UPDATE webhook_messages SET first_attempt_at = first_attempt_at - 3 * 86400")
+    # An attempt that was under way may have read the time before.
+    enough = shop.deliveries(webhook)[0]["attempts"] + 2
+    wait_for("further attempts", lambda: (it := shop.deliveries(webhook)[0])["attempts"] >= enough or it["status"] == "failed")
+    assert shop.deliveries(webhook)[0]["status"] == "pending"
+
+    def blocked_seconds():
+        lines = get(f"{shop.url}/metrics").text.splitlines()
+        return next(int(it.split()[1]) for it in lines if it.startswith("synod_wallet_webhook_blocked_seconds "))
+
+    wait_for("the gauge to rise", lambda: blocked_seconds() >= 3 * 86400)
+    receiver.refusals.clear()
+    wait_for("the gauge to fall", lambda: blocked_seconds() == 0)
+    assert [event["sequence"] for event in receiver.events] == [1]
+
+
 class WalletService:
     """A wallet service of its own, which keeps one wallet open."""
 

@@ -86,7 +86,7 @@ enum DeliveryStatus {
     Pending,
     /// The receiver responded with 2xx.
     Delivered,
-    /// It was given up after a day, or skipped.
+    /// It was skipped.
     Failed,
 }
 

@@ -63,9 +63,9 @@ impl WebhookMessage {
 pub enum Outcome {
     /// The oldest pending message stays pending.
     Pending,
-    /// The oldest pending message was delivered or given up.
+    /// The oldest pending message was delivered.
     Finished,
-    /// The oldest pending message was given up without being posted; this does not count as an attempt.
+    /// The oldest pending message was skipped; this does not count as an attempt.
     Skipped,
     /// A finished message was posted again.
     Repeated,
@@ -94,7 +94,7 @@ pub struct OutboxState {
     pub url: String,
     /// How they are authenticated.
     pub credential: Credential,
-    /// The sequence number of the last message that was delivered or given up.
+    /// The sequence number of the last message that was delivered or skipped.
     pub finished: i64,
 }
 
@@ -129,6 +129,18 @@ pub trait Outbox: Sync {
         async move {
             let last = self.messages(sequence.saturating_add(1), 1).await?.pop();
             Ok(last.filter(|message| message.sequence == sequence))
+        }
+    }
+
+    /// Returns the seconds since the oldest pending message was first posted; 0 if none has been.
+    fn blocked_seconds(&self) -> impl Future<Output = Result<i64, ApiError>> + Send {
+        async move {
+            let Some(state) = self.state().await? else {
+                return Ok(0);
+            };
+            let oldest = self.message(state.finished + 1).await?;
+            let since = oldest.and_then(|message| message.first_attempt_at);
+            Ok(since.map_or(0, |since| (self.now() - since).max(0)))
         }
     }
 

@@ -15,8 +15,6 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// The longest wait between two attempts, in seconds: by default, and if the receiver asks for more.
 const MAX_BACKOFF_S: u64 = 300;
 const MAX_RETRY_AFTER_S: u64 = 60 * 60;
-/// How long after its first attempt a message is retried, in seconds.
-const RETRY_PERIOD_S: i64 = 24 * 60 * 60;
 
 /// The HTTP client for receivers. Clones share it.
 #[derive(Clone, Debug)]
@@ -71,18 +69,8 @@ impl Sender {
                 return Ok(retry);
             }
             let (attempt, retry_after) = self.post(&state, &message.content, now).await;
-            let is_expired = now - message.first_attempt_at.unwrap_or(now) >= RETRY_PERIOD_S;
-            let outcome = match attempt.error.as_deref() {
+            let outcome = match attempt.error {
                 None => Outcome::Finished,
-                Some(error) if is_expired && !attempt.is_gone() => {
-                    tracing::warn!(
-                        webhook = outbox.id(),
-                        sequence,
-                        error,
-                        "giving up on a webhook message after a day of retries"
-                    );
-                    Outcome::Finished
-                }
                 Some(_) => Outcome::Pending,
             };
             outbox.record(&message, attempt, outcome).await?;

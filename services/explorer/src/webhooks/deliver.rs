@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
+use prometheus_client::metrics::gauge::Gauge;
 use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::{Role, StoreError, WebhookFormat};
-use synod_service::ApiError;
+use synod_service::{ApiError, Metrics};
 use synod_webhooks::{Attempt, Credential, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{FailureLog, POLL};
@@ -17,18 +18,41 @@ use crate::http::state::Explorer;
 /// The tasks that drain outboxes, by the id of their webhook.
 type Senders = HashMap<i64, AbortOnDropHandle<()>>;
 
-/// Keeps a task running for each webhook that has pending messages.
-pub(super) async fn run(explorer: &Explorer, queued: &Notify) {
+/// Registers the gauge behind the alert `ExplorerWebhookBlocked`.
+pub(crate) fn register_gauge(metrics: &Metrics) -> Gauge {
+    let gauge: Gauge = Gauge::default();
+    let help = "The longest time for which a pending webhook message has been undeliverable";
+    metrics.register(|it| it.register("explorer_webhook_blocked_seconds", help, gauge.clone()));
+    gauge
+}
+
+/// Keeps a task running for each webhook that has pending messages, and measures how long they are blocked.
+pub(super) async fn run(explorer: &Explorer, queued: &Notify, blocked: &Gauge) {
     let http = match new_sender() {
         Ok(http) => http,
         Err(error) => return tracing::error!(%error, "cannot deliver webhooks"),
     };
     let (mut senders, mut log) = (Senders::new(), FailureLog::default());
+    let mut measured = Instant::now();
     loop {
-        let started = start_senders(explorer, &http, &mut senders).await;
+        let mut started = start_senders(explorer, &http, &mut senders).await;
+        if started.is_ok() && measured.elapsed() >= POLL {
+            started = measure(explorer, senders.keys().copied().collect(), blocked).await;
+            measured = Instant::now();
+        }
         log.note("reading the outbox of webhooks", &started);
         let _ = timeout(POLL, queued.notified()).await;
     }
+}
+
+async fn measure(explorer: &Explorer, ids: Vec<i64>, blocked: &Gauge) -> anyhow::Result<()> {
+    let mut longest = 0;
+    for id in ids {
+        let explorer = explorer.clone();
+        longest = longest.max(IndexOutbox { explorer, id }.blocked_seconds().await?);
+    }
+    blocked.set(longest);
+    Ok(())
 }
 
 async fn start_senders(

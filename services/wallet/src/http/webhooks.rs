@@ -77,7 +77,7 @@ fn validate(body: AddWalletWebhook) -> Result<Webhook, ApiError> {
 /// Add a webhook to a wallet
 ///
 /// The service posts an event to the URL whenever a payment of the wallet is seen, confirmed, final, unconfirmed, replaced,
-/// dropped or failed. Messages are stored, signed as Standard Webhooks specifies, posted in order, and retried for a day until
+/// dropped or failed. Messages are stored, signed as Standard Webhooks specifies, posted in order, and retried until
 /// the response has a status of 2xx. A wallet has at most 10 webhooks.
 #[utoipa::path(
     post,

@@ -6,7 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use synod_service::{ApiError, Shutdown};
+use prometheus_client::metrics::gauge::Gauge;
+use synod_service::{ApiError, Metrics, Shutdown};
 use synod_wallet_hot::store::Work;
 use synod_webhooks::{
     Attempt, Credential, Outbox, OutboxState, Outcome, Retry, Sender, WebhookMessage,
@@ -32,12 +33,20 @@ pub(crate) fn new_sender() -> Result<Sender, ApiError> {
     Sender::new(concat!("synod-wallet/", env!("CARGO_PKG_VERSION")))
 }
 
+/// Registers the gauge behind the alert `WalletWebhookBlocked`.
+pub(crate) fn register_gauge(metrics: &Metrics) -> Gauge {
+    let gauge: Gauge = Gauge::default();
+    let help = "The longest time for which a pending webhook message has been undeliverable";
+    metrics.register(|it| it.register("synod_wallet_webhook_blocked_seconds", help, gauge.clone()));
+    gauge
+}
+
 /// Delivers until shutdown.
-pub(crate) async fn deliver(wallets: Arc<Wallets>, shutdown: Shutdown) {
+pub(crate) async fn deliver(wallets: Arc<Wallets>, blocked: Gauge, shutdown: Shutdown) {
     let mut deliveries = Deliveries::default();
     tokio::select! {
         () = shutdown.stopping() => {}
-        Err(error) = deliveries.run(&wallets) => tracing::error!(%error, "cannot deliver webhooks"),
+        Err(error) = deliveries.run(&wallets, &blocked) => tracing::error!(%error, "cannot deliver webhooks"),
     }
     deliveries.tasks.shutdown().await;
 }
@@ -50,7 +59,7 @@ struct Deliveries {
 }
 
 impl Deliveries {
-    async fn run(&mut self, wallets: &Wallets) -> Result<(), ApiError> {
+    async fn run(&mut self, wallets: &Wallets, blocked: &Gauge) -> Result<(), ApiError> {
         wallets.webhooks.wait_for_any().await;
         let (sender, mut last_round) = (new_sender()?, Instant::now());
         loop {
@@ -64,9 +73,12 @@ impl Deliveries {
                 }
             } else {
                 let mut round = wallets.round(Work::Webhooks).await;
+                let mut longest = 0;
                 while let Some(wallet) = round.next().await {
+                    longest = longest.max(blocked_seconds(&wallet).await);
                     self.start(&wallet, &sender).await;
                 }
+                blocked.set(longest);
                 last_round = Instant::now();
             }
             let _ = timeout(OPEN_POLL, wallets.webhooks.queued.notified()).await;
@@ -110,6 +122,20 @@ impl Deliveries {
             Err(error) => tracing::error!(%error, "a webhook's delivery has stopped"),
         }
     }
+}
+
+/// Returns the longest time for which one of a wallet's webhooks has been blocked.
+async fn blocked_seconds(wallet: &Arc<OpenWallet>) -> i64 {
+    let mut longest = 0;
+    // The wallet's syncs report a database that fails.
+    for webhook in wallet.hot().webhooks().list().await.unwrap_or_default() {
+        let outbox = WalletOutbox {
+            wallet: Arc::clone(wallet),
+            id: webhook.id,
+        };
+        longest = longest.max(outbox.blocked_seconds().await.unwrap_or_default());
+    }
+    longest
 }
 
 /// The messages of one webhook.

@@ -28,7 +28,7 @@ pub struct Webhook {
     pub confirmations: u32,
     /// The sequence number of the last message that was queued.
     pub queued: i64,
-    /// That of the last message that was delivered or given up.
+    /// That of the last message that was delivered or skipped.
     pub finished: i64,
     /// The kinds of objects whose events it gets, such as `payment`.
     pub topics: Vec<String>,

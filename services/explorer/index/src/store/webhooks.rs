@@ -69,7 +69,7 @@ pub struct Webhook {
     pub revision: i64,
     /// The sequence number of the last message that was queued.
     pub queued: i64,
-    /// That of the last message that was delivered or given up.
+    /// That of the last message that was delivered or skipped.
     pub finished: i64,
 }
 

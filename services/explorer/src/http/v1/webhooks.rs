@@ -233,7 +233,7 @@ pub(crate) async fn list(
 /// Add a webhook
 ///
 /// The explorer posts JSON to the URL for new blocks, or for the payments of an address. Messages are stored, posted in
-/// order, and retried for a day until the response has a status of 2xx. The format `events` has typed events that are
+/// order, and retried until the response has a status of 2xx. The format `events` has typed events that are
 /// signed as Standard Webhooks specifies; `mempool` has the messages of the websocket.
 #[utoipa::path(
     post,

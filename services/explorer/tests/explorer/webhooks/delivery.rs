@@ -82,7 +82,7 @@ async fn messages_outlast_an_outage_and_a_restart_and_arrive_in_order() {
 }
 
 #[tokio::test]
-async fn a_message_is_given_up_after_a_day_and_the_next_one_follows() {
+async fn a_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked() {
     let setup = Setup::new().await;
     setup.subscribe_events(1).await;
     let Setup {
@@ -96,24 +96,34 @@ async fn a_message_is_given_up_after_a_day_and_the_next_one_follows() {
     mine(&node, &[&first, &second]);
     wait_attempted(&explorer, 2).await;
     let oldest = async || explorer.json(LOG).await["items"][1].clone();
-    for (hours, status) in [(23, "pending"), (1, "failed")] {
-        let age = format!(
-            "UPDATE webhook_messages SET first_attempt_at = first_attempt_at - {hours} * 3600"
-        );
-        execute(data.path(), [&age, &age]).await;
-        // An attempt that was under way may have read the time before.
-        let enough = oldest().await["attempts"].as_u64().map(|it| it + 2);
-        let is_decided = |it: Value| it["attempts"].as_u64() >= enough || it["status"] == "failed";
-        explorer
-            .wait_until("attempts", |_| async { is_decided(oldest().await) })
-            .await;
-        assert_eq!(oldest().await["status"], status);
-    }
+    let age = "UPDATE webhook_messages SET first_attempt_at = first_attempt_at - 3 * 86400";
+    execute(data.path(), [age, age]).await;
+    // An attempt that was under way may have read the time before.
+    let enough = oldest().await["attempts"].as_u64().map(|it| it + 2);
+    let is_decided = |it: Value| it["attempts"].as_u64() >= enough || it["status"] == "failed";
+    explorer
+        .wait_until("attempts", |_| async { is_decided(oldest().await) })
+        .await;
+    assert_eq!(oldest().await["status"], "pending");
+    let blocked_seconds = async || {
+        let request = explorer.client.get(format!("{}/metrics", explorer.url));
+        let response = request.send().await.expect("a response");
+        let text = response.text().await.expect("text");
+        let mut lines = text.lines();
+        let value = lines.find_map(|it| it.strip_prefix("explorer_webhook_blocked_seconds "));
+        value.expect("the gauge").parse::<u64>().expect("a number")
+    };
+    assert!(blocked_seconds().await >= 3 * 86400);
     receiver.set_mode(Mode::Up);
-    assert_eq!(
-        receiver.event("payment.confirmed").await["txid"],
-        json!(second.txid())
-    );
+    for transaction in [&first, &second] {
+        let confirmed = receiver.event("payment.confirmed").await;
+        assert_eq!(confirmed["txid"], json!(transaction.txid()));
+    }
+    explorer
+        .wait_until("the gauge to fall", |_| async {
+            blocked_seconds().await == 0
+        })
+        .await;
     explorer.stop().await.expect("a clean stop");
 }
 
