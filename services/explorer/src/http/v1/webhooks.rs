@@ -111,6 +111,9 @@ impl AddBody {
         let has_events = self.format == WebhookFormat::Events;
         if has_events {
             check_signing_secret(&self.secret)?;
+        } else if self.secret.starts_with("whsec_") {
+            // Security: the format `mempool` would put the signing key into every message.
+            return Err("A signing secret (whsec_...) needs the format `events`.");
         }
         let confirmations = match (self.confirmations, has_events && !self.address.is_empty()) {
             (None, false) => 1,

@@ -128,6 +128,23 @@ async fn a_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked() 
 }
 
 #[tokio::test]
+async fn a_signing_secret_is_refused_for_the_format_that_would_send_it() {
+    let setup = Setup::new().await;
+    let explorer = &setup.explorer;
+    let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
+    let mut webhook = json!({"url": setup.receiver.url, "secret": secret});
+    for status in [422, 201] {
+        let request = explorer
+            .client
+            .post(format!("{}/v1/webhooks", explorer.url));
+        let response = request.json(&webhook).send().await.expect("a response");
+        assert_eq!(response.status(), status);
+        webhook["format"] = json!("events");
+    }
+    setup.explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
 async fn pages_of_other_origins_cannot_read_webhooks() {
     let setup = Setup::new().await;
     setup.subscribe_events(1).await;
