@@ -111,7 +111,7 @@ async fn preflight() -> StatusCode {
 }
 
 /// Pays an address, and responds when the payment is in a block.
-async fn pay(State(network): State<Network>, body: Bytes) -> Response {
+async fn pay(State(network): State<Network>, headers: HeaderMap, body: Bytes) -> Response {
     let Ok(request) = serde_json::from_slice::<FaucetRequest>(&body) else {
         let text = "Malformed Request: send {\"address\": \"bcrt1...\", \"amount\": 1}, the amount in bitcoin";
         return (StatusCode::BAD_REQUEST, text).into_response();
@@ -125,7 +125,9 @@ async fn pay(State(network): State<Network>, body: Bytes) -> Response {
     let Some(amount) = AmountSat::new(sat as u64).ok().filter(|it| it.to_sat() > 0) else {
         return (StatusCode::BAD_REQUEST, "Invalid amount").into_response();
     };
-    let args = FaucetArgs::new(request.address, amount, network.args.clone());
+    let mut args = FaucetArgs::new(request.address, amount, network.args.clone());
+    let key = headers.get("idempotency-key");
+    args.key = key.map(|it| String::from_utf8_lossy(it.as_bytes()).into_owned());
     let paid = async {
         let paid = faucet::pay(&args).await?.into_data();
         network

@@ -28,7 +28,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use axum::Extension;
-use synod_service::{AccessPolicy, App, Limits, Shutdown, Token, docs, idempotent, routes, serve};
+use synod_service::{
+    AccessPolicy, App, Limits, Shutdown, Token, docs, idempotent, idempotent_payment, routes, serve,
+};
 use tokio::net::TcpListener;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
@@ -118,7 +120,7 @@ fn writes() -> OpenApiRouter<ControlState> {
     OpenApiRouter::new()
         .routes(idempotent(step(routes!(chain::mine))))
         .routes(idempotent(step(routes!(chain::reorg))))
-        .routes(idempotent(step(routes!(faucet::pay))))
+        .routes(idempotent_payment(step(routes!(faucet::pay))))
         .routes(idempotent(routes!(load::send)))
         .routes(routes!(wait::wait))
         .routes(step(routes!(members::change)))

@@ -4,8 +4,14 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::pin::Pin;
 
+use bitcoin::hashes::{Hash as _, sha256};
+use serde::Deserialize;
+use synod_api::client::Method;
 use synod_api::problem::Problem;
-use synod_api::wallet::{CoinBody, PaymentBody, PaymentRequest, Recipient, TransactionState};
+use synod_api::wallet::{
+    CoinBody, PaymentBody, PaymentRecipient, PaymentRequest, Recipient, TransactionState,
+    WalletPaymentState,
+};
 use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
 use tokio::sync::Mutex;
 
@@ -18,11 +24,12 @@ const FEE_RESERVE_SAT: u64 = 10_000;
 
 /// Pays coins of a test network to visitors.
 pub trait Faucet: Send + Sync + fmt::Debug {
-    /// Pays; returns the id of the transaction, which the node has accepted.
+    /// Pays; returns the id of the transaction, which the node has accepted. An idempotency key pays once.
     fn pay<'f>(
         &'f self,
         address: &'f str,
         amount: AmountSat,
+        key: Option<&'f str>,
     ) -> Pin<Box<dyn Future<Output = Result<HashHex, ClientError>> + Send + 'f>>;
 
     /// The maximum payment.
@@ -57,6 +64,7 @@ impl WalletFaucet {
         &self,
         mut payment: PaymentRequest,
         amount: AmountSat,
+        request_id: Option<&str>,
     ) -> Result<HashHex, ClientError> {
         let mut turns = self.turns.lock().await;
         let mut too_long = None;
@@ -66,10 +74,17 @@ impl WalletFaucet {
             if let Some(error) = too_long.take_if(|_| !is_named) {
                 return Err(needs_block(error));
             }
-            let error = match self.client.send_payment(&self.wallet, &payment, None).await {
+            let error = match self
+                .client
+                .send_payment(&self.wallet, &payment, request_id)
+                .await
+            {
                 Ok(paid) => return sent(&paid),
                 Err(error) => error,
             };
+            if let (Some("request-id-taken"), Some(id)) = (error.code(), request_id) {
+                return self.find_payment(id, &payment).await?.ok_or(error);
+            }
             let is_too_long = error.to_string().contains(CHAIN_TOO_LONG);
             let is_stale = matches!(
                 error.code(),
@@ -84,6 +99,40 @@ impl WalletFaucet {
                 _ => return Err(error),
             }
         }
+    }
+
+    /// Finds the transaction of an earlier request with the same id and recipient. The wallet takes it for a different
+    /// request if it has named other coins.
+    async fn find_payment(
+        &self,
+        request_id: &str,
+        payment: &PaymentRequest,
+    ) -> Result<Option<HashHex>, ClientError> {
+        use WalletPaymentState::{Confirmed, Pending};
+        #[derive(Deserialize)]
+        struct Attempt {
+            txid: HashHex,
+            state: WalletPaymentState,
+            recipients: Vec<PaymentRecipient>,
+        }
+        let path = format!(
+            "/v1/wallets/{}/payments?request_id={request_id}",
+            self.wallet
+        );
+        let page = self.client.call(Method::GET, &path, None, None).await?;
+        let attempts = Vec::<Attempt>::deserialize(&page["items"]);
+        let attempts = attempts.map_err(|error| ClientError::Body(error.to_string()))?;
+        let is_wanted = |paid: &PaymentRecipient| {
+            let address = paid.address.as_deref().unwrap_or_default();
+            let mut wanted = payment.recipients.iter();
+            wanted.any(|it| {
+                it.address.eq_ignore_ascii_case(address) && it.amount_sat == paid.amount_sat
+            })
+        };
+        let found = attempts.into_iter().find(|it| {
+            matches!(it.state, Pending | Confirmed) && it.recipients.iter().any(is_wanted)
+        });
+        Ok(found.map(|it| it.txid))
     }
 
     /// Lists up to [`MAX_COINS`] coins that can be spent, the confirmed ones first.
@@ -106,6 +155,7 @@ impl Faucet for WalletFaucet {
         &'f self,
         address: &'f str,
         amount: AmountSat,
+        key: Option<&'f str>,
     ) -> Pin<Box<dyn Future<Output = Result<HashHex, ClientError>> + Send + 'f>> {
         Box::pin(async move {
             let mut payment = PaymentRequest::new(vec![Recipient {
@@ -113,7 +163,9 @@ impl Faucet for WalletFaucet {
                 amount_sat: amount,
             }]);
             payment.label = Some("faucet".to_owned());
-            self.send(payment, amount).await
+            // Security: a visitor's key must not collide with one that the wallet's owner uses.
+            let request_id = key.map(|it| format!("faucet-{}", sha256::Hash::hash(it.as_bytes())));
+            self.send(payment, amount, request_id.as_deref()).await
         })
     }
 

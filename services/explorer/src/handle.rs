@@ -73,6 +73,7 @@ impl ExplorerHandle {
         &self,
         address: &str,
         amount: AmountSat,
+        key: Option<&str>,
     ) -> Result<Option<HashHex>, ApiError> {
         let Some(explorer) = self.connected() else {
             return Ok(None);
@@ -80,7 +81,7 @@ impl ExplorerHandle {
         // Like a request, the payment ends before the wallet service stops.
         let _serving = self.main_listener.subscribe();
         let faucet = checked_faucet(&explorer, address, amount)?;
-        Ok(Some(faucet.pay(address, amount).await?))
+        Ok(Some(faucet.pay(address, amount, key).await?))
     }
 
     /// Waits until readers see a block as the tip, which may never happen; `false` unless the explorer is connected.

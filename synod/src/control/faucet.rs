@@ -48,6 +48,9 @@ pub struct FaucetArgs {
     timeout: Option<Duration>,
     #[command(flatten)]
     network: NetworkArgs,
+    /// The idempotency key of a request to Nigiri's faucet.
+    #[arg(skip)]
+    pub(crate) key: Option<String>,
 }
 
 impl FaucetArgs {
@@ -60,6 +63,7 @@ impl FaucetArgs {
             wait: false,
             timeout: None,
             network,
+            key: None,
         }
     }
 
@@ -151,9 +155,12 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
         address,
         amount_sat,
     };
+    let key = args.key.as_deref();
     let paid = match &network {
-        Some(_) => step::request(&args.network, Method::POST, "faucet", &request).await?,
-        None => request_coins(&explorer, &request).await?,
+        Some(_) => {
+            step::request_with_key(&args.network, Method::POST, "faucet", &request, key).await?
+        }
+        None => request_coins(&explorer, &request, key).await?,
     };
     let output = CommandOutput::new(json!(paid), paid.txid.to_string()).on_terminal(|txid| {
         let amount = format_btc(paid.amount_sat.to_sat());
@@ -184,6 +191,7 @@ pub(crate) async fn execute(
     args: &NetworkArgs,
     explorer: &ExplorerHandle,
     mut request: FaucetPayment,
+    key: Option<&str>,
     has_faulty_links: bool,
 ) -> Result<FaucetPaid, Failure> {
     request.address = PaymentText::parse(&request.address)
@@ -194,7 +202,7 @@ pub(crate) async fn execute(
     // Unless all nodes run, the explorer's route finds out whether its own does.
     let mut txid = None;
     if network.nodes.len() == network.all_nodes.len() {
-        let paid = explorer.pay_from_faucet(&request.address, request.amount_sat);
+        let paid = explorer.pay_from_faucet(&request.address, request.amount_sat, key);
         txid = paid.await.map_err(|error| {
             let problem = Box::new(error.problem().clone());
             unpaid(&network.explorer, &ClientError::Problem(problem))
@@ -206,7 +214,7 @@ pub(crate) async fn execute(
             address: request.address,
             amount_sat: request.amount_sat,
         },
-        None => request_coins(&network.explorer, &request).await?,
+        None => request_coins(&network.explorer, &request, key).await?,
     };
     let others = &network.nodes[1..];
     if !has_faulty_links
@@ -231,11 +239,15 @@ pub(crate) async fn execute(
 async fn request_coins(
     explorer: &ExplorerClient,
     request: &FaucetPayment,
+    key: Option<&str>,
 ) -> Result<FaucetPaid, Failure> {
+    let body = json!({"address": request.address, "amount": request.amount_sat});
     let paid = explorer
-        .faucet(&request.address, request.amount_sat)
-        .await
-        .map_err(|error| unpaid(explorer, &error))?;
+        .call(Method::POST, "/faucet", Some(&body), key)
+        .await;
+    let paid = paid.map_err(|error| unpaid(explorer, &error))?;
+    let paid: synod_api::faucet::FaucetPayment =
+        serde_json::from_value(paid).map_err(anyhow::Error::from)?;
     Ok(FaucetPaid {
         txid: paid.txid,
         address: paid.address,

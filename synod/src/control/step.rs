@@ -19,16 +19,30 @@ pub(super) async fn request<T: DeserializeOwned>(
     path: &str,
     body: &impl Serialize,
 ) -> Result<T, Failure> {
+    request_with_key(args, method, path, body, None).await
+}
+
+/// As [`request`], with an idempotency key.
+pub(super) async fn request_with_key<T: DeserializeOwned>(
+    args: &NetworkArgs,
+    method: Method,
+    path: &str,
+    body: &impl Serialize,
+    key: Option<&str>,
+) -> Result<T, Failure> {
     let mut network = RunningNetwork::find(args).await?;
     let control = network.services.control_endpoint()?;
     let client = synod_api::client::http_builder()
         .no_proxy()
         .build()
         .map_err(anyhow::Error::from)?;
-    let request = client
+    let mut request = client
         .request(method, format!("{}/control/v1/{path}", control.url))
         .bearer_auth(&control.token)
         .json(body);
+    if let Some(key) = key {
+        request = request.header("idempotency-key", key);
+    }
     let exchange = async {
         let response = request.send().await?;
         if response.status().is_success() {

@@ -1,8 +1,10 @@
 //! `POST /control/v1/faucet`.
 
+use axum::Extension;
 use axum::extract::State;
 use synod_api::control::{FaucetPaid, FaucetPayment};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, IdempotencyKey, Json};
+use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
 
 use super::problems::ControlProblem;
 use super::state::ControlState;
@@ -19,6 +21,7 @@ use crate::control::faucet;
 )]
 pub(super) async fn pay(
     State(state): State<ControlState>,
+    key: Option<Extension<IdempotencyKey>>,
     Json(request): Json<FaucetPayment>,
 ) -> Result<Json<FaucetPaid>, ApiError> {
     let has_faulty_links = state.nodes().is_ok_and(|control| {
@@ -28,11 +31,16 @@ pub(super) async fn pay(
             .iter()
             .any(|node| node.delay_ms + node.drop_percent > 0)
     });
+    // The explorer pays, and the keys of its own visitors are a separate scope.
+    let key = key.map(|Extension(IdempotencyKey(key))| {
+        format!("control-{}", sha256::Hash::hash(key.as_bytes()))
+    });
     Ok(Json(
         faucet::execute(
             &state.network(),
             state.explorer(),
             request,
+            key.as_deref(),
             has_faulty_links,
         )
         .await?,

@@ -15,7 +15,7 @@ mod stake_history;
 mod webhook_deliveries;
 pub(crate) mod webhooks;
 
-use synod_service::{ApiError, idempotent, routes};
+use synod_service::{ApiError, idempotent_payment, routes};
 use utoipa_axum::router::OpenApiRouter;
 
 use super::reply::Refusal;
@@ -24,7 +24,7 @@ use super::state::Explorer;
 /// Routes without streaming or long polls.
 pub(crate) fn routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
-        .routes(idempotent(routes!(faucet::pay)))
+        .routes(idempotent_payment(routes!(faucet::pay)))
         .routes(routes!(reorgs::list))
         .routes(routes!(stake::members))
         .routes(routes!(stake::finality))

@@ -81,7 +81,7 @@ pub(crate) async fn send(State(explorer): State<Explorer>, visit: Visit, body: B
             Some(refusal),
         );
     };
-    match request_coins(&explorer, &address, amount).await {
+    match request_coins(&explorer, &address, amount, None).await {
         Ok(txid) => Redirect::to(&format!("/faucet?sent={txid}")).into_response(),
         Err(error) => {
             let refusal = Err(words(error.problem(), visit.language));

@@ -416,6 +416,7 @@ impl Faucet for TestFaucet {
         &'f self,
         _: &'f str,
         _: AmountSat,
+        _: Option<&'f str>,
     ) -> Pin<Box<dyn Future<Output = Result<HashHex, ClientError>> + Send + 'f>> {
         Box::pin(async move {
             let payment = self.0.lock().expect("no panic before").take();

@@ -1,5 +1,6 @@
 //! `POST /faucet`.
 
+use axum::Extension;
 use axum::extract::State;
 use synod_api::faucet::{FaucetPayment, FaucetRequest};
 use synod_api::problem::code;
@@ -7,7 +8,7 @@ use synod_api::{AmountSat, HashHex};
 use synod_explorer_index::ADDRESSES;
 use synod_primitives::Txid;
 use synod_script::{Address, AddressError};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, IdempotencyKey, Json};
 
 use crate::faucet::Faucet;
 use crate::http::state::Explorer;
@@ -46,10 +47,12 @@ synod_service::problems! {
 )]
 pub(crate) async fn pay(
     State(explorer): State<Explorer>,
+    key: Option<Extension<IdempotencyKey>>,
     Json(request): Json<FaucetRequest>,
 ) -> Result<axum::Json<FaucetPayment>, ApiError> {
     let FaucetRequest { address, amount } = request;
-    let txid = request_coins(&explorer, &address, amount).await?;
+    let key = key.map(|Extension(IdempotencyKey(key))| key);
+    let txid = request_coins(&explorer, &address, amount, key.as_deref()).await?;
     Ok(axum::Json(FaucetPayment {
         txid,
         address,
@@ -62,6 +65,7 @@ pub(crate) async fn request_coins(
     explorer: &Explorer,
     address: &str,
     amount: AmountSat,
+    key: Option<&str>,
 ) -> Result<HashHex, ApiError> {
     let faucet = checked_faucet(explorer, address, amount)?;
     // The wallet would sign the payment, keep it, and send it whenever a node returns.
@@ -69,7 +73,7 @@ pub(crate) async fn request_coins(
         let detail = "No node is reachable, so the faucet has paid nothing.";
         return Err(ApiError::unavailable(detail).with_hint("Start a node and try again."));
     }
-    let txid = faucet.pay(address, amount).await?;
+    let txid = faucet.pay(address, amount, key).await?;
     show(explorer, txid).await;
     Ok(txid)
 }

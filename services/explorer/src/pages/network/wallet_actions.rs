@@ -129,7 +129,9 @@ async fn create(
 
 async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
     let amount = AmountSat::new(FUNDS_SAT).map_err(ApiError::internal)?;
-    request_coins(explorer, address, amount).await.map(drop)
+    request_coins(explorer, address, amount, None)
+        .await
+        .map(drop)
 }
 
 async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
