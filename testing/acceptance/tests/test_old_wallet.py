@@ -116,7 +116,7 @@ def test_a_payment_succeeds_in_the_middle_of_an_export(run, options):
 
 
 def test_a_printed_export_has_no_byte_order_mark(run):
-    run.person.hot("label", "set", run.person.json("history")[0]["txid"], "Miete für März")
+    run.person.hot("label", "set", run.person.json("history", "--limit", "1")[0]["txid"], "Miete für März")
     run.person.hot("history", "--csv", "--output", "history.csv")
     printed = run.person.hot("history", "--csv")
     assert "Miete für März" in printed

@@ -261,7 +261,7 @@ def test_an_export_warns_of_a_gap_that_only_an_unconfirmed_payment_bridges(run):
     assert warnings() == []
     run.person.hot("address", "new", "--min-index", str(SIZE + 501))
     run.network.faucet(middle, 100_000)
-    wait_for("the payment", lambda: run.person.json("history")[0]["confirmations"] == 0)
+    wait_for("the payment", lambda: run.person.json("history", "--limit", "1")[0]["confirmations"] == 0)
     assert "--gap-limit 501" in str(warnings())
     run.mine()
     run.person.hot("sync")

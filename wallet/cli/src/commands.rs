@@ -21,6 +21,7 @@ pub(crate) mod record;
 pub(crate) mod recover;
 pub(crate) mod reserves;
 pub(crate) mod retire;
+mod row_limit;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod stake;

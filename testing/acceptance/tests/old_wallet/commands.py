@@ -28,8 +28,10 @@ def all_commands() -> set[str]:
 def reads(run: Run) -> None:
     # The first opening can migrate the database.
     run.person.hot("sync")
-    for name in OPENING, "sync", "list", "info", "history", "utxo list", "tx list", "address", "address unused", "exit-codes", "seed":
+    for name in OPENING, "sync", "list", "info", "utxo list", "address", "address unused", "exit-codes", "seed":
         run.command(name)
+    for name in "history", "tx list":
+        run.command(name, "--limit", 50)
     txid = run.command("tx list", "--request-id", OLD_KEY, case="by key")[0]["txid"]
     for name in "tx status", "tx wait", "tx show":
         run.command(name, txid)
@@ -91,8 +93,8 @@ def payouts(run: Run) -> None:
     run.mine(6)
     run.command("payout retry", second)
     run.command("payout show", second)
-    for name in "payout list", "payout queue":
-        run.command(name)
+    run.command("payout list", "--limit", 50)
+    run.command("payout queue")
     (run.folder / "payees.csv").write_text(f"address,amount,invoice\n{RECIPIENT},52000sat,A-1\n{RECIPIENT},53000sat,A-2\n")
     for case in "file", "file, repeated":
         run.command("payout add", "--payees", "payees.csv", "--reference-column", "invoice", "--request-id", "month", case=case)

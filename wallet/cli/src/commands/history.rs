@@ -33,15 +33,17 @@ use synod_wallet_offline::{
     output::{Output, print_file},
 };
 
-use super::{HotSession, attempts::to_txid, failure};
-
-/// The default number of transactions to list.
-const LISTED: u32 = 50;
+use super::{
+    HotSession,
+    attempts::to_txid,
+    failure,
+    row_limit::{RowLimit, SCREEN},
+};
 
 /// Options of `history`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct HistoryArgs {
-    /// Maximum number of transactions [default: 50, with --csv all]
+    /// Maximum number of transactions [default: 50 on a terminal; all in a pipe, with --json or --csv]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
     /// Sort order
@@ -137,11 +139,9 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         let statement = wallet.statement(&selection, hot.network()).await;
         return books::output(hot, &wallet, &statement.map_err(failure)?, args).await;
     }
-    let limit = args
-        .limit
-        .unwrap_or(if args.csv { u32::MAX } else { LISTED });
+    let limit = RowLimit::new(hot, args.limit, if args.csv { u32::MAX } else { SCREEN });
     let (mut entries, all) = selection
-        .read_first(&wallet, limit as usize)
+        .read_first(&wallet, limit.rows())
         .await
         .map_err(failure)?;
     let labels = wallet.labels_for(&entries).await.map_err(failure)?;
@@ -279,7 +279,7 @@ fn write(
 /// Stores what `history --offline` needs to list the newest transactions with their fees and finality.
 pub(super) async fn prepare_offline(hot: &HotSession, wallet: &HotWallet) -> Result<(), HotError> {
     let (mut entries, _) = Selection::default()
-        .read_first(wallet, LISTED as usize)
+        .read_first(wallet, SCREEN as usize)
         .await?;
     wallet.add_fees(&mut entries, Some(&hot.explorer)).await?;
     wallet.final_height(Some(&hot.explorer)).await.map(drop)

@@ -22,6 +22,7 @@ use self::add::AddArgs;
 use super::{
     HotSession,
     history::shown_reference,
+    row_limit::{RowLimit, SCREEN},
     submit::{Submission, SubmitArgs},
     tx::parse_state,
 };
@@ -57,6 +58,9 @@ pub(crate) enum PayoutCommand {
     Queue(QueueArgs),
 }
 
+/// The payouts that `payout list` reads at a time.
+const PAGE: usize = 1000;
+
 /// Options of `payout list`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ListArgs {
@@ -69,9 +73,9 @@ pub(crate) struct ListArgs {
     /// Only the payouts of the batch with this stable id
     #[arg(long, value_name = "ID")]
     payment_id: Option<TxidPrefix>,
-    /// Maximum number of payouts
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
-    limit: u16,
+    /// Maximum number of payouts [default: 50 on a terminal; all in a pipe or with --json]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
 }
 
 /// Options of `payout queue`.
@@ -181,11 +185,11 @@ async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Ou
         },
         before: None,
     };
-    let (mut payouts, limit) = (Vec::new(), usize::from(args.limit));
-    while payouts.len() < limit {
+    let (mut payouts, limit) = (Vec::new(), RowLimit::new(hot, args.limit, SCREEN));
+    while let missing @ 1.. = limit.missing(payouts.len()) {
         let page = wallet
             .payouts()
-            .list(filter.clone(), limit - payouts.len(), hot.network())
+            .list(filter.clone(), missing.min(PAGE), hot.network())
             .await
             .map_err(failure)?;
         payouts.extend(page.items);
@@ -194,8 +198,9 @@ async fn list(hot: &HotSession, wallet: &HotWallet, args: ListArgs) -> Result<Ou
             break;
         }
     }
+    let more = limit.cut(&mut payouts);
     let lines = Vec::from_iter(payouts.iter().map(format_payout));
-    Ok(Output::new(payouts, lines.join("\n")))
+    Ok(Output::new(payouts, lines.join("\n")).warn_all(more))
 }
 
 /// The dry run of a watch-only wallet shows the batch that its PSBT would have.

@@ -25,7 +25,10 @@ use synod_wallet_offline::{
     output::Output,
 };
 
-use super::{HotSession, explorer_failure, failure};
+use super::{
+    HotSession, explorer_failure, failure,
+    row_limit::{RowLimit, SCREEN},
+};
 use crate::resolve::TxidPrefix;
 
 /// The transaction commands.
@@ -77,9 +80,9 @@ pub(crate) struct WaitArgs {
 /// Options of `tx list`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ListArgs {
-    /// Maximum number of payments, newest first
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PAYMENTS_LISTED)))]
-    limit: u32,
+    /// Maximum number of payments, newest first [default: 50 on a terminal; all in a pipe or with --json]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
     /// Only payments in this state: draft, unsent, pending, confirmed, replaced, dropped, failed or released
     #[arg(long, value_name = "STATE", value_parser = parse_state::<WalletPaymentState>)]
     state: Option<WalletPaymentState>,
@@ -122,31 +125,51 @@ async fn find_payments(
     wallet: &HotWallet,
     args: &ListArgs,
     payment_id: Option<Txid>,
+    limit: RowLimit,
 ) -> Result<Vec<FullWalletPayment>, HotError> {
     let has_id = args.request_id.is_some() || args.payment_id.is_some();
-    if has_id || args.state.is_some() {
-        let filter = PaymentFilter {
-            state: args.state,
-            request_id: args.request_id.clone(),
-            payment_id,
-            is_own: !has_id,
-            ..PaymentFilter::default()
-        };
-        let range = PageRange {
-            from: None,
-            limit: args.limit as usize,
-        };
-        return Ok(wallet
-            .list_payments(&filter, range, hot.network())
-            .await?
-            .items);
+    if !has_id && args.state.is_none() {
+        return stored_payments(hot, wallet, limit).await;
     }
-    let rows = wallet.payments(None, args.limit).await?;
-    // A PSBT that was created twice has two rows.
-    let mut seen = BTreeSet::new();
-    let mut txids: Vec<Txid> = rows.iter().map(|row| row.txid).collect();
-    txids.retain(|txid| seen.insert(*txid));
-    wallet.describe_payments(&txids, hot.network()).await
+    let filter = PaymentFilter {
+        state: args.state,
+        request_id: args.request_id.clone(),
+        payment_id,
+        is_own: !has_id,
+        ..PaymentFilter::default()
+    };
+    let (mut payments, mut from) = (Vec::new(), None);
+    while let missing @ 1.. = limit.missing(payments.len()) {
+        let limit = missing.min(MAX_PAYMENTS_LISTED as usize);
+        let page = wallet.list_payments(&filter, PageRange { from, limit }, hot.network());
+        let page = page.await?;
+        payments.extend(page.items);
+        from = page.next;
+        if from.is_none() {
+            break;
+        }
+    }
+    Ok(payments)
+}
+
+/// Lists the payments that the wallet has made, newest first.
+async fn stored_payments(
+    hot: &HotSession,
+    wallet: &HotWallet,
+    limit: RowLimit,
+) -> Result<Vec<FullWalletPayment>, HotError> {
+    let (mut payments, mut seen, mut before) = (Vec::new(), BTreeSet::new(), None);
+    while let missing @ 1.. = limit.missing(payments.len()) {
+        let count = u32::try_from(missing).unwrap_or(MAX_PAYMENTS_LISTED);
+        let rows = wallet.payments(before, count).await?;
+        let Some(last) = rows.last() else { break };
+        before = Some(last.id);
+        let mut txids: Vec<Txid> = rows.iter().map(|row| row.txid).collect();
+        // A PSBT that was created twice has two rows.
+        txids.retain(|txid| seen.insert(*txid));
+        payments.extend(wallet.describe_payments(&txids, hot.network()).await?);
+    }
+    Ok(payments)
 }
 
 async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
@@ -155,9 +178,11 @@ async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
         Some(id) => Some(id.in_wallet(&wallet).await?),
         None => None,
     };
-    let payments = find_payments(hot, &wallet, args, payment_id)
+    let limit = RowLimit::new(hot, args.limit, SCREEN);
+    let mut payments = find_payments(hot, &wallet, args, payment_id, limit)
         .await
         .map_err(failure)?;
+    let more = limit.cut(&mut payments);
     let lines = payments.iter().map(|it| {
         let id = it.request_id.as_ref().map(|id| format!("  request {id}"));
         let error = it.error.as_ref().map(|error| format!("  {error}"));
@@ -169,7 +194,7 @@ async fn list(hot: &HotSession, args: &ListArgs) -> Result<Output, Failure> {
         format!("{date}  {}  {state}{id}{first}{error}", it.txid)
     });
     let text = lines.collect::<Vec<_>>().join("\n");
-    Ok(Output::new(payments, text))
+    Ok(Output::new(payments, text).warn_all(more))
 }
 
 async fn give_up(hot: &HotSession, txid: &TxidPrefix) -> Result<Output, Failure> {

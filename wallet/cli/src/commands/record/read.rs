@@ -25,8 +25,6 @@ use crate::{commands::HotSession, failure::failure};
 
 /// The most items that the explorer returns at once.
 const PAGE: u32 = 1000;
-/// The most stores that are listed.
-const MAX_STORES: usize = 100_000;
 /// The most characters of a value that a list shows.
 const SHOWN_CHARACTERS: usize = 60;
 
@@ -110,7 +108,7 @@ pub(crate) struct HistoryArgs {
 }
 
 pub(super) async fn stores(hot: &HotSession) -> Result<Output, Failure> {
-    let (stores, warning) = collect(MAX_STORES, async |cursor| {
+    let (stores, warning) = collect(usize::MAX, async |cursor| {
         let page = hot.explorer.stores(cursor).await.map_err(failure)?;
         Ok((page.items, page.next_cursor))
     })
