@@ -160,6 +160,8 @@ pub struct Definition {
     pub descriptors: Descriptors,
     /// The height before which it has no coins.
     pub birthday: u32,
+    /// The gap limit that reaches all addresses that the file says may be in use.
+    pub gap_limit: Option<u32>,
     /// What the user should know of how it was read.
     pub notes: Vec<String>,
 }
@@ -207,7 +209,7 @@ impl Definition {
             return Err(unrecognized_text_error(text, &accounts));
         }
         let shared = accounts.take_shared(wanted)?;
-        let mut notes = accounts.take_notes();
+        let (gap_limit, mut notes) = (accounts.gap_limit(), accounts.take_notes());
         let descriptors = match shared {
             Some(descriptors) => {
                 notes.extend(origin_notes(&descriptors));
@@ -225,6 +227,7 @@ impl Definition {
         Ok(Self {
             descriptors,
             birthday: 0,
+            gap_limit,
             notes,
         })
     }
@@ -238,6 +241,7 @@ impl Definition {
         Ok(Self {
             descriptors,
             birthday: file.birthday(),
+            gap_limit: file.gap_limit(),
             notes: Vec::new(),
         })
     }

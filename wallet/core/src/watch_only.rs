@@ -9,9 +9,11 @@ use crate::{
 
 /// The format's name, first field of the file.
 pub(crate) const FORMAT: &str = "synod-watch-only";
-/// The highest version of the format: 2 is for wallets with several signers, which earlier programs cannot watch.
+/// The highest version of the format: 2 is for wallets with several signers, and 3 has a gap limit.
 /// All others are written in version 1.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
+/// The largest gap limit that an imported file can ask for.
+pub const MAX_GAP_LIMIT: u32 = 10_000;
 /// Longest watch-only file that is read, in bytes.
 pub const MAX_WATCH_ONLY_BYTES: usize = 64 * 1024;
 
@@ -56,6 +58,8 @@ pub struct WatchOnly {
     external: String,
     internal: String,
     birthday: u32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    gap_limit: Option<u32>,
 }
 
 impl WatchOnly {
@@ -72,6 +76,17 @@ impl WatchOnly {
             external: descriptors.external(),
             internal: descriptors.internal(),
             birthday,
+            gap_limit: None,
+        }
+    }
+
+    /// Adds the gap limit that a copy needs, if the default does not suffice.
+    #[must_use]
+    pub fn with_gap_limit(self, gap_limit: Option<u32>) -> Self {
+        Self {
+            version: gap_limit.map_or(self.version, |_| VERSION),
+            gap_limit: gap_limit.map(|gap| gap.min(MAX_GAP_LIMIT)),
+            ..self
         }
     }
 
@@ -116,6 +131,11 @@ impl WatchOnly {
     pub fn birthday(&self) -> u32 {
         self.birthday
     }
+
+    /// Returns the gap limit that a copy needs, up to [`MAX_GAP_LIMIT`].
+    pub fn gap_limit(&self) -> Option<u32> {
+        self.gap_limit.map(|gap| gap.min(MAX_GAP_LIMIT))
+    }
 }
 
 #[cfg(test)]
@@ -151,7 +171,7 @@ mod tests {
         let text = serde_json::to_string(&example()).expect("json");
         let code = |text: &str| WatchOnly::parse(text).map(|_| ()).map_err(|e| e.code());
         assert_eq!(
-            code(&text.replace("\"version\":1", "\"version\":3")),
+            code(&text.replace("\"version\":1", "\"version\":4")),
             Err("watch-only-version")
         );
         assert_eq!(

@@ -1,5 +1,6 @@
 //! `create NAME`: the offline command, plus the wallet's database and the scan after a recovery.
 
+use synod_wallet_hot::hot::SyncScope;
 use synod_wallet_offline::{
     commands::create::{self as offline, CreateArgs},
     exit::Failure,
@@ -14,7 +15,20 @@ pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, F
             .open(&watched.name, &watched.descriptors, watched.birthday)
             .await?;
         wallet.mark_used_elsewhere().await.map_err(failure)?;
-        return offline::public_output(&watched);
+        let mut warning = None;
+        if let Some(gap) = watched.gap_limit
+            && wallet
+                .adopt_gap_limit(gap, hot.network())
+                .await
+                .map_err(failure)?
+            && let Err(error) = wallet.sync(&hot.explorer, SyncScope::Everything(gap)).await
+        {
+            let name = wallet.name();
+            warning = Some(format!(
+                "{error}; `synod-wallet sync --full --gap-limit {gap} -w {name}` finds its coins"
+            ));
+        }
+        return Ok(offline::public_output(&watched)?.warn_all(warning));
     }
     let secrets = offline::Secrets::ask(&hot.session, args)?;
     let search = recover::look(hot, args, secrets.words()).await;

@@ -10,14 +10,18 @@ use synod_wallet_offline::{
 use super::{HotSession, failure};
 
 pub(crate) async fn run(hot: &HotSession, command: &ExportCommand) -> Result<Output, Failure> {
-    let output = offline::run(&hot.session, command)?;
     if matches!(command, ExportCommand::Key(_)) {
-        return Ok(output);
+        return offline::run(&hot.session, command);
     }
-    match needed_gap_limit(hot).await {
+    let needed = needed_gap_limit(hot).await;
+    let gap = needed.as_ref().ok().copied().flatten();
+    let output = offline::run_with_gap_limit(&hot.session, command, gap)?;
+    let carries_gap = matches!(command, ExportCommand::WatchOnly(_));
+    match needed {
         Ok(None) => {}
+        Ok(Some(gap)) if gap <= MAX_GAP && carries_gap => {}
         Ok(Some(gap)) if gap <= MAX_GAP => hot.warn(format!(
-            "this wallet has issued addresses beyond the default gap limit, so a copy can miss payments; sync the copy with --full --gap-limit {gap}, and give the explorer's statement gap_limit={gap}"
+            "this wallet has issued addresses beyond the default gap limit, and only `synod-wallet export watch-only` records that; sync a copy from this format with --full --gap-limit {gap}, and give the explorer's statement gap_limit={gap}"
         )),
         Ok(Some(gap)) => hot.warn(format!(
             "a copy of this wallet would need --gap-limit {gap}, but the maximum is {MAX_GAP}; to reach the last addresses, use --min-index with the copy's next new address"

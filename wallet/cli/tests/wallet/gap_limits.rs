@@ -102,23 +102,50 @@ fn an_export_names_the_gap_limit_that_reaches_every_issued_address() {
             )
         };
         program.ok(&["address", "new", "--min-index", &(gap - 1).to_string()]);
-        let before = ["descriptors", "watch-only"].map(|format| (format, export(format)));
+        let limit_in_file = || program.ok(&["export", "watch-only"])["gap_limit"].clone();
+        let (file, warning) = export("descriptors");
+        assert_eq!((warning.as_str(), limit_in_file()), ("", Value::Null));
         program.ok(&["address", "new"]);
         // A payment bridges the gap only once it cannot be replaced.
         program.mock.pay(&own(20), &[1_000]);
         program.ok(&["sync"]);
-        for (format, (file, warning)) in before {
-            let after = export(format);
-            assert_eq!((warning.as_str(), after.0), ("", file));
-            assert!(
-                after.1.contains(&format!("--gap-limit {},", gap + 1)),
-                "{}",
-                after.1
-            );
-        }
+        let after = export("descriptors");
+        assert_eq!(after.0, file);
+        assert!(
+            after.1.contains(&format!("--gap-limit {},", gap + 1)),
+            "{}",
+            after.1
+        );
+        assert_eq!(
+            (export("watch-only").1, limit_in_file()),
+            (String::new(), json!(gap + 1))
+        );
         program.mock.mine();
         program.ok(&["sync"]);
         assert_eq!(export("descriptors").1, "");
+    }
+}
+
+#[test]
+fn a_copy_finds_a_payment_beyond_the_default_gap_by_the_limit_in_its_file() {
+    for (program, gap) in copies() {
+        let index = gap + 40;
+        program.ok(&["address", "new", "--min-index", &index.to_string()]);
+        program.mock.fund(&own(index), &[1_000]);
+        program.ok(&["sync"]);
+        program.ok(&["export", "watch-only", "-o", "own.json"]);
+        let descriptor = keys(1).descriptors().external();
+        let core =
+            json!({"descriptors": [{"desc": descriptor, "active": true, "next_index": index + 1}]});
+        program.write("core.json", core.to_string());
+        for name in ["own", "core"] {
+            program.ok(&["create", name, "--watch-only", &format!("{name}.json")]);
+            assert_eq!(
+                program.ok(&["balance", "-w", name])["total_sat"],
+                1_000,
+                "{name}"
+            );
+        }
     }
 }
 

@@ -9,13 +9,11 @@ use crate::{
     descriptors::{DescriptorError, Descriptors},
     keys::ScriptKind,
     wallet::LOOKAHEAD,
+    watch_only::MAX_GAP_LIMIT,
 };
 
 /// The maximum number of distinct accounts; further ones are ignored.
 const MAX_ACCOUNTS: usize = 1000;
-
-/// The largest value that `sync --gap-limit` accepts.
-const MAX_GAP_LIMIT: u64 = 10_000;
 
 /// Which addresses of an account a definition speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -216,24 +214,17 @@ impl Accounts {
         self.used_index = self.used_index.max(index.unwrap_or(0));
     }
 
+    /// Returns the gap limit that reaches past the addresses in use; `None` if every sync does.
+    pub(super) fn gap_limit(&self) -> Option<u32> {
+        let index = u32::try_from(self.used_index).unwrap_or(u32::MAX);
+        (index >= LOOKAHEAD).then(|| index.saturating_add(LOOKAHEAD).min(MAX_GAP_LIMIT))
+    }
+
     pub(super) fn take_notes(&mut self) -> Vec<String> {
         if self.has_skipped || !self.unsupported.is_empty() {
             self.add_note(
                 "the file also has unsupported descriptors; their coins are not part of this wallet".to_owned(),
             );
-        }
-        let (index, lookahead) = (self.used_index, u64::from(LOOKAHEAD));
-        if index >= lookahead {
-            let gap = index.saturating_add(lookahead).min(MAX_GAP_LIMIT);
-            // A smaller limit would replace the default of later syncs.
-            let when = if gap <= u64::from(crate::psbt::RECOVERY_GAP) {
-                "with a plain Esplora server, "
-            } else {
-                ""
-            };
-            self.add_note(format!(
-                "addresses up to index {index} may be in use: {when}run sync --full --gap-limit {gap} to find all coins"
-            ));
         }
         std::mem::take(&mut self.notes)
     }

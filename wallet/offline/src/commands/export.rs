@@ -53,10 +53,23 @@ pub struct ExportArgs {
 /// # Errors
 /// When there is no such wallet, the password is wrong, or the file cannot be written.
 pub fn run(session: &Session, command: &ExportCommand) -> Result<Output, Failure> {
+    run_with_gap_limit(session, command, None)
+}
+
+/// As [`run`], for a caller that knows which gap limit a watch-only copy needs.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with_gap_limit(
+    session: &Session,
+    command: &ExportCommand,
+    gap_limit: Option<u32>,
+) -> Result<Output, Failure> {
     let public = session.public_wallet()?;
     let (data, text, args) = match command {
         ExportCommand::WatchOnly(args) => {
-            let data = json!(WatchOnly::new(&public.descriptors, public.birthday));
+            let file = WatchOnly::new(&public.descriptors, public.birthday);
+            let data = json!(file.with_gap_limit(gap_limit));
             let text = format!("{data:#}");
             (data, text, args)
         }

@@ -192,10 +192,27 @@ async fn watched(
         is_repeat,
     )
     .await?;
-    Ok(NewWalletBody {
-        warnings: definition.notes,
-        ..made
-    })
+    let mut warnings = definition.notes;
+    if let Some(gap) = definition.gap_limit {
+        warnings.extend(adopt_gap_limit(state, &body.name, gap).await?);
+    }
+    Ok(NewWalletBody { warnings, ..made })
+}
+
+/// Gives a new wallet the gap limit of its file. Returns a warning if that needs a scan, and the scan fails.
+async fn adopt_gap_limit(
+    state: &AppState,
+    name: &str,
+    gap: u32,
+) -> Result<Option<String>, WalletsError> {
+    let (wallet, explorer) = (state.wallets.find(name).await?, state.wallets.explorer());
+    wallet.hot().mark_used_elsewhere().await?;
+    if !wallet.hot().adopt_gap_limit(gap, Some(explorer)).await? {
+        return Ok(None);
+    }
+    let failed = Box::pin(wallet.rescan(explorer, Some(gap))).await.err();
+    Ok(failed
+        .map(|error| format!("{error}; a rescan with `gap_limit` {gap} finds the wallet's coins")))
 }
 
 fn check_timelocks(descriptors: &Descriptors, query: TimelockQuery) -> Result<(), ApiError> {

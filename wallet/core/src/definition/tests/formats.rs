@@ -131,11 +131,7 @@ fn caravan_configurations_are_read_or_refused_by_name() {
         assert!(refusal(&text).to_string().contains("Caravan"));
     }
     let later = read(&file("P2WSH", PATH).replace("Index\":0", "Index\":300"));
-    assert!(
-        later.notes[0].contains("--gap-limit 325"),
-        "{:?}",
-        later.notes
-    );
+    assert_eq!(later.gap_limit, Some(325));
 }
 
 #[test]
@@ -374,7 +370,7 @@ fn sparrows_annotations_are_under_the_checksum() {
     let text = with_checksum(&format!("{}?bh=90&gl=200", two_of_three("/<0;1>/*")));
     let definition = read(&text);
     assert_eq!(first(&definition), NATIVE);
-    assert!(definition.notes[0].contains("--gap-limit 225"));
+    assert_eq!(definition.gap_limit, Some(225));
     assert_eq!(
         refusal(&text.replace("(2,", "(1,")).code(),
         "descriptor-malformed"
@@ -410,7 +406,7 @@ fn a_specter_wallet_has_the_addresses_of_its_descriptors() {
     let definition = read(&file.to_string());
     let expected = Descriptors::parse(&taproot(0), &taproot(1));
     assert_eq!(Ok(definition.descriptors), expected);
-    assert!(definition.notes[0].contains("--gap-limit 65"));
+    assert_eq!(definition.gap_limit, Some(65));
 }
 
 #[test]
@@ -430,7 +426,7 @@ fn bitcoin_cores_list_gives_the_active_ranged_wallet_and_reports_the_rest() {
     let migrated = read(&list(&[&imported, &legacy, &active]));
     assert_eq!(migrated.descriptors, wpkh);
     assert!(migrated.notes[0].contains("unsupported descriptors"));
-    assert!(migrated.notes[1].contains("--gap-limit 725"));
+    assert_eq!(migrated.gap_limit, Some(725));
 
     let multisig = entry(&two_of_three("/0/*"), true);
     let retired = entry(&wpkh.external(), false);

@@ -59,6 +59,21 @@ impl HotWallet {
         self.gap_limit_with(explorer).await
     }
 
+    /// Keeps the gap limit that an imported file asks for, unless the present one is larger. Returns whether ordinary syncs with
+    /// an explorer would stop short of it, so that a full scan is needed.
+    pub async fn adopt_gap_limit(
+        &self,
+        gap: u32,
+        explorer: Option<&Explorer>,
+    ) -> Result<bool, HotError> {
+        self.set_gap_limit(gap.max(self.gap_limit())).await?;
+        // An import also works without an explorer.
+        Ok(match explorer {
+            Some(explorer) => self.gap_limit_with(explorer).await.is_ok_and(|it| it < gap),
+            None => false,
+        })
+    }
+
     /// Returns the gap limit of ordinary syncs with an explorer.
     pub async fn gap_limit_with(&self, explorer: &Explorer) -> Result<u32, HotError> {
         let gap = self.gap_limit();

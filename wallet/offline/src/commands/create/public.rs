@@ -72,6 +72,8 @@ pub struct CreatedPublicWallet {
     pub descriptors: Descriptors,
     /// The height before which it has no coins.
     pub birthday: u32,
+    /// The gap limit that its file asks for.
+    pub gap_limit: Option<u32>,
     notes: Vec<String>,
 }
 
@@ -114,6 +116,7 @@ pub fn create_public(
         name,
         descriptors: definition.descriptors,
         birthday,
+        gap_limit: definition.gap_limit,
         notes: definition.notes,
     }))
 }
@@ -166,6 +169,7 @@ pub fn shared_definition(
     Ok(Definition {
         descriptors,
         birthday: 0,
+        gap_limit: None,
         notes,
     })
 }
