@@ -107,7 +107,7 @@ pub struct WalletBody {
     pub internal_descriptor: String,
     /// The height that it has seen; null before the first synchronisation.
     pub height: Option<u32>,
-    /// Its first receiving address.
+    /// Its first receiving address. No payer is given it, so it is free for the owner's top-ups.
     #[serde(default)]
     pub first_address: String,
     /// The multisig parameters of a shared wallet. Each signer sees the same first address and checksum.

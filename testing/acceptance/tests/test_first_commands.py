@@ -73,7 +73,7 @@ def test_a_name_means_the_own_wallet_before_the_networks_and_never_an_address(us
 
     user.kit.create_wallet(SOMEBODY)
     assert user.data(f"faucet {SOMEBODY} 5000sat")["address"] == SOMEBODY
-    user.run(f"wallet -w bob label set {user.run('wallet -w bob address')} 'Customer 1'")
+    user.run(f"wallet -w bob label set {user.kit.wallet('bob').call('GET', '')['first_address']} 'Customer 1'")
     assert "Customer 1" in user.run("wallet -w alice send bob 5000sat", code=5)
 
 
@@ -193,24 +193,32 @@ def test_the_javascript_kit_takes_bigints_and_funds_a_wallet_with_any_amount(use
     assert sum(it["amount_sat"] for it in user.kit.wallet("whale").deposits()) == 2_000_000_001
 
 
-def test_a_payment_to_a_name_warns_if_a_customer_has_that_address(user):
-    def warnings(name):
-        lines = f"faucet {name} 0.5btc", f"wallet -w faucet send {name} 0.1btc"
-        lines += f"mine --to {name}", f"wallet -w faucet payout add --to {name}:5000sat"
-        return [sum("handed out" in it for it in json.loads(user.run(f"{line} --json"))["warnings"]) for line in lines]
+def pay_by_name(user, name, **options):
+    lines = f"faucet {name} 0.5btc", f"wallet -w faucet send {name} 0.1btc"
+    lines += f"mine --to {name}", f"wallet -w faucet payout add --to {name}:5000sat"
+    return [json.loads(user.run(f"{line} --json", **options)) for line in lines]
 
-    user.kit.wallet("bob").new_address()
-    user.kit.wallet("bob").new_address("order 2")
-    user.kit.create_wallet("careful").new_address("order 1")
+
+def test_a_name_stands_for_an_address_that_no_customer_gets(user):
+    orders = {"bob": user.kit.wallet("bob").new_address()}
+    for name, command in ("own", "address new"), ("other", "address unused"):
+        user.run(f"wallet create {name} --password-file pass")
+        orders[name] = user.run(f"wallet -w {name} {command}")
+    user.run("wallet -w own backup -o late --password-file pass")
+    user.run("wallet restore late --name copy --password-file pass")
+    user.run("wallet -w other export watch-only -o other.json")
+    user.run("wallet create watched --watch-only other.json")
+    for name in "bob", "own", "copy", "watched", "watched", "other":
+        assert [it["warnings"] for it in pay_by_name(user, name)] == [[]] * 4
+    assert [user.data(f"balance {it}")["total_sat"] for it in orders.values()] == [0] * 3
+
+
+def test_the_name_of_an_imported_wallet_in_use_is_refused(user):
     user.run("wallet create own --password-file pass")
-    user.run("wallet -w own backup -o early --password-file pass")
-    user.run("wallet -w own address")
-    assert warnings("bob") == warnings("own") == [1] * 4
-    assert warnings("alice") == warnings("careful") == [0] * 4
-    user.run("wallet restore early --name copy --password-file pass")
-    assert warnings("copy") == [1] * 4
-    shown = user.on_terminal("wallet -w alice send bob 5000sat")
-    assert shown.index("handed out") < shown.index("Sent ")
+    user.run(f"faucet {user.run('wallet -w own address new')} 0.5btc")
+    user.run("wallet -w own export watch-only -o own.json")
+    user.run("wallet create copy --watch-only own.json")
+    assert [it["error"]["code"] for it in pay_by_name(user, "copy", code=None)] == ["address-issued"] * 4
 
 
 def test_a_wait_names_the_fee_bump_at_once_and_in_its_error(user):

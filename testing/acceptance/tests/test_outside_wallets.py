@@ -66,7 +66,7 @@ def own_addresses(person, kind):
 
 
 def watch(person, name, kind, export):
-    """Makes a watch-only wallet of what another program exports; returns its first address."""
+    """Makes a watch-only wallet of what another program exports; returns the first address that it issues, which has index 1."""
     (person.folder / "export").write_text(export)
     person.hot("create", name, "--watch-only", "export", "--type", kind)
     return person.hot("-w", name, "--offline", "address", "new").strip()
@@ -92,7 +92,7 @@ def test_this_wallet_watches_and_the_other_signs(person, regtest, library, kind)
     theirs = library(kind, THEIR_WORDS[library.__name__])
     name = f"{library.__name__}-{kind}".lower()
     address = watch(person, name, kind, theirs.export())
-    assert address == theirs.addresses(1)[0]
+    assert address == theirs.addresses(2)[1]
     fund(regtest, address)
 
     psbt = person.hot("-w", name, "psbt", "create", "--to", f"{SHOP}:{next(AMOUNTS)}", "--fee-rate", "2")
@@ -131,7 +131,7 @@ def test_bitcoinlib_has_the_same_addresses(person, bitcoinlib, kind, theirs):
     scripts = [address_to_scriptpubkey(key.address) for key in wallet.get_keys(number_of_keys=3)]
     own = own_addresses(person, kind)
     assert scripts == [address_to_scriptpubkey(address) for address in own[:3]]
-    assert watch(person, f"bitcoinlib-{kind}", kind, wallet.public_master().wif) == own[0]
+    assert watch(person, f"bitcoinlib-{kind}", kind, wallet.public_master().wif) == own[1]
 
 
 def test_bitcoinlib_pays_and_this_wallet_watches(person, regtest, bitcoinlib):
@@ -140,7 +140,7 @@ def test_bitcoinlib_pays_and_this_wallet_watches(person, regtest, bitcoinlib):
     address = watch(person, "bitcoinlib", "wpkh", exported.public_master().wif)
     path = "m/84'/1'/account'/change/address_index"
     wallet = bitcoinlib.Wallet.create("pay", keys=words, network="regtest", witness_type="segwit", key_path=path)
-    assert wallet.get_key().address == address
+    assert wallet.get_keys(number_of_keys=2)[1].address == address
     fund(regtest, address)
 
     wallet.utxos_update()

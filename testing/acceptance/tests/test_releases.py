@@ -229,7 +229,7 @@ def test_cold_wallets_have_their_addresses_and_sign(release, tmp_path, regtest):
         check_known(json.loads(person.cold("-w", vault, "address", "list", "--json")), known)
         person.hot("create", vault, "--watch-only", f"{kind}.watch.json")
         address = person.hot("-w", vault, "address", "new").strip()
-        assert address == known["data"][0]["address"]
+        assert address == known["data"][1]["address"]
         funded.append(regtest.faucet(address, 1_000_000))
     # The seed words alone bring the last one back.
     person.cold("create", "again", "--type", kind, "--recover", "--seed-file", "words")

@@ -83,7 +83,7 @@ def test_a_top_up_to_the_first_address_is_not_a_deposit_of_the_first_customer(ne
     wallet.new_address("alice")
     network.faucet(wallet.call("GET", "")["first_address"], 7_000)
     assert [deposit["label"] for deposit in wallet.items("/deposits")] == [None]
-    assert plain.new_address() == plain.call("GET", "")["first_address"]
+    assert plain.new_address() != plain.call("GET", "")["first_address"]
 
 
 def test_a_rescan_finds_a_deposit_beyond_the_lookahead(network):

@@ -307,35 +307,6 @@ impl HotWallet {
         Ok(self.store.synced_at().await?)
     }
 
-    /// Returns the first receiving address without a payment or label; it is durable before it is returned.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
-        self.check_not_retired().await?;
-        let mut locked = self.lock_recent().await?;
-        let mut candidates = Vec::from_iter(
-            locked
-                .wallet()
-                .unused_addresses()
-                .map(|it| it.address.to_string()),
-        );
-        let mut labels = self.store.find_labels(&candidates).await?;
-        let address = loop {
-            let address = locked
-                .edit()
-                .unused_address(|it| labels.contains_key(&it.to_string()));
-            // An address that was not revealed before can have a label too.
-            candidates = vec![address.address.to_string()];
-            match self.store.find_labels(&candidates).await?.pop_first() {
-                Some((taken, label)) => labels.insert(taken, label),
-                None => break address,
-            };
-        };
-        self.save(&mut locked).await?;
-        Ok(address)
-    }
-
     /// Lists the revealed receiving addresses.
     ///
     /// # Errors

@@ -68,7 +68,7 @@ impl PaymentRequest {
 #[schema(as = NewAddress)]
 #[non_exhaustive]
 pub struct AddressRequest {
-    /// Its label. An address with a label is never the wallet's `first_address`.
+    /// Its label.
     #[schema(max_length = 255)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,

@@ -257,6 +257,11 @@ impl Wallets {
             .map(drop)
     }
 
+    /// Returns whether a wallet was created as a test wallet.
+    pub(crate) fn has_test_file(&self, name: &str) -> bool {
+        self.test_file(name).exists()
+    }
+
     pub(super) fn test_file(&self, name: &str) -> PathBuf {
         self.home.dir().join(format!("{name}{WALLET_ENDING}"))
     }

@@ -30,7 +30,7 @@ def is_open(spend):
 class Application(Client):
     def __init__(self, plan, deployment, journal, calm):
         super().__init__(0, plan.seed, deployment, journal, calm)
-        self.limits, self.next_index = plan.limits, deployment.stakes + 2
+        self.limits, self.next_index = plan.limits, deployment.stakes + 3
         # The operator hands out the limited token.
         self.token, self.revoked = None, []
 

@@ -39,8 +39,7 @@ pub(crate) async fn run(hot: &HotSession, command: &AddressCommand) -> Result<Ou
         AddressCommand::New { label, min_index } => new(hot, label.as_deref(), *min_index).await,
         AddressCommand::Unused => {
             let wallet = hot.fresh_wallet().await?;
-            let unused = wallet.unused_address().await.map_err(failure)?;
-            wallet.mark_issued(&unused).await.map_err(failure)?;
+            let unused = wallet.unused_address_for_payer().await.map_err(failure)?;
             Ok(Output::new(
                 address_body(&unused, None),
                 unused.address.to_string(),
@@ -130,7 +129,10 @@ async fn new(
     hot.show_notices(&wallet).await;
     wallet.skip_labelled_addresses().await.map_err(failure)?;
     let label = label.filter(|it| !it.is_empty());
-    let mut issued = wallet.issue_address(label, None).await.map_err(failure)?;
+    let mut issued = wallet
+        .issue_address(label, None, false)
+        .await
+        .map_err(failure)?;
     let warning = issued.warning.take().map(|text| {
         format!(
             "{text}; `synod-wallet address unused` returns an earlier one, unless all have labels"

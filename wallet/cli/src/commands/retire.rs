@@ -272,7 +272,11 @@ impl Move<'_> {
         if !refusals.is_empty() {
             return Ok(Err(PsbtError::Refused(refusals).into()));
         }
-        let issued = self.new.issue_address(label, None).await.map_err(failure)?;
+        let issued = self
+            .new
+            .issue_address(label, None, false)
+            .await
+            .map_err(failure)?;
         let order = self.order(parse_address(&issued.address)?, coins);
         let drafted = self.old.draft_order(&order).await;
         Ok(drafted.map(|(preview, payment)| {

@@ -7,7 +7,11 @@ use synod_wallet_core::{
     bitcoin::Address,
     payment_text::{AddressError, parse_address},
 };
-use synod_wallet_hot::{clock::Clock, hot::HotWallet, store::Store};
+use synod_wallet_hot::{
+    clock::Clock,
+    hot::{HotWallet, SyncScope},
+    store::Store,
+};
 use synod_wallet_offline::{
     commands::{Session, seeded::FAUCET},
     exit::{Exit, Failure},
@@ -71,7 +75,8 @@ impl HotSession {
         ))
     }
 
-    /// Returns the address that a name stands for, which is the wallet's first, and warnings for the payer.
+    /// Returns the address that a name stands for, which is the wallet's first, and warnings for the payer. It is refused if
+    /// a customer may have that address.
     ///
     /// Correctness: it depends on no state, so a repeated request has the same recipient, also after a restore.
     pub(crate) async fn address_of(&self, name: &str) -> Result<(Address, Vec<String>), Failure> {
@@ -82,7 +87,7 @@ impl HotSession {
         };
         let (public, directory) = (session.public_wallet()?, session.home.dir());
         let address = public.descriptors.address_at(KeychainKind::External, 0)?;
-        let mut warnings = Vec::from_iter(self.name_clash(name));
+        let warnings = Vec::from_iter(self.name_clash(name));
         if Store::path(directory, name).exists() {
             let wallet = HotWallet::open(
                 directory,
@@ -102,14 +107,18 @@ impl HotSession {
                 return Err(Failure::new(Exit::Refused, "address-labelled", message)
                     .hint(format!("pay an address instead; `synod-wallet address new -w {name}` prints a new one")));
             }
-            if wallet
-                .may_have_issued_first_address()
-                .await
-                .map_err(failure)?
-            {
-                warnings.push(format!(
-                    "'{name}' stands for {address}, which may have been handed out to a customer, who would be credited with this payment; `synod-wallet address new -w {name}` prints an address to pay instead"
-                ));
+            let is_issued = wallet.is_first_address_issued().await.map_err(failure)?;
+            wallet.close().await;
+            let is_reserved = match is_issued {
+                Some(is_issued) => !is_issued,
+                None => Box::pin(self.reserve_first_address(session)).await?,
+            };
+            if !is_reserved {
+                let message = format!(
+                    "the first address of '{name}', {address}, may have been handed out to a customer, who would be credited with this payment"
+                );
+                return Err(Failure::new(Exit::Refused, "address-issued", message)
+                    .hint(format!("pay an address instead; `synod-wallet address new -w {name}` prints a new one")));
             }
         }
         Ok((address, warnings))
@@ -120,6 +129,21 @@ impl HotSession {
         let files = self.local.files.iter();
         let network = files.map(|it| Home::new(it.join(SERVICE_WALLETS)));
         Unpublished::of(network.chain([self.own.home.clone()]))
+    }
+
+    /// Reserves the first address of a wallet whose keys come from elsewhere, unless the network shows that they are in use.
+    async fn reserve_first_address(&self, session: Session) -> Result<bool, Failure> {
+        let hot = Self {
+            session,
+            ..self.clone()
+        };
+        let wallet = hot.wallet().await?;
+        if let Some(explorer) = hot.network() {
+            let syncer = wallet.syncer();
+            let synced = syncer.sync_scripts(explorer, SyncScope::Incremental);
+            synced.await.map_err(failure)?;
+        }
+        wallet.reserve_first_address().await.map_err(failure)
     }
 
     /// Returns the names of the network's wallets, without the faucet's.

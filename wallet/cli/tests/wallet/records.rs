@@ -106,7 +106,8 @@ fn an_address_past_the_gap_of_other_wallets_is_warned_about() {
         text(&output.stderr).contains("addresses in a row are unused")
     };
     let warned: Vec<bool> = (0..21).map(warned).collect();
-    assert_eq!(warned.iter().position(|it| *it), Some(20));
+    // The first address is skipped, so the 20th that is issued has index 20.
+    assert_eq!(warned.iter().position(|it| *it), Some(19));
 }
 
 #[test]

@@ -60,12 +60,9 @@ fn known_words_give_the_known_address() {
     );
     let program = ColdProgram::with_wallet("tr");
     let address = "bcrt1p8wpt9v4frpf3tkn0srd97pksgsxc5hs52lafxwru9kgeephvs7rqjeprhg";
-    assert_eq!(program.ok(&["address", "new"])["address"], address);
-    assert_eq!(
-        program.ok(&["address", "new"])["index"],
-        1,
-        "the second one is another"
-    );
+    assert_eq!(program.ok(&["address", "list"])[0]["address"], address);
+    let issued = [(); 2].map(|()| program.ok(&["address", "new"])["index"].clone());
+    assert_eq!(issued, [1, 2], "no payer gets the first address");
     assert_eq!(program.ok(&["address", "verify", address])["index"], 0);
     assert!(
         program.ok(&["address", "qr", address])["qr"]
@@ -301,7 +298,7 @@ fn a_backup_restores_keys_labels_and_the_next_address() {
     program.ok(&["restore", "file"]);
     assert_eq!(program.ok(&["seed"])["seed_words"], ABOUT);
     assert_eq!(program.ok(&["label", "list"]), labels);
-    assert_eq!(program.ok(&["address", "new"])["index"], 1);
+    assert_eq!(program.ok(&["address", "new"])["index"], 2);
 }
 
 #[test]

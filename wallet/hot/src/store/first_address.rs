@@ -3,10 +3,13 @@
 use super::{Store, StoreError};
 
 impl Store {
-    pub(crate) async fn mark_first_address_issued(&self) -> Result<(), StoreError> {
-        sqlx::query("UPDATE wallet SET is_first_address_issued = 1")
-            .execute(&mut *self.main().connection().await?)
-            .await?;
+    /// Settles an unknown case: no payer has the address.
+    pub(crate) async fn mark_first_address_reserved(&self) -> Result<(), StoreError> {
+        sqlx::query(
+            "UPDATE wallet SET is_first_address_issued = 0 WHERE is_first_address_issued IS NULL",
+        )
+        .execute(&mut *self.main().connection().await?)
+        .await?;
         Ok(())
     }
 

@@ -90,7 +90,8 @@ fn new(session: &Session) -> Result<Output, Failure> {
             .hint("`synod-wallet(hot) address new` tracks them; `synod-wallet address list` lists addresses by index"));
     }
     let mut keystore = session.keystore()?;
-    let index = keystore.payload().revealed().external;
+    // The first address stands for the wallet's name, so no payer gets it.
+    let index = keystore.payload().revealed().external.max(1);
     let address = keystore
         .descriptors()?
         .address_at(KeychainKind::External, index)?;

@@ -43,9 +43,11 @@ pub(crate) async fn create(
     if let Some(index) = body.min_index {
         wallet.hot().resume_addresses(index).await.map_err(of_hot)?;
     }
+    // Bitcoin Core's `getnewaddress` begins at index 0, and no name stands for a wallet that JSON-RPC has created.
+    let may_be_first = label.is_none() && state.wallets.has_test_file(&name);
     let body = wallet
         .hot()
-        .issue_address(label.as_deref(), key.as_deref())
+        .issue_address(label.as_deref(), key.as_deref(), may_be_first)
         .await
         .map_err(of_hot)?;
     Ok((StatusCode::CREATED, Json(body)))

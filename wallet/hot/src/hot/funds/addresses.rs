@@ -42,6 +42,52 @@ impl HotWallet {
         Ok(new)
     }
 
+    /// Returns the first receiving address without a payment or label; it is durable before it is returned.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
+        self.unused_address_except(None).await
+    }
+
+    /// As [`Self::unused_address`], but never the address that the wallet's name stands for.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn unused_address_for_payer(&self) -> Result<IndexedAddress, HotError> {
+        self.reserve_first_address().await?;
+        let first = self.descriptors.address_at(KeychainKind::External, 0).ok();
+        self.unused_address_except(first.as_ref()).await
+    }
+
+    async fn unused_address_except(
+        &self,
+        reserved: Option<&Address>,
+    ) -> Result<IndexedAddress, HotError> {
+        self.check_not_retired().await?;
+        let mut locked = self.lock_recent().await?;
+        let mut candidates = Vec::from_iter(
+            locked
+                .wallet()
+                .unused_addresses()
+                .map(|it| it.address.to_string()),
+        );
+        let mut labels = self.store.find_labels(&candidates).await?;
+        let address = loop {
+            let address = locked
+                .edit()
+                .unused_address(|it| Some(it) == reserved || labels.contains_key(&it.to_string()));
+            // An address that was not revealed before can have a label too.
+            candidates = vec![address.address.to_string()];
+            match self.store.find_labels(&candidates).await?.pop_first() {
+                Some((taken, label)) => labels.insert(taken, label),
+                None => break address,
+            };
+        };
+        self.save(&mut locked).await?;
+        Ok(address)
+    }
+
     /// Returns the key of one of the wallet's addresses.
     ///
     /// # Errors
@@ -56,35 +102,44 @@ impl HotWallet {
         Ok(found.map(|(position, _)| position))
     }
 
-    /// Records that an address is about to be handed out to a payer.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn mark_issued(&self, address: &IndexedAddress) -> Result<(), HotError> {
-        if address.index == 0 {
-            self.store.mark_first_address_issued().await?;
-        }
-        Ok(())
-    }
-
     /// Records that another copy of the wallet may have handed out addresses, as after a restore or an import.
     ///
     /// # Errors
     /// When the database fails.
     pub async fn mark_used_elsewhere(&self) -> Result<(), HotError> {
-        self.raise_gap_limit().await?;
-        Ok(self.store.mark_first_address_unknown().await?)
+        let is_unused = self.read_recent(RecentWallet::revealed).await?.external == 0;
+        self.note_other_copy(is_unused).await
     }
 
-    /// Returns whether a payer may have been given the first address, to which payments by the wallet's name go.
+    /// A wallet that has addresses already knows what became of its first one.
+    async fn note_other_copy(&self, is_unused: bool) -> Result<(), HotError> {
+        self.raise_gap_limit().await?;
+        if is_unused {
+            self.store.mark_first_address_unknown().await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether a payer was given the first address, to which payments by the wallet's name go; `None` if the keys come
+    /// from elsewhere. Only stored wallets have `Some(true)`, since that address is never issued.
     ///
     /// # Errors
     /// When the database fails.
-    pub async fn may_have_issued_first_address(&self) -> Result<bool, HotError> {
-        match self.store.is_first_address_issued().await? {
-            Some(is_issued) => Ok(is_issued),
-            None => self.read_recent(|it| it.revealed().external > 0).await,
+    pub async fn is_first_address_issued(&self) -> Result<Option<bool>, HotError> {
+        Ok(self.store.is_first_address_issued().await?)
+    }
+
+    /// Records that no payer has the first address if no address is in use yet, and returns whether that is so.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn reserve_first_address(&self) -> Result<bool, HotError> {
+        let is_unused = self.read_recent(RecentWallet::revealed).await?.external == 0
+            && self.store.revealed_elsewhere().await?.is_none();
+        if is_unused {
+            self.store.mark_first_address_reserved().await?;
         }
+        Ok(is_unused)
     }
 
     /// Records that the receiving addresses below an index may have been issued, which a restored wallet cannot know.
@@ -107,7 +162,7 @@ impl HotWallet {
     pub async fn skip_addresses(&self, count: u32) -> Result<(), HotError> {
         let mut locked = self.lock_recent().await?;
         if count > 0 && locked.wallet().revealed().external == 0 {
-            self.mark_used_elsewhere().await?;
+            self.note_other_copy(true).await?;
         }
         for _ in locked.wallet().revealed().external..count {
             locked.edit().new_address();

@@ -15,7 +15,8 @@ use crate::{
 };
 
 impl HotWallet {
-    /// Reveals a new receiving address, in one commit with its label and its idempotency key.
+    /// Reveals a new receiving address, in one commit with its label and its idempotency key. The first address
+    /// stands for the wallet's name, so it is skipped unless `may_be_first`.
     ///
     /// # Errors
     /// When the database fails.
@@ -23,14 +24,14 @@ impl HotWallet {
         &self,
         label: Option<&str>,
         key: Option<&RequestKey>,
+        may_be_first: bool,
     ) -> Result<AddressBody, HotError> {
         let mut locked = self.lock_recent().await?;
         let mut issued = self.reveal_address(&mut locked).await?;
-        // The first address is shown as the wallet's general address, so it must not get the label of one payer.
-        if label.is_some() && issued.index == 0 {
+        if issued.index == 0 && !may_be_first {
+            self.store.mark_first_address_reserved().await?;
             issued = self.reveal_address(&mut locked).await?;
         }
-        self.mark_issued(&issued).await?;
         let address = issued.address.to_string();
         let body = AddressBody {
             warning: gap_warning(locked.wallet()),
