@@ -154,3 +154,20 @@ fn a_payee_file_that_was_paid_needs_confirmation_in_any_row_order() {
         );
     }
 }
+
+#[test]
+fn an_address_of_an_undefined_witness_version_is_paid_only_with_its_flag() {
+    use synod_wallet_core::{
+        NETWORK,
+        bitcoin::{Address, ScriptBuf},
+    };
+    let program = HotProgram::funded(&[900_000]);
+    let script = ScriptBuf::from_hex("6002ffff").expect("hex");
+    let address = Address::from_script(&script, NETWORK)
+        .expect("version 16")
+        .to_string();
+    let send = |flag| ["send", &address, "50000sat", flag];
+    assert_eq!(program.fails(&send("--yes"), 5), "unknown-script");
+    let paid = text(&program.ok(&send("--allow-unspendable"))["txid"]);
+    program.ok(&["bump", &paid, "--fee-rate", "10"]);
+}

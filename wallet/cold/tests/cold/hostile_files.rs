@@ -135,7 +135,10 @@ fn coins_sent_to_an_unspendable_or_unknown_script_need_acceptance() {
         ("51024e73", 241, "unknown-script"),
     ] {
         write(script, sat);
-        assert_eq!(program.fails(&["psbt", "sign", "changed"], 5), code);
+        assert_eq!(
+            program.fails(&["psbt", "sign", "changed", "--yes"], 5),
+            code
+        );
     }
-    program.ok(&["psbt", "sign", "changed", "--yes"]);
+    program.ok(&["psbt", "sign", "changed", "--allow-unspendable"]);
 }

@@ -241,8 +241,6 @@ impl Finding {
         match self {
             Self::FalseInput(_)
             | Self::BeyondScan(..)
-            | Self::UnspendableOutput(..)
-            | Self::UnknownScript(..)
             | Self::DistantLock(_)
             | Self::DistantDelay(..)
             | Self::ForeignInputs(_)
@@ -281,6 +279,7 @@ impl Finding {
             | Self::FeeShareTooHigh(..)
             | Self::NextBlockRate(_) => Some("--allow-high-fee"),
             Self::ConflictsWithSigned(..) => Some("--allow-replacement"),
+            Self::UnspendableOutput(..) | Self::UnknownScript(..) => Some("--allow-unspendable"),
             _ => None,
         }
     }

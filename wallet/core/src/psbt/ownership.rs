@@ -239,7 +239,7 @@ pub(super) fn output_views(
     views
 }
 
-/// Warns about coins sent to a script that is not known to have an owner.
+/// Reports coins sent to a script that is not known to have an owner.
 fn script_finding(index: usize, output: &TxOut) -> Option<Finding> {
     let (script, sat) = (&output.script_pubkey, output.value.to_sat());
     let is_standard = script.is_p2wpkh()

@@ -37,6 +37,8 @@ pub struct Overrides {
     pub sighash: bool,
     /// `--allow-replacement`.
     pub replacement: bool,
+    /// `--allow-unspendable`.
+    pub unspendable: bool,
 }
 
 /// What a PSBT does and what speaks against it.
@@ -231,6 +233,7 @@ impl Review {
             Some("--allow-unverified-change") => overrides.unverified_change,
             Some("--allow-sighash") => overrides.sighash,
             Some("--allow-replacement") => overrides.replacement,
+            Some("--allow-unspendable") => overrides.unspendable,
             _ => false,
         };
         let refused = self

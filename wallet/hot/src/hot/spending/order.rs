@@ -126,7 +126,12 @@ impl Plan {
 }
 
 impl Order {
-    pub(in crate::hot) fn new(request: Request, plan: Plan, overrides: Overrides) -> Self {
+    pub(in crate::hot) fn new(request: Request, plan: Plan, mut overrides: Overrides) -> Self {
+        // One payout must not stall its batch, a replacement keeps outputs that were accepted, and a raw transaction is the caller's.
+        overrides.unspendable |= matches!(
+            request.purpose,
+            Purpose::Batch(_) | Purpose::Amendment { .. } | Purpose::Raw(_)
+        );
         Self {
             request,
             ignores_restore: false,
