@@ -51,7 +51,7 @@ pub(super) async fn of(wallet: &HotWallet, txid: Txid) -> Result<Vec<FullWalletP
     Ok(wallet.list_payments(&filter, range, None).await?.items)
 }
 
-/// Warns of a recent payment with the recipients and amounts of an order that is confirmed or on its way.
+/// Finds a recent payment with the recipients and amounts of an order that is confirmed or on its way.
 pub(super) async fn same_payment(
     wallet: &HotWallet,
     order: &Order,

@@ -109,7 +109,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         hot.warn(note);
     }
     if args.dry_run {
-        return submission.preview(None).await;
+        return submission.preview().await;
     }
     if hot.session.yes {
         // The terms are shown in any case: the address does not reveal them.

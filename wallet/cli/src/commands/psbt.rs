@@ -75,9 +75,8 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         .payment
         .order(hot, &wallet, args.request_id.clone())
         .await?;
-    let repeated = args.payment.repeated_file(&wallet, &order).await?;
-    let (mut preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
-    preview.review.findings.extend(repeated);
+    args.payment.refuse_repeated_file(&wallet, &order).await?;
+    let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
     wallet.label_recipients(payment.txid, &order.payees).await;
     let output = draft_output(hot, &preview.review, &payment, &args.output);
     release_on_failure(hot, payment.id, output).await

@@ -8,7 +8,6 @@ use synod_wallet_core::{
     bitcoin::OutPoint,
     labels::clean,
     payment_text::PaymentText,
-    psbt::Finding,
     references::Reference,
     text::counted,
     wallet::{BuildError, Funding, Recipient},
@@ -170,16 +169,23 @@ impl PaymentArgs {
         Ok(order)
     }
 
-    /// Returns a warning if the payee file was paid before. A request id states by itself whether a payment is a repeat.
-    pub(crate) async fn repeated_file(
+    /// Refuses a payee file that was paid before. A request id states by itself whether a payment is a repeat.
+    pub(crate) async fn refuse_repeated_file(
         &self,
         wallet: &HotWallet,
         order: &Order,
-    ) -> Result<Option<Finding>, Failure> {
+    ) -> Result<(), Failure> {
         if self.payees.is_none() || order.request.key.is_some() {
-            return Ok(None);
+            return Ok(());
         }
-        attempts::same_payment(wallet, order).await.map_err(failure)
+        match attempts::same_payment(wallet, order)
+            .await
+            .map_err(failure)?
+        {
+            None => Ok(()),
+            Some(paid) => Err(Failure::new(Exit::Refused, paid.code(), paid)
+                .hint("to pay the file again, give a new --request-id")),
+        }
     }
 }
 
@@ -256,7 +262,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         let recovered = wallet.recover_payment(&order.request, fee_from_amount, args.dry_run);
         Box::pin(recovered).await.map_err(failure)?;
     }
-    let repeated = args.payment.repeated_file(&wallet, &order).await?;
+    args.payment.refuse_repeated_file(&wallet, &order).await?;
     let submission = Submission {
         hot,
         wallet: &wallet,
@@ -264,10 +270,10 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         is_stdin_taken: args.payment.payees.as_deref() == Some("-"),
     };
     if args.dry_run {
-        return submission.preview(repeated.as_ref()).await;
+        return submission.preview().await;
     }
     hot.session.check_signers()?;
-    let output = submission.pay_with(repeated.as_ref()).await?;
+    let output = submission.pay_payees().await?;
     let what = match &order.payees[..] {
         [
             PaymentText {

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
-use synod_wallet_core::psbt::{Finding, Overrides, PsbtError, Review};
+use synod_wallet_core::psbt::{Overrides, PsbtError, Review};
 use synod_wallet_hot::{
     hot::{HotWallet, Order, Paid, Prepared, Preview},
     request::{Amendment, Purpose},
@@ -68,10 +68,10 @@ impl Submission<'_> {
         prepare: impl FnOnce(&Review) -> Result<(), Failure>,
     ) -> Result<Output, Failure> {
         if args.dry_run {
-            return self.preview(None).await;
+            return self.preview().await;
         }
         if !args.wants_psbt() {
-            let (paid, notes) = self.pay_after(None, prepare).await.map_err(suggest_psbt)?;
+            let (paid, notes) = self.pay_after(prepare).await.map_err(suggest_psbt)?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
         let drafted = self.wallet.draft_order(self.order).await;
@@ -82,14 +82,13 @@ impl Submission<'_> {
         Ok(output.warn_all(cancellations(&preview)))
     }
 
-    /// Returns the review of a transaction that is neither signed nor sent, with a warning of the command added.
-    pub(crate) async fn preview(&self, warning: Option<&Finding>) -> Result<Output, Failure> {
-        let mut preview = self
+    /// Returns the review of a transaction that is neither signed nor sent.
+    pub(crate) async fn preview(&self) -> Result<Output, Failure> {
+        let preview = self
             .wallet
             .preview_order(self.order)
             .await
             .map_err(failure)?;
-        preview.review.findings.extend(warning.cloned());
         let output = Output::new(&preview.review, render(&self.hot.session, &preview.review));
         Ok(output
             .warn_all(cancellations(&preview).chain(device_warning(self.hot, &preview.review))))
@@ -98,28 +97,27 @@ impl Submission<'_> {
     /// Builds the transaction, has it reviewed, and signs and sends exactly that one. If it has become invalid meanwhile, a new
     /// one is built and reviewed. Returns the notes of the review too.
     pub(crate) async fn pay(&self) -> Result<(Paid, Vec<String>), Failure> {
-        self.pay_after(None, |_| Ok(())).await
+        self.pay_after(|_| Ok(())).await
     }
 
-    /// As `pay`, with a warning of the command added to the review.
-    pub(crate) async fn pay_with(&self, warning: Option<&Finding>) -> Result<Output, Failure> {
-        let (paid, _) = self.pay_after(warning, |_| Ok(())).await?;
+    /// As `pay`, and labels the outputs with their payees' names.
+    pub(crate) async fn pay_payees(&self) -> Result<Output, Failure> {
+        let (paid, _) = self.pay_after(|_| Ok(())).await?;
         self.wallet
             .label_recipients(paid.payment_id, &self.order.payees)
             .await;
-        Ok(payment_output(&paid)?.warn_all(warning.map(ToString::to_string)))
+        payment_output(&paid)
     }
 
     async fn pay_after(
         &self,
-        warning: Option<&Finding>,
         prepare: impl FnOnce(&Review) -> Result<(), Failure>,
     ) -> Result<(Paid, Vec<String>), Failure> {
         let (wallet, explorer) = (self.wallet, self.hot.network());
         let is_prompted = is_prompted(&self.hot.session, self.is_stdin_taken);
         let mut unlocked = None;
         for _ in 0..MAX_REVIEWS {
-            let mut ready = match wallet
+            let ready = match wallet
                 .prepare(explorer, self.order)
                 .await
                 .map_err(failure)?
@@ -128,7 +126,6 @@ impl Submission<'_> {
                 Prepared::Repeat(paid) => return Ok((*paid, Vec::new())),
             };
             self.hot.session.check_keys()?;
-            ready.preview.review.findings.extend(warning.cloned());
             // Without a prompt nothing waits the second time, so the wallet stays locked against other payments.
             let (ready, keys) = if let (Some(keys), false) = (&unlocked, is_prompted) {
                 self.review(&ready.preview)?;

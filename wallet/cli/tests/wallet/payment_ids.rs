@@ -128,7 +128,7 @@ fn status_follows_a_deposit_that_its_sender_has_bumped() {
 }
 
 #[test]
-fn a_payee_file_that_was_paid_needs_confirmation_in_any_row_order() {
+fn a_payee_file_that_was_paid_needs_a_request_id_in_any_row_order() {
     let program = HotProgram::funded(&[900_000]);
     let send = ["send", "--payees", "payees.csv"];
     program.write(
@@ -147,11 +147,7 @@ fn a_payee_file_that_was_paid_needs_confirmation_in_any_row_order() {
     assert_eq!(program.fails(&send, 5), "same-payment-signed");
     program.ok(&[&send[..], &["--request-id", "june"]].concat());
     for words in [[&send[..], &["--yes"]], [&["psbt", "create"], &send[1..]]] {
-        let (exit, result) = program.run(program.command(&words.concat()));
-        assert!(
-            exit == 0 && result["warnings"].to_string().contains("same payment"),
-            "{result}"
-        );
+        assert_eq!(program.fails(&words.concat(), 5), "same-payment-signed");
     }
 }
 
