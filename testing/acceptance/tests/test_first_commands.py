@@ -73,7 +73,7 @@ def test_a_name_means_the_own_wallet_before_the_networks_and_never_an_address(us
 
     user.kit.create_wallet(SOMEBODY)
     assert user.data(f"faucet {SOMEBODY} 5000sat")["address"] == SOMEBODY
-    user.run(f"wallet -w bob label set {user.kit.wallet('bob').call('GET', '')['first_address']} 'Customer 1'")
+    user.run(f"wallet -w bob label set {user.data('faucet bob 5000sat')['address']} 'Customer 1'")
     assert "Customer 1" in user.run("wallet -w alice send bob 5000sat", code=5)
 
 

@@ -317,7 +317,7 @@ def test_a_wallets_message_is_retried_for_days_while_a_gauge_shows_that_it_is_bl
     assert shop.deliveries(webhook)[0]["status"] == "pending"
 
     def blocked_seconds():
-        lines = get(f"{shop.url}/metrics").text.splitlines()
+        lines = get(shop.url.partition("/v1/")[0] + "/metrics").text.splitlines()
         return next(int(it.split()[1]) for it in lines if it.startswith("synod_wallet_webhook_blocked_seconds "))
 
     wait_for("the gauge to rise", lambda: blocked_seconds() >= 3 * 86400)
