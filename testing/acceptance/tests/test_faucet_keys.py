@@ -19,7 +19,8 @@ def network(tmp_path):
 def ask(network, faucet, key, sat=50_000):
     control, headers = network.endpoints["control"], {"Idempotency-Key": key}
     if faucet == "control":
-        return post(f"{control['url']}/control/v1/faucet", {"address": SOMEBODY, "amount_sat": sat}, headers=headers | bearer(control["token"]))
+        headers |= bearer(control["token"])
+        return post(f"{control['url']}/control/v1/faucet", {"address": SOMEBODY, "amount_sat": sat}, headers=headers)
     root, amount = (network.pages, sat) if faucet == "explorer" else (network.endpoints["nigiri"], sat / 1e8)
     return post(f"{root}/faucet", {"address": SOMEBODY, "amount": amount}, headers=headers)
 
