@@ -113,13 +113,13 @@ fn an_address_past_the_gap_of_other_wallets_is_warned_about() {
 #[test]
 fn labels_are_shown_in_address_utxo_and_history_listings() {
     let program = HotProgram::funded(&[1_000_000]);
-    let address = program.ok(&["address", "list"])[0]["address"]
+    let address = program.ok(&["address", "list"])[1]["address"]
         .as_str()
         .expect("text")
         .to_owned();
     program.ok(&["label", "set", &address.to_uppercase(), "Rent, \"May\""]);
     assert_eq!(
-        program.ok(&["address", "list"])[0]["label"],
+        program.ok(&["address", "list"])[1]["label"],
         "Rent, \"May\""
     );
     let coin = program.ok(&["utxo", "list"])[0].clone();
@@ -164,7 +164,7 @@ fn labels_move_to_another_wallet_of_the_same_keys_and_foreign_ones_are_counted()
         .as_str()
         .expect("text")
         .to_owned();
-    let address = program.ok(&["address", "list"])[0]["address"]
+    let address = program.ok(&["address", "list"])[1]["address"]
         .as_str()
         .expect("text")
         .to_owned();

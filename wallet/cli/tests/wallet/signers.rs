@@ -120,7 +120,7 @@ fn an_address_is_compared_with_what_the_device_shows() {
     assert_eq!(program.run(command).1["data"]["signer"], FINGERPRINT);
     // Trezor and BitBox02 write the same script with testnet's prefix.
     for (shown, exit) in [
-        ("tb1q6rz28mcfaxtmd6v789l9rrlrusdprr9pqcpvkl", 0),
+        ("tb1qd7spv5q28348xl4myc8zmh983w5jx32cjhkn97", 0),
         ("tb1qw508d6qejxtdg4y5r3zarvary0c5xw7kxpjzsx", 5),
     ] {
         let mut command = with_hwi(&program, &show);
@@ -220,7 +220,11 @@ async fn draft(program: &HotProgram, client: &WalletClient) -> SignPsbt {
     };
     client.create(&wallet).await.expect("made");
     let address = client.new_address("ledger", None).await.expect("address");
-    assert_eq!(address.address, ELSEWHERE);
+    // The address at index 1 of BIP39's first test vector.
+    assert_eq!(
+        address.address,
+        "bcrt1qd7spv5q28348xl4myc8zmh983w5jx32cs707jh"
+    );
     let address = crate::support::address(&address.address);
     program.mock.fund(&address, &[500_000]);
     let wanted = PaymentRequest {

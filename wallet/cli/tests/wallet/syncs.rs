@@ -83,7 +83,7 @@ fn coins_of_the_old_network_are_gone_below_the_first_coin_of_the_new_one() {
     program.ok(&["create", "other"]);
     mine(&program, 150);
     program.ok(&["sync", "-w", "shop"]);
-    let address = program.ok(&["address", "list", "-w", "shop"])[0]["address"].clone();
+    let address = program.ok(&["address", "list", "-w", "shop"])[1]["address"].clone();
     program.mock.start_anew();
     mine(&program, 5);
     program.mock.fund(
