@@ -42,9 +42,9 @@ export class Explorer extends WebhookService {
     feeEstimates(): Promise<Record<number, number>>;
     /**
      * The last final block.
-     * @returns {Promise<schemas.FinalityStatus>}
+     * @returns {Promise<schemas.FinalityDetails>}
      */
-    finality(): Promise<schemas.FinalityStatus>;
+    finality(): Promise<schemas.FinalityDetails>;
     /**
      * Sends a transaction in hex, and returns its id.
      * @param {string} transaction
@@ -74,9 +74,9 @@ export class Explorer extends WebhookService {
     /**
      * A store of records, with its owner and writers.
      * @param {string} store
-     * @returns {Promise<schemas.RecordStore>}
+     * @returns {Promise<schemas.StoreDetails>}
      */
-    store(store: string): Promise<schemas.RecordStore>;
+    store(store: string): Promise<schemas.StoreDetails>;
     /**
      * The current version of a key, or null if it is absent.
      * @param {string} store

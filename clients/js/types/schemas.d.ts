@@ -31,25 +31,6 @@ export interface components {
          * @example 5000000000
          */
         AmountSat: number;
-        /** @description What a wallet holds: `GET /v1/wallets/{name}/balance`. */
-        BalanceBody: {
-            /** @description Confirmed and spendable. */
-            confirmed_sat: components["schemas"]["AmountSat"];
-            /** @description Of the first two, what the owner has frozen and no payment has reserved. */
-            frozen_sat?: components["schemas"]["AmountSat"];
-            /** @description The part of the first two that pending payments have reserved. */
-            held_sat?: components["schemas"]["AmountSat"];
-            /** @description Coinbase outputs that may not be spent yet. */
-            immature_sat: components["schemas"]["AmountSat"];
-            /** @description What can be spent now: the first two without what is reserved or frozen. */
-            spendable_sat?: components["schemas"]["AmountSat"];
-            /** @description The sum of the first four. */
-            total_sat: components["schemas"]["AmountSat"];
-            /** @description Unconfirmed, from the wallet's own payments: change, and what it paid to itself. */
-            trusted_pending_sat: components["schemas"]["AmountSat"];
-            /** @description Unconfirmed payments of others. */
-            untrusted_pending_sat: components["schemas"]["AmountSat"];
-        };
         /** @description A block without its transactions. */
         Block: {
             /**
@@ -151,38 +132,6 @@ export interface components {
              */
             height?: number | null;
         };
-        /** @description An unspent output of a wallet. */
-        CoinBody: {
-            /** @description Its address. */
-            address: string;
-            /** @description Its amount. */
-            amount_sat: components["schemas"]["AmountSat"];
-            /**
-             * Format: int64
-             * @description Its confirmations; 0 while unconfirmed.
-             */
-            confirmations: number;
-            /** @description True when its owner has frozen it: only payments that name it use it. */
-            frozen: boolean;
-            /**
-             * Format: int64
-             * @description The number of the payment that has reserved it: a PSBT that is out to be signed, or one that was not sent yet.
-             */
-            held_by?: number | null;
-            /**
-             * Format: int64
-             * @description The index of its address in the derivation path.
-             */
-            index: number;
-            /** @description `external` or `internal`. */
-            keychain: string;
-            /** @description Its label, else that of its address or transaction. */
-            label?: string | null;
-            /** @description Its outpoint, `TXID:VOUT`. */
-            outpoint: string;
-            /** @description True when a payment that names no coins can use it now. */
-            spendable: boolean;
-        };
         /** @description Makes a contract: `POST /v1/contracts`, from a template or from a policy. */
         CompileContract: {
             /**
@@ -234,6 +183,16 @@ export interface components {
             name: string;
             /** @description The spending conditions, in words. */
             needs: string;
+        };
+        /** @description A membership change that a block has decided. */
+        DecidedChange: {
+            /** @description The change and the previous members' signatures on it, encoded as in the block's seal. */
+            approved: components["schemas"]["HexBytes"];
+            /**
+             * Format: int64
+             * @description The height of that block. The new members decide from the next one on.
+             */
+            height: number;
         };
         /** @description A message and its delivery. */
         Delivery: {
@@ -296,7 +255,7 @@ export interface components {
             first_seen_at?: number | null;
             /** @description The output as `TXID:VOUT`. A fee bump drops it and makes another deposit. */
             id: string;
-            /** @description True for a block reward that cannot be spent yet; absent otherwise. An event reports when it matures. */
+            /** @description True for a block reward that cannot be spent yet; absent otherwise. It settles only once it has matured. */
             immature?: boolean;
             /** @description The label of that address. */
             label?: string | null;
@@ -307,7 +266,7 @@ export interface components {
             state: components["schemas"]["DepositState"];
         };
         /**
-         * @description The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final, or with 6 confirmations)
+         * @description The state of a deposit: `pending` (in the mempool), `confirmed` (in a block), `settled` (final; under `pow`, with 6 confirmations)
          *     or `dropped` (replaced or evicted). Until it is final, any state can follow any other.
          * @enum {string}
          */
@@ -454,23 +413,8 @@ export interface components {
             /** @enum {string} */
             type: "resync";
         };
-        /** @description The proof that a block is final: `GET /v1/blocks/{hash}/finality`. */
-        FinalityProof: {
-            certificate?: components["schemas"]["CertificateBody"] | null;
-            /** @description The engine whose rule makes it final. */
-            engine: string;
-            /** @description The block's hash. */
-            hash: components["schemas"]["HashHex"];
-            /**
-             * Format: int64
-             * @description The block's height.
-             */
-            height: number;
-            /** @description The engine's certificate in its own encoding. */
-            proof: components["schemas"]["HexBytes"];
-        };
-        /** @description The last final block, and the progress of the votes for the next checkpoint. */
-        FinalityStatus: {
+        /** @description The last final block, the votes for later ones, and the keys that finality depends on. */
+        FinalityDetails: {
             /** @description The engine whose rule makes blocks final. */
             engine: string;
             /** @description The checkpoint votes that the node knows, the latest epoch first; only under `pos`. */
@@ -481,6 +425,7 @@ export interface components {
              * @description The epoch whose checkpoint the last final block is; only under `pos`.
              */
             finalized_epoch?: number | null;
+            handover?: components["schemas"]["Handover"] | null;
             justified?: components["schemas"]["CheckpointPlace"] | null;
             /**
              * Format: int64
@@ -494,30 +439,126 @@ export interface components {
             prevoted_height?: number | null;
             /** @description The lag when every validator votes. */
             published_lag: components["schemas"]["PublishedLag"];
+            /** @description How many more voters can fail, the heaviest first, before finality stops; absent if a set has no quorum. */
+            spare_voters?: number | null;
             /** @description The tip that all of this is as of. */
             tip: components["schemas"]["BlockRef"];
+            /** @description Under `pos` and `dpos`, the sets of which finality needs a quorum each, the oldest first. */
+            voter_sets?: components["schemas"]["VoterSet"][];
         };
-        /** @description A wallet's coins, stake and contracts: `GET /v1/wallets/{name}/balance`. */
-        FullBalance: components["schemas"]["BalanceBody"] & {
-            /** @description What is in the contracts that it has a key in, whichever party may spend it; not part of `total_sat`. */
+        /** @description What a wallet holds: `GET /v1/wallets/{name}/balance`. */
+        FullBalance: {
+            /** @description Confirmed and spendable. */
+            confirmed_sat: components["schemas"]["AmountSat"];
+            /** @description What is in the contracts that it has a key in, whichever party may spend it; not part of `total_sat`. Events leave it out. */
             contracts_sat?: components["schemas"]["AmountSat"];
-            /** @description Bonded and unbonding stake that it owns; not part of `total_sat`. */
+            /** @description Of the first two, what the owner has frozen and no payment has reserved. */
+            frozen_sat?: components["schemas"]["AmountSat"];
+            /** @description The part of the first two that pending payments have reserved. */
+            held_sat?: components["schemas"]["AmountSat"];
+            /** @description Coinbase outputs that may not be spent yet. */
+            immature_sat: components["schemas"]["AmountSat"];
+            /** @description What can be spent now: the first two without what is reserved or frozen. */
+            spendable_sat?: components["schemas"]["AmountSat"];
+            /** @description Bonded and unbonding stake that it owns; not part of `total_sat`. Events leave it out. */
             stake_sat?: components["schemas"]["AmountSat"];
+            /** @description The sum of the first four. */
+            total_sat: components["schemas"]["AmountSat"];
+            /** @description Unconfirmed, from the wallet's own payments: change, and what it paid to itself. */
+            trusted_pending_sat: components["schemas"]["AmountSat"];
+            /** @description Unconfirmed payments of others. */
+            untrusted_pending_sat: components["schemas"]["AmountSat"];
         };
-        /** @description An unspent output of a wallet, with its reference. */
-        FullCoinBody: components["schemas"]["CoinBody"] & {
+        /** @description An unspent output of a wallet. */
+        FullCoinBody: {
+            /** @description Its address. */
+            address: string;
+            /** @description Its amount. */
+            amount_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description Its confirmations; 0 while unconfirmed.
+             */
+            confirmations: number;
+            /** @description True when its owner has frozen it: only payments that name it use it. */
+            frozen: boolean;
+            /**
+             * Format: int64
+             * @description The number of the payment that has reserved it: a PSBT that is out to be signed, or one that was not sent yet.
+             */
+            held_by?: number | null;
+            /**
+             * Format: int64
+             * @description The index of its address in the derivation path.
+             */
+            index: number;
+            /** @description `external` or `internal`. */
+            keychain: string;
+            /** @description Its label, else that of its address or transaction. */
+            label?: string | null;
+            /** @description Its outpoint, `TXID:VOUT`. */
+            outpoint: string;
             /** @description The payer's text; absent if there is none. */
             reference?: string | null;
+            /** @description True when a payment that names no coins can use it now. */
+            spendable: boolean;
         };
-        /** @description A payment that was made, with its stable id. */
-        FullPaymentBody: components["schemas"]["PaymentBody"] & {
+        /** @description The proof that a block is final: `GET /v1/blocks/{hash}/finality`. */
+        FullFinalityProof: {
+            certificate?: components["schemas"]["CertificateBody"] | null;
+            /** @description The engine whose rule makes it final. */
+            engine: string;
+            /** @description The block's hash. */
+            hash: components["schemas"]["HashHex"];
+            /**
+             * Format: int64
+             * @description The block's height.
+             */
+            height: number;
+            /**
+             * @description The changes that lead from the chain spec's members to those who signed the certificate. A proof that
+             *     contains this one lists them itself.
+             */
+            member_changes?: components["schemas"]["DecidedChange"][];
+            /** @description The engine's certificate in its own encoding. */
+            proof: components["schemas"]["HexBytes"];
+        };
+        /** @description A payment that was made. */
+        FullPaymentBody: {
+            /** @description Its fee. */
+            fee_sat: components["schemas"]["AmountSat"];
             /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
             payment_id: components["schemas"]["HashHex"];
+            /**
+             * @description Its status; `unsent` when the explorer did not confirm that it arrived. Do not pay again then: the service keeps
+             *     sending it.
+             */
+            state?: components["schemas"]["TransactionState"];
+            /** @description The transaction's id. */
+            txid: components["schemas"]["HashHex"];
+            /**
+             * Format: int64
+             * @description The virtual size in vbytes.
+             */
+            vsize: number;
         };
-        /** @description An event of a wallet with the payment that it is about: `GET /v1/wallets/{name}/events`. */
+        /** @description A partially signed transaction. */
+        FullPsbtBody: {
+            /** @description Its fee. */
+            fee_sat: components["schemas"]["AmountSat"];
+            /** @description True when nothing is missing to broadcast it. */
+            is_complete: boolean;
+            /** @description BIP174 in Base64. */
+            psbt: string;
+            /** @description The transaction's id. */
+            txid: components["schemas"]["HashHex"];
+            /** @description Notes such as references that hardware signers refuse; absent if there are none, and in a repeated request. */
+            warnings?: string[];
+        };
+        /** @description One event of a wallet: `GET /v1/wallets/{name}/events`. */
         FullWalletEvent: {
             /** @description The wallet's balance. */
-            balance: components["schemas"]["BalanceBody"];
+            balance: components["schemas"]["FullBalance"];
             /**
              * Format: int64
              * @description The height that the wallet has seen.
@@ -591,7 +632,7 @@ export interface components {
             type: "replaced";
         } | {
             /** @description The new balance. */
-            balance: components["schemas"]["BalanceBody"];
+            balance: components["schemas"]["FullBalance"];
             /**
              * Format: int64
              * @description Grows with each event; the header `Last-Event-ID` resumes after it.
@@ -615,7 +656,7 @@ export interface components {
             /** @enum {string} */
             type: "resync";
         };
-        /** @description A payment to or from a wallet, with its stable id. */
+        /** @description A payment to or from a wallet, with its stable id: `GET /v1/wallets/{name}/payments/{txid}`. */
         FullWalletPayment: components["schemas"]["WalletPayment"] & {
             /** @description The txid of the payment's first attempt. Its retries and fee bumps have the same id. */
             payment_id: components["schemas"]["HashHex"];
@@ -623,6 +664,15 @@ export interface components {
             psbt?: string | null;
             /** @description The references of its `recipients`; absent if there are none. */
             references?: components["schemas"]["OutputReference"][];
+        };
+        /** @description A change of the voters or, under `pos`, of their weights. It ends when the old and the new set have finalized a block together. */
+        Handover: {
+            /** @description The keys that the oldest set lacks. */
+            joining: components["schemas"]["KeyHashHex"][];
+            /** @description The keys that the newest set lacks. Their validators must run until the handover has ended. */
+            leaving: components["schemas"]["KeyHashHex"][];
+            /** @description The keys that do not vote, of each set that has no quorum without them; empty if the handover ends by itself. */
+            waiting_for: components["schemas"]["KeyHashHex"][];
         };
         /**
          * @description A 32-byte hash as text: 64 lower-case hex digits in display order.
@@ -639,7 +689,7 @@ export interface components {
         HexBytes: string;
         /** @description Shows that a transaction is in a block, and who its author is. */
         InclusionProof: {
-            finality?: components["schemas"]["FinalityProof"] | null;
+            finality?: components["schemas"]["FullFinalityProof"] | null;
             /** @description The block's header. */
             header: components["schemas"]["HexBytes"];
             /**
@@ -739,23 +789,6 @@ export interface components {
              */
             vout: number;
         };
-        /** @description A payment that was made. */
-        PaymentBody: {
-            /** @description Its fee. */
-            fee_sat: components["schemas"]["AmountSat"];
-            /**
-             * @description Its status; `unsent` when the explorer did not confirm that it arrived. Do not pay again then: the service keeps
-             *     sending it.
-             */
-            state?: components["schemas"]["TransactionState"];
-            /** @description The transaction's id. */
-            txid: components["schemas"]["HashHex"];
-            /**
-             * Format: int64
-             * @description The virtual size in vbytes.
-             */
-            vsize: number;
-        };
         /**
          * @description Who pays whom: `incoming` from others, `outgoing` to others, or `internal` within the wallet (a cancellation, a CPFP
          *     child, a stake transaction).
@@ -827,7 +860,7 @@ export interface components {
         };
         /** @description A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`. */
         PayoutBatch: {
-            draft?: components["schemas"]["PsbtBody"] | null;
+            draft?: components["schemas"]["FullPsbtBody"] | null;
             payment?: components["schemas"]["FullPaymentBody"] | null;
             /** @description The ids of its payouts; empty if there was nothing to pay. */
             payouts: number[];
@@ -932,7 +965,7 @@ export interface components {
              */
             paused?: boolean;
             /**
-             * @description Retries each failed batch as soon as that is safe; absent if false.
+             * @description Retries each failed batch as soon as that is safe, except a cancelled one; absent if false.
              * @default false
              */
             retry_failed?: boolean;
@@ -943,6 +976,17 @@ export interface components {
          * @enum {string}
          */
         PayoutState: "queued" | "cancelled" | "draft" | "unsent" | "pending" | "confirmed" | "failed";
+        /** @description A batch in the mempool. Its block may apply it, whatever its provisional outcome is. */
+        PendingBatch: {
+            /** @description The keys that it puts or deletes. */
+            changed_keys: string[];
+            /** @description The keys of its conditions. */
+            checked_keys: string[];
+            /** @description The id of its transaction. */
+            version: components["schemas"]["HashHex"];
+            /** @description The address that wrote it. */
+            writer: string;
+        };
         /** @description An output of a previewed transaction. */
         PreviewOutput: {
             /** @description Its address, if its script has one. */
@@ -954,17 +998,6 @@ export interface components {
             amount_sat: number;
             /** @description Its public reference; absent if there is none. */
             reference?: string | null;
-        };
-        /** @description A partially signed transaction. */
-        PsbtBody: {
-            /** @description Its fee. */
-            fee_sat: components["schemas"]["AmountSat"];
-            /** @description True when nothing is missing to broadcast it. */
-            is_complete: boolean;
-            /** @description BIP174 in Base64. */
-            psbt: string;
-            /** @description The transaction's id. */
-            txid: components["schemas"]["HashHex"];
         };
         /** @description The lag of finality when every validator votes. */
         PublishedLag: {
@@ -1006,19 +1039,6 @@ export interface components {
          * @enum {string}
          */
         RecordState: "pending" | "confirmed" | "final";
-        /** @description A store: `GET /v1/stores/{store}`. */
-        RecordStore: {
-            /** @description Its name. */
-            name: string;
-            /** @description The address that created it. It may write, and sets the writers. */
-            owner: string;
-            /** @description How settled that transaction is. */
-            state: components["schemas"]["RecordState"];
-            /** @description The transaction that last set the writers, or created the store. */
-            version: components["schemas"]["HashHex"];
-            /** @description The other addresses that may write. */
-            writers: string[];
-        };
         /** @description A version of a key. `GET /v1/stores/{store}/record` returns the current one, or 404 `record-not-found` for an absent key. */
         RecordVersion: {
             /**
@@ -1165,6 +1185,23 @@ export interface components {
              */
             tx_count: number;
         };
+        /** @description A store: `GET /v1/stores/{store}`. */
+        StoreDetails: {
+            /** @description Whether the mempool has more writes than reads include; only with `pending=true`. */
+            has_more_pending?: boolean;
+            /** @description Its name. */
+            name: string;
+            /** @description The address that created it. It may write, and sets the writers. */
+            owner: string;
+            /** @description The batches of its writers in the mempool, oldest first; only with `pending=true`. */
+            pending?: components["schemas"]["PendingBatch"][];
+            /** @description How settled that transaction is. */
+            state: components["schemas"]["RecordState"];
+            /** @description The transaction that last set the writers, or created the store. */
+            version: components["schemas"]["HashHex"];
+            /** @description The other addresses that may write. */
+            writers: string[];
+        };
         /** @description Where a wallet's surplus goes: `PUT /v1/wallets/{name}/payout-queue/sweep`. */
         SurplusSweep: {
             /** @description What the wallet keeps beyond its queued payouts. */
@@ -1290,6 +1327,28 @@ export interface components {
             /** @description The witness items in hex; omitted if there are none. */
             witness?: string[];
         };
+        /** @description A key whose votes count toward finality. */
+        Voter: {
+            /** @description The key's hash. */
+            delegate: components["schemas"]["KeyHashHex"];
+            /** @description Whether it has voted recently, or has not had to yet. A key can seal blocks without voting. */
+            is_voting: boolean;
+            /**
+             * Format: int64
+             * @description Its stake in satoshis under `pos`, and 1 under `dpos`.
+             */
+            weight: number;
+        };
+        /** @description Keys of which finality needs a quorum. */
+        VoterSet: {
+            /**
+             * Format: int64
+             * @description The least weight that is more than two thirds of the set's.
+             */
+            quorum: number;
+            /** @description The keys. */
+            voters: components["schemas"]["Voter"][];
+        };
         /** @description An output. */
         Vout: {
             /** @description The locking script in hex. */
@@ -1306,7 +1365,7 @@ export interface components {
              */
             value: number;
         };
-        /** @description A payment to or from a wallet: `GET /v1/wallets/{name}/payments/{txid}`. */
+        /** @description A payment to or from a wallet, as the attempts of a withdrawal show it. */
         WalletPayment: {
             /** @description The sum that its recipients get, without change and fee. */
             amount_sat: components["schemas"]["AmountSat"];
@@ -1382,30 +1441,6 @@ export interface components {
             /** @description The slashing transaction. */
             txid: components["schemas"]["HashHex"];
         };
-        /** @description A wallet's stake. */
-        WalletStake: {
-            /** @description The sum of bonds, delegations and votes. */
-            bonded_sat: components["schemas"]["AmountSat"];
-            /** @description The block rewards that were paid to this wallet, as a validator or as a delegator. First balances do not count. */
-            earned_sat: components["schemas"]["AmountSat"];
-            /** @description The unbonding stake that can be withdrawn now. */
-            free_sat: components["schemas"]["AmountSat"];
-            /**
-             * Format: int64
-             * @description The height of the chain.
-             */
-            height: number;
-            /** @description The slashed stake outputs, oldest first. */
-            slashed: components["schemas"]["WalletSlashedStake"][];
-            /** @description The sum that was lost to slashing. */
-            slashed_sat: components["schemas"]["AmountSat"];
-            /** @description The unspent stake outputs, oldest first. */
-            stake: components["schemas"]["WalletStakeOutput"][];
-            /** @description The network's staking parameters. */
-            terms: components["schemas"]["WalletStakeTerms"];
-            /** @description The sum of unbonding stake, including `free_sat`. */
-            unbonding_sat: components["schemas"]["AmountSat"];
-        };
         /** @description An unspent stake output. */
         WalletStakeOutput: {
             /** @description Its address. */
@@ -1434,13 +1469,24 @@ export interface components {
             outpoint: string;
         };
         /** @description A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`. */
-        WalletStakeReport: components["schemas"]["WalletStake"] & {
+        WalletStakeReport: {
             /**
              * Format: int64
              * @description The first block that can pay some of them.
              */
             accrued_due_height?: number | null;
             accrued_sat?: components["schemas"]["AmountSat"] | null;
+            /** @description The sum of bonds, delegations and votes. */
+            bonded_sat: components["schemas"]["AmountSat"];
+            /** @description The block rewards that were paid to this wallet, as a validator or as a delegator. First balances do not count. */
+            earned_sat: components["schemas"]["AmountSat"];
+            /** @description The unbonding stake that can be withdrawn now. */
+            free_sat: components["schemas"]["AmountSat"];
+            /**
+             * Format: int64
+             * @description The height of the chain.
+             */
+            height: number;
             /** @description Whether the network's stake amendment is in force. */
             is_amended?: boolean;
             /** @description Why other stake earns nothing for now, and which of the wallet's validators finality still needs. */
@@ -1455,6 +1501,16 @@ export interface components {
             rewards_free_height?: number | null;
             /** @description The rewards of delegated stake that are not withdrawn yet. */
             rewards_sat?: components["schemas"]["AmountSat"];
+            /** @description The slashed stake outputs, oldest first. */
+            slashed: components["schemas"]["WalletSlashedStake"][];
+            /** @description The sum that was lost to slashing. */
+            slashed_sat: components["schemas"]["AmountSat"];
+            /** @description The unspent stake outputs, oldest first. */
+            stake: components["schemas"]["WalletStakeOutput"][];
+            /** @description The network's staking parameters. */
+            terms: components["schemas"]["WalletStakeTerms"];
+            /** @description The sum of unbonding stake, including `free_sat`. */
+            unbonding_sat: components["schemas"]["AmountSat"];
         };
         /** @description The staking parameters that a wallet applies. */
         WalletStakeTerms: {
@@ -1587,29 +1643,30 @@ export interface components {
 }
 export type AccountEvent = components['schemas']['AccountEvent'];
 export type AmountSat = components['schemas']['AmountSat'];
-export type BalanceBody = components['schemas']['BalanceBody'];
 export type Block = components['schemas']['Block'];
 export type BlockRef = components['schemas']['BlockRef'];
 export type CertificateBody = components['schemas']['CertificateBody'];
 export type CheckpointBody = components['schemas']['CheckpointBody'];
 export type CheckpointPlace = components['schemas']['CheckpointPlace'];
-export type CoinBody = components['schemas']['CoinBody'];
 export type CompileContract = components['schemas']['CompileContract'];
 export type ContractFileBody = components['schemas']['ContractFileBody'];
 export type ContractFileBranch = components['schemas']['ContractFileBranch'];
+export type DecidedChange = components['schemas']['DecidedChange'];
 export type Delivery = components['schemas']['Delivery'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type Deposit = components['schemas']['Deposit'];
 export type DepositState = components['schemas']['DepositState'];
 export type EpochVotes = components['schemas']['EpochVotes'];
 export type Event = components['schemas']['Event'];
-export type FinalityProof = components['schemas']['FinalityProof'];
-export type FinalityStatus = components['schemas']['FinalityStatus'];
+export type FinalityDetails = components['schemas']['FinalityDetails'];
 export type FullBalance = components['schemas']['FullBalance'];
 export type FullCoinBody = components['schemas']['FullCoinBody'];
+export type FullFinalityProof = components['schemas']['FullFinalityProof'];
 export type FullPaymentBody = components['schemas']['FullPaymentBody'];
+export type FullPsbtBody = components['schemas']['FullPsbtBody'];
 export type FullWalletEvent = components['schemas']['FullWalletEvent'];
 export type FullWalletPayment = components['schemas']['FullWalletPayment'];
+export type Handover = components['schemas']['Handover'];
 export type HashHex = components['schemas']['HashHex'];
 export type HexBytes = components['schemas']['HexBytes'];
 export type InclusionProof = components['schemas']['InclusionProof'];
@@ -1618,7 +1675,6 @@ export type LiveEvent = components['schemas']['LiveEvent'];
 export type MemberSignature = components['schemas']['MemberSignature'];
 export type Mempool = components['schemas']['Mempool'];
 export type OutputReference = components['schemas']['OutputReference'];
-export type PaymentBody = components['schemas']['PaymentBody'];
 export type PaymentDirection = components['schemas']['PaymentDirection'];
 export type PaymentRecipient = components['schemas']['PaymentRecipient'];
 export type Payout = components['schemas']['Payout'];
@@ -1628,13 +1684,12 @@ export type PayoutHold = components['schemas']['PayoutHold'];
 export type PayoutQueue = components['schemas']['PayoutQueue'];
 export type PayoutSettings = components['schemas']['PayoutSettings'];
 export type PayoutState = components['schemas']['PayoutState'];
+export type PendingBatch = components['schemas']['PendingBatch'];
 export type PreviewOutput = components['schemas']['PreviewOutput'];
-export type PsbtBody = components['schemas']['PsbtBody'];
 export type PublishedLag = components['schemas']['PublishedLag'];
 export type RecordChanges = components['schemas']['RecordChanges'];
 export type RecordProof = components['schemas']['RecordProof'];
 export type RecordState = components['schemas']['RecordState'];
-export type RecordStore = components['schemas']['RecordStore'];
 export type RecordVersion = components['schemas']['RecordVersion'];
 export type RecordWrite = components['schemas']['RecordWrite'];
 export type RemovalReason = components['schemas']['RemovalReason'];
@@ -1643,6 +1698,7 @@ export type SpendPreview = components['schemas']['SpendPreview'];
 export type SpentContract = components['schemas']['SpentContract'];
 export type StakeNotice = components['schemas']['StakeNotice'];
 export type Stats = components['schemas']['Stats'];
+export type StoreDetails = components['schemas']['StoreDetails'];
 export type SurplusSweep = components['schemas']['SurplusSweep'];
 export type TokenName = components['schemas']['TokenName'];
 export type TransactionState = components['schemas']['TransactionState'];
@@ -1651,11 +1707,12 @@ export type TxStatus = components['schemas']['TxStatus'];
 export type UnclaimedOutput = components['schemas']['UnclaimedOutput'];
 export type Utxo = components['schemas']['Utxo'];
 export type Vin = components['schemas']['Vin'];
+export type Voter = components['schemas']['Voter'];
+export type VoterSet = components['schemas']['VoterSet'];
 export type Vout = components['schemas']['Vout'];
 export type WalletPayment = components['schemas']['WalletPayment'];
 export type WalletPaymentState = components['schemas']['WalletPaymentState'];
 export type WalletSlashedStake = components['schemas']['WalletSlashedStake'];
-export type WalletStake = components['schemas']['WalletStake'];
 export type WalletStakeOutput = components['schemas']['WalletStakeOutput'];
 export type WalletStakeReport = components['schemas']['WalletStakeReport'];
 export type WalletStakeTerms = components['schemas']['WalletStakeTerms'];

@@ -55,13 +55,15 @@ export class Wallet extends WebhookService {
      * `reference` is a public text that the payee sees.
      * @param {string} address
      * @param {number} amountSat
-     * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean }} [options]
+     * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean,
+     *   allowWeakTimelock?: boolean }} [options]
      */
     pay(address: string, amountSat: number, options?: SpendOptions & {
         label?: string;
         reference?: string;
         metadata?: Record<string, string>;
         restored?: boolean;
+        allowWeakTimelock?: boolean;
     }): Promise<string>;
     /**
      * The transaction that `pay` would build. Nothing is reserved or sent.
@@ -286,6 +288,14 @@ export class Wallet extends WebhookService {
      */
     contractKey(): Promise<string>;
     /**
+     * A new secret for a swap, and its SHA256. The service refuses to publish it while the other party can take the coins back.
+     * @returns {Promise<{ secret: string, sha256: string }>}
+     */
+    contractSecret(): Promise<{
+        secret: string;
+        sha256: string;
+    }>;
+    /**
      * Compiles a contract from a template or a policy. Pay its `address` to fund it.
      * @param {schemas.CompileContract} terms
      * @returns {Promise<schemas.ContractFileBody>}
@@ -295,16 +305,18 @@ export class Wallet extends WebhookService {
      * Spends the coins of a contract, or returns a PSBT if others must sign. `recipients` get their amounts, and `to` the rest.
      * @param {schemas.ContractFileBody} contract
      * @param {string} to
-     * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[] }} [options]
+     * @param {{ branch?: string, secrets?: string[], recipients?: { address: string, amount_sat: number }[],
+     *   allowUnsafeClaim?: boolean }} [options]
      * @returns {Promise<schemas.SpentContract>}
      */
-    spendContract(contract: schemas.ContractFileBody, to: string, options?: {
+    spendContract(contract: schemas.ContractFileBody, to: string, { allowUnsafeClaim, ...options }?: {
         branch?: string;
         secrets?: string[];
         recipients?: {
             address: string;
             amount_sat: number;
         }[];
+        allowUnsafeClaim?: boolean;
     }): Promise<schemas.SpentContract>;
     /**
      * The address as which it writes records.

@@ -6,19 +6,6 @@ from __future__ import annotations
 from typing import Any, Literal, NotRequired, TypeAlias, TypedDict
 
 
-class BalanceBody(TypedDict):
-    """What a wallet holds: `GET /v1/wallets/{name}/balance`."""
-
-    confirmed_sat: int
-    frozen_sat: NotRequired[int]
-    held_sat: NotRequired[int]
-    immature_sat: int
-    spendable_sat: NotRequired[int]
-    total_sat: int
-    trusted_pending_sat: int
-    untrusted_pending_sat: int
-
-
 class Block(TypedDict):
     """A block without its transactions."""
 
@@ -35,21 +22,6 @@ class Block(TypedDict):
     tx_count: int
     version: int
     weight: int
-
-
-class CoinBody(TypedDict):
-    """An unspent output of a wallet."""
-
-    address: str
-    amount_sat: int
-    confirmations: int
-    frozen: bool
-    held_by: NotRequired[int | None]
-    index: int
-    keychain: str
-    label: NotRequired[str | None]
-    outpoint: str
-    spendable: bool
 
 
 class CompileContract(TypedDict):
@@ -77,17 +49,35 @@ class EventResync(TypedDict):
     type: Literal['resync']
 
 
-class FullBalance(BalanceBody):
-    """A wallet's coins, stake and contracts: `GET /v1/wallets/{name}/balance`."""
+class FullBalance(TypedDict):
+    """What a wallet holds: `GET /v1/wallets/{name}/balance`."""
 
+    confirmed_sat: int
     contracts_sat: NotRequired[int]
+    frozen_sat: NotRequired[int]
+    held_sat: NotRequired[int]
+    immature_sat: int
+    spendable_sat: NotRequired[int]
     stake_sat: NotRequired[int]
+    total_sat: int
+    trusted_pending_sat: int
+    untrusted_pending_sat: int
 
 
-class FullCoinBody(CoinBody):
-    """An unspent output of a wallet, with its reference."""
+class FullCoinBody(TypedDict):
+    """An unspent output of a wallet."""
 
+    address: str
+    amount_sat: int
+    confirmations: int
+    frozen: bool
+    held_by: NotRequired[int | None]
+    index: int
+    keychain: str
+    label: NotRequired[str | None]
+    outpoint: str
     reference: NotRequired[str | None]
+    spendable: bool
 
 
 class LiveEventTip(TypedDict):
@@ -181,6 +171,15 @@ class PayoutSettings(TypedDict):
     retry_failed: NotRequired[bool]
 
 
+class PendingBatch(TypedDict):
+    """A batch in the mempool. Its block may apply it, whatever its provisional outcome is."""
+
+    changed_keys: list[str]
+    checked_keys: list[str]
+    version: str
+    writer: str
+
+
 class PreviewOutput(TypedDict):
     """An output of a previewed transaction."""
 
@@ -189,30 +188,11 @@ class PreviewOutput(TypedDict):
     reference: NotRequired[str | None]
 
 
-class PsbtBody(TypedDict):
-    """A partially signed transaction."""
-
-    fee_sat: int
-    is_complete: bool
-    psbt: str
-    txid: str
-
-
 class PublishedLag(TypedDict):
     """The lag of finality when every validator votes."""
 
     blocks: int
     seconds: int
-
-
-class RecordStore(TypedDict):
-    """A store: `GET /v1/stores/{store}`."""
-
-    name: str
-    owner: str
-    state: Literal['pending', 'confirmed', 'final']
-    version: str
-    writers: list[str]
 
 
 class SpendPreview(TypedDict):
@@ -257,6 +237,18 @@ class Stats(TypedDict):
     tx_count: int
 
 
+class StoreDetails(TypedDict):
+    """A store: `GET /v1/stores/{store}`."""
+
+    has_more_pending: NotRequired[bool]
+    name: str
+    owner: str
+    pending: NotRequired[list[PendingBatch]]
+    state: Literal['pending', 'confirmed', 'final']
+    version: str
+    writers: list[str]
+
+
 class SurplusSweep(TypedDict):
     """Where a wallet's surplus goes: `PUT /v1/wallets/{name}/payout-queue/sweep`."""
 
@@ -296,6 +288,21 @@ class Utxo(TypedDict):
     txid: str
     value: int
     vout: int
+
+
+class Voter(TypedDict):
+    """A key whose votes count toward finality."""
+
+    delegate: str
+    is_voting: bool
+    weight: int
+
+
+class VoterSet(TypedDict):
+    """Keys of which finality needs a quorum."""
+
+    quorum: int
+    voters: list[Voter]
 
 
 class Vout(TypedDict):
@@ -396,6 +403,13 @@ class ContractFileBody(TypedDict):
     network: str
     template: NotRequired[str | None]
     version: int
+
+
+class DecidedChange(TypedDict):
+    """A membership change that a block has decided."""
+
+    approved: str
+    height: int
 
 
 class Delivery(TypedDict):
@@ -513,34 +527,49 @@ Event: TypeAlias = (
 )
 
 
-class FinalityProof(TypedDict):
+class FullFinalityProof(TypedDict):
     """The proof that a block is final: `GET /v1/blocks/{hash}/finality`."""
 
     certificate: NotRequired[CertificateBody | None]
     engine: str
     hash: str
     height: int
+    member_changes: NotRequired[list[DecidedChange]]
     proof: str
 
 
-class FinalityStatus(TypedDict):
-    """The last final block, and the progress of the votes for the next checkpoint."""
+class FullPaymentBody(TypedDict):
+    """A payment that was made."""
 
-    engine: str
-    epochs: list[EpochVotes]
-    finalized: NotRequired[BlockRef | None]
-    finalized_epoch: NotRequired[int | None]
-    justified: NotRequired[CheckpointPlace | None]
-    lag_blocks: int
-    prevoted_height: NotRequired[int | None]
-    published_lag: PublishedLag
-    tip: BlockRef
+    fee_sat: int
+    payment_id: str
+    state: NotRequired[Literal['confirmed', 'pending', 'unsent']]
+    txid: str
+    vsize: int
+
+
+class FullPsbtBody(TypedDict):
+    """A partially signed transaction."""
+
+    fee_sat: int
+    is_complete: bool
+    psbt: str
+    txid: str
+    warnings: NotRequired[list[str]]
+
+
+class Handover(TypedDict):
+    """A change of the voters or, under `pos`, of their weights. It ends when the old and the new set have finalized a block together."""
+
+    joining: list[str]
+    leaving: list[str]
+    waiting_for: list[str]
 
 
 class InclusionProof(TypedDict):
     """Shows that a transaction is in a block, and who its author is."""
 
-    finality: NotRequired[FinalityProof | None]
+    finality: NotRequired[FullFinalityProof | None]
     header: str
     height: int
     merkle_path: list[str]
@@ -549,13 +578,14 @@ class InclusionProof(TypedDict):
     transaction: str
 
 
-class PaymentBody(TypedDict):
-    """A payment that was made."""
+class PayoutBatch(TypedDict):
+    """A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`."""
 
-    fee_sat: int
-    state: NotRequired[Literal['confirmed', 'pending', 'unsent']]
-    txid: str
-    vsize: int
+    draft: NotRequired[FullPsbtBody | None]
+    payment: NotRequired[FullPaymentBody | None]
+    payouts: list[int]
+    preview: NotRequired[SpendPreview | None]
+    warnings: NotRequired[list[str]]
 
 
 class PayoutDecision(TypedDict):
@@ -642,7 +672,7 @@ class Vin(TypedDict):
 
 
 class WalletPayment(TypedDict):
-    """A payment to or from a wallet: `GET /v1/wallets/{name}/payments/{txid}`."""
+    """A payment to or from a wallet, as the attempts of a withdrawal show it."""
 
     amount_sat: int
     coinbase: bool
@@ -673,31 +703,26 @@ class WalletPayment(TypedDict):
     vsize: NotRequired[int | None]
 
 
-class WalletStake(TypedDict):
-    """A wallet's stake."""
-
-    bonded_sat: int
-    earned_sat: int
-    free_sat: int
-    height: int
-    slashed: list[WalletSlashedStake]
-    slashed_sat: int
-    stake: list[WalletStakeOutput]
-    terms: WalletStakeTerms
-    unbonding_sat: int
-
-
-class WalletStakeReport(WalletStake):
+class WalletStakeReport(TypedDict):
     """A wallet's stake and rewards: `GET /v1/wallets/{name}/stake`."""
 
     accrued_due_height: NotRequired[int | None]
     accrued_sat: NotRequired[int | None]
+    bonded_sat: int
+    earned_sat: int
+    free_sat: int
+    height: int
     is_amended: NotRequired[bool]
     notes: NotRequired[list[StakeNotice]]
     notices: NotRequired[list[StakeNotice]]
     owner: NotRequired[str | None]
     rewards_free_height: NotRequired[int | None]
     rewards_sat: NotRequired[int]
+    slashed: list[WalletSlashedStake]
+    slashed_sat: int
+    stake: list[WalletStakeOutput]
+    terms: WalletStakeTerms
+    unbonding_sat: int
 
 
 class Webhook(TypedDict):
@@ -730,14 +755,25 @@ class Withdrawal(TypedDict):
     txid: NotRequired[str | None]
 
 
-class FullPaymentBody(PaymentBody):
-    """A payment that was made, with its stable id."""
+class FinalityDetails(TypedDict):
+    """The last final block, the votes for later ones, and the keys that finality depends on."""
 
-    payment_id: str
+    engine: str
+    epochs: list[EpochVotes]
+    finalized: NotRequired[BlockRef | None]
+    finalized_epoch: NotRequired[int | None]
+    handover: NotRequired[Handover | None]
+    justified: NotRequired[CheckpointPlace | None]
+    lag_blocks: int
+    prevoted_height: NotRequired[int | None]
+    published_lag: PublishedLag
+    spare_voters: NotRequired[int | None]
+    tip: BlockRef
+    voter_sets: NotRequired[list[VoterSet]]
 
 
 class FullWalletPayment(WalletPayment):
-    """A payment to or from a wallet, with its stable id."""
+    """A payment to or from a wallet, with its stable id: `GET /v1/wallets/{name}/payments/{txid}`."""
 
     payment_id: str
     psbt: NotRequired[str | None]
@@ -768,16 +804,6 @@ class Payout(TypedDict):
     ]
     txid: NotRequired[str | None]
     vout: NotRequired[int | None]
-
-
-class PayoutBatch(TypedDict):
-    """A batch that was requested: `POST /v1/wallets/{name}/payout-queue/flush`."""
-
-    draft: NotRequired[PsbtBody | None]
-    payment: NotRequired[FullPaymentBody | None]
-    payouts: list[int]
-    preview: NotRequired[SpendPreview | None]
-    warnings: NotRequired[list[str]]
 
 
 class RecordChanges(TypedDict):
@@ -816,7 +842,7 @@ class AccountEvent(TypedDict):
 class FullWalletEventState(TypedDict):
     """The current state; the first event of a reader that does not resume."""
 
-    balance: BalanceBody
+    balance: FullBalance
     height: int
     id: int
     payment: NotRequired[FullWalletPayment | None]
@@ -866,7 +892,7 @@ class FullWalletEventReplaced(TypedDict):
 class FullWalletEventBalance(TypedDict):
     """The balance changed."""
 
-    balance: BalanceBody
+    balance: FullBalance
     id: int
     payment: NotRequired[FullWalletPayment | None]
     type: Literal['balance']
