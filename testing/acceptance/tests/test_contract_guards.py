@@ -34,6 +34,15 @@ def code(desk, line):
     return (desk.json(line)["error"] or {}).get("code")
 
 
+def funded_wallet(desk):
+    """Returns a new wallet and its name. Unlike one of `synod up --wallet`, it records its contracts."""
+    name = f"party-{next(NUMBERS)}"
+    wallet = desk.network.create_wallet(name)
+    desk.network.faucet(wallet.new_address(), 1_000_000)
+    desk.network.mine()
+    return wallet, name
+
+
 def in_utc(desk, seconds):
     return time.strftime("%FT%TZ", time.gmtime(desk.network.time().unix + seconds))
 
@@ -45,13 +54,13 @@ class Swap:
         self.desk, self.name = desk, f"swap-{next(NUMBERS)}"
         self.hash = desk.text(f"{maker} contract secret {self.name}.secret")
         self.secret = (desk.folder / f"{self.name}.secret").read_text().strip()
-        self.file = self.compile(self.name, delay, receiver or desk.network.wallet("first").contract_key(), "second")
+        self.file = self.compile(self.name, delay, receiver or desk.network.wallet("first").contract_key())
         self.claim = f"contract spend {self.name} --to {SOMEBODY} --preimage-file {self.name}.secret"
         self.fund(1_000_000)
         desk.network.mine()
 
-    def compile(self, name, delay, receiver, sender):
-        keys = f"--key receiver={receiver} --key sender={self.desk.network.wallet(sender).contract_key()}"
+    def compile(self, name, delay, receiver, sender=None):
+        keys = f"--key receiver={receiver} --key sender={sender or self.desk.network.wallet('second').contract_key()}"
         self.desk.text(f"contract compile --template swap {keys} --hash {self.hash} --delay {delay} -o {name}")
         return json.loads((self.desk.folder / name).read_text())
 
@@ -93,32 +102,31 @@ def test_a_policy_wallet_with_such_a_delay_needs_the_override_and_has_the_true_r
 
 
 def test_no_route_funds_a_contract_whose_deadline_has_passed_but_a_repeat_gets_its_payment(desk):
-    payer = desk.network.wallet("payer")
+    payer, name = funded_wallet(desk)
     address = desk.compile("passed.json", "vault", f"--deadline {in_utc(desk, 1000 * HOUR)}", recovery=payer.contract_key())["address"]
-    fund = "-w payer contract fund passed.json 70000sat --yes"
+    fund = f"-w {name} contract fund passed.json 70000sat --yes"
     typed, paid = desk.text(f"{fund} --request-id typed"), payer.pay(address, 80_000, idempotency_key="paid")
     desk.network.mine()
     desk.network.advance_time(1001 * HOUR)
     assert (desk.text(f"{fund} --request-id typed"), payer.pay(address, 80_000, idempotency_key="paid")) == (typed, paid)
-    for line in fund, f"-w payer send {address} 70000sat --yes", f"-w payer psbt create --to {address}:70000sat":
+    for line in fund, f"-w {name} send {address} 70000sat --yes", f"-w {name} psbt create --to {address}:70000sat":
         assert code(desk, line) == "weak-timelock", line
     for route in "/payments", "/psbts":
         with pytest.raises(ControlError, match="weak-timelock"):
             payer.call("POST", route, {"recipients": [{"address": address, "amount_sat": 90_000}]})
     payer.pay(address, 90_000, allow_weak_timelock=True)
-    desk.text(f"-w payer send {address} 60000sat --allow-weak-timelock")
+    desk.text(f"-w {name} send {address} 60000sat --allow-weak-timelock")
 
 
 @pytest.mark.parametrize(("maker", "hours", "error"), [("other", 48, "weak-timelock"), ("other", 47, None), ("own", 49, None)])
 def test_the_party_without_the_secret_funds_only_with_the_earlier_deadline(desk, maker, hours, error):
     # The network's clock may be far ahead, so both deadlines are.
     theirs, own = (in_utc(desk, it * HOUR + 10_000 * HOUR) for it in (48, hours))
-    swap = Swap(desk, theirs, f"--dir {maker}" if maker == "other" else "")
-    desk.text(f"-w first contract status {swap.name}")
-    desk.network.faucet(desk.network.wallet("first").new_address(), 1_000_000 + next(NUMBERS))
-    desk.network.mine()
-    swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), "first")
-    assert code(desk, f"-w first contract fund {swap.name}.own 0.001btc --dry-run") == error
+    party, name = funded_wallet(desk)
+    swap = Swap(desk, theirs, f"--dir {maker}" if maker == "other" else "", party.contract_key())
+    desk.status(swap.file)
+    swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), party.contract_key())
+    assert code(desk, f"-w {name} contract fund {swap.name}.own 0.001btc --dry-run") == error
 
 
 @pytest.mark.parametrize("maker", ["", "-w first"], ids=["own directory", "network's directory"])
@@ -132,7 +140,7 @@ def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
     txid = desk.text(f"-w first {swap.claim} --allow-unsafe-claim")
     desk.text(f"-w first bump {txid} --fee-rate 9")
     # The other party claims its own contract, whose refund is open.
-    other = swap.compile(f"{swap.name}.other", 1, desk.network.wallet("second").contract_key(), "first")
+    other = swap.compile(f"{swap.name}.other", 1, *(desk.network.wallet(it).contract_key() for it in ("second", "first")))
     desk.network.wallet("payer").pay(other["address"], 500_000)
     desk.network.mine()
     desk.text(f"-w second contract spend {swap.name}.other --to {SOMEBODY} --preimage-file {swap.name}.secret")

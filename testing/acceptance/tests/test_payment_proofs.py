@@ -118,7 +118,7 @@ def test_a_payment_is_proven_under_each_engine(ledger, engine, tmp_path):
     assert "discloses all outputs" in ledger.wallet("tx", "proof", txid, "-o", file)
     offline = run("synod-node", "check-payment", file, "--network", ledger.spec, EXPECT, code=0 if has_members else 3)
     online = ledger.check(file.read_bytes(), EXPECT, "--node", ledger.node(), "--require-confirmations=1")
-    is_final = get(f"{ledger.node()}/v1/blocks/{block}").json["is_final"]
+    is_final = get(f"{ledger.node()}/v1/blocks/{block}/finality").status == 200
     ledger.check(file.read_bytes(), EXPECT, "--node", ledger.node(), code=0 if is_final else 4)
     print(f"\n{engine}: {file.stat().st_size} bytes\n{offline}with --node:\n{online}")
 
