@@ -175,7 +175,7 @@ def test_seed_words_and_the_contract_file_bring_the_coins_back(people, regtest):
     people.hot("create", "again", "--recover", "--seed-file", "words")
     address = people.hot("-w", "again", "address", "new").strip()
     shown = people.hot("-w", "again", "contract", "spend", "own.json", "--to", address, "--dry-run")
-    assert "own 0" in shown
+    assert "own 1" in shown
     people.hot("-w", "again", "contract", "spend", "own.json", "--to", address)
     regtest.mine()
     assert 990_000 < people.json("-w", "again", "balance")["total_sat"] < 1_000_000
