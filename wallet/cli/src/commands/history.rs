@@ -43,7 +43,7 @@ use super::{
 /// Options of `history`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct HistoryArgs {
-    /// Maximum number of transactions [default: 50 on a terminal; all in a pipe, with --json or --csv]
+    /// Maximum number of transactions [default: 50 on a terminal; all in a pipe, as JSON or as CSV]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
     /// Sort order

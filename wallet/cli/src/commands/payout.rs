@@ -73,7 +73,7 @@ pub(crate) struct ListArgs {
     /// Only the payouts of the batch with this stable id
     #[arg(long, value_name = "ID")]
     payment_id: Option<TxidPrefix>,
-    /// Maximum number of payouts [default: 50 on a terminal; all in a pipe or with --json]
+    /// Maximum number of payouts [default: 50 on a terminal; all in a pipe or as JSON]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
 }

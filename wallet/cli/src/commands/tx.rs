@@ -80,7 +80,7 @@ pub(crate) struct WaitArgs {
 /// Options of `tx list`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ListArgs {
-    /// Maximum number of payments, newest first [default: 50 on a terminal; all in a pipe or with --json]
+    /// Maximum number of payments, newest first [default: 50 on a terminal; all in a pipe or as JSON]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     limit: Option<u32>,
     /// Only payments in this state: draft, unsent, pending, confirmed, replaced, dropped, failed or released
