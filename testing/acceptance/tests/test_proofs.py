@@ -118,6 +118,8 @@ def test_the_original_spec_verifies_records_across_membership_changes(network, p
     # The peers of a node are not the signers.
     (person.folder / "node.toml").write_text(f"member = {keys}")
     check("after", "--config=node.toml", code=3)
+    record = get(f"{network.pages}/v1/stores/cargo/record?key=after&proof=true").json
+    assert len(record["member_changes"]) == 3 and "member_changes" not in record["proof"]["write"]["finality"]
     block = json.loads((person.folder / "proof.json").read_text())["proof"]["write"]["finality"]["hash"]
     (person.folder / "final.json").write_text(get(f"{network.node()}/v1/blocks/{block}/finality").text)
     assert "is final" in person.run("synod-node", "check-finality", "--network", str(data / "network.toml"), *named, "final.json")

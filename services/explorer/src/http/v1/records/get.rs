@@ -84,6 +84,10 @@ async fn add_certificate(
     let header = inclusion.header.as_bytes().try_into();
     let block = Header::decode(header.map_err(ApiError::internal)?).block_hash();
     inclusion.finality = certificates::fetch(explorer, block).await?;
+    if let Some(finality) = &mut inclusion.finality {
+        // The record lists them once, for both of its certificates.
+        finality.member_changes.clear();
+    }
     Ok(())
 }
 
