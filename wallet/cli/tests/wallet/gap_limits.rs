@@ -135,8 +135,7 @@ fn a_copy_finds_a_payment_beyond_the_default_gap_by_the_limit_in_its_file() {
         program.ok(&["sync"]);
         program.ok(&["export", "watch-only", "-o", "own.json"]);
         let descriptor = keys(1).descriptors().external();
-        let core =
-            json!({"descriptors": [{"desc": descriptor, "active": true, "next_index": index + 1}]});
+        let core = json!({"descriptors": [{"desc": descriptor, "timestamp": 1, "active": true, "next_index": index + 1}]});
         program.write("core.json", core.to_string());
         for name in ["own", "core"] {
             program.ok(&["create", name, "--watch-only", &format!("{name}.json")]);
