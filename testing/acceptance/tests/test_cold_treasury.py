@@ -102,6 +102,27 @@ def test_a_bump_that_the_checks_on_fees_forbid_names_the_rate(desk: Desk) -> Non
     desk.run(f"hot -w old bump {txid} -o bump.psbt --allow-high-fee")
 
 
+def test_a_signer_remembers_the_coins_of_both_wallets_that_a_transaction_spends(desk: Desk) -> None:
+    desk.share("new", "1")
+    desk.fund("0.1btc")
+    desk.run(f"synod faucet {desk.run('hot -w new address new').stdout.strip()} 0.1btc")
+    desk.run("synod mine")
+    parts = []
+    for name in "old", "new":
+        parts.append(PSBT.from_string(desk.json(f"hot -w {name} psbt create --to {SOMEBODY} --max")["data"]["psbt"]))
+        own = desk.run(f"hot -w {name} address new").stdout.strip()
+        desk.run(f"hot -w {name} utxo release 1")
+        desk.run(f"hot -w {name} psbt create --to {own} --max -o {name}.psbt")
+    joint, other = parts
+    joint.inputs += other.inputs
+    joint.outputs += other.outputs
+    (desk.folder / "joint.psbt").write_text(joint.to_string())
+    for name in "old", "new":
+        desk.run(f"cold -w {name} psbt sign joint.psbt --yes")
+    for name in "old", "new":
+        assert desk.json(f"cold psbt sign {name}.psbt --yes", code=5)["error"]["code"] == "conflicts-with-signed"
+
+
 def test_missing_funds_are_stated_in_the_figures_of_the_balance(desk: Desk) -> None:
     desk.fund("100000sat")
     desk.fund("1000sat")

@@ -263,12 +263,21 @@ impl Payload {
         &self.signed
     }
 
-    /// Remembers a signed transaction; one that is known already is not added again.
-    pub fn remember_signed(&mut self, record: SignedRecord) {
-        if let Some(known) = self.signed.iter_mut().find(|it| it.txid == record.txid) {
-            // Security: the txid does not show that the new signature covers less than the first.
-            known.terms = record.terms.and(known.terms);
-            return;
+    /// Remembers a signed transaction; one that is known already keeps one record, with all coins that were signed.
+    pub fn remember_signed(&mut self, mut record: SignedRecord) {
+        if let Some(position) = self.signed.iter().position(|it| it.txid == record.txid) {
+            let known = &mut self.signed[position];
+            let coins = BTreeSet::from_iter(&known.inputs);
+            record.inputs.retain(|coin| !coins.contains(coin));
+            if record.inputs.is_empty() {
+                // Security: the txid does not show that the new signature covers less than the first.
+                known.terms = record.terms.and(known.terms);
+                return;
+            }
+            // Security: a key can sign one transaction for several wallets. The terms of one wallet do not describe the whole.
+            let added = std::mem::replace(&mut record, self.signed.remove(position)).inputs;
+            record.inputs.extend(added);
+            record.terms = None;
         }
         if self.signed.len() >= MAX_SIGNED_RECORDS {
             self.signed.remove(0);
