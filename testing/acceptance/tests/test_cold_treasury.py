@@ -200,6 +200,24 @@ def test_retiring_moves_coins_with_their_labels_and_names_the_rest(desk: Desk) -
     desk.run("hot -w old address new")
 
 
+def test_retiring_again_does_not_report_the_coins_of_the_first_file_as_left(desk: Desk) -> None:
+    desk.share("new", "1")
+    desk.fund("0.1btc")
+    desk.run("synod mine")
+    desk.run(f"hot -w old psbt create --to {SOMEBODY}:0.01btc -o pay.psbt")
+    desk.fund("0.2btc", "Reserve")
+    desk.fund("0.3btc", "Payroll")
+    desk.run("synod mine")
+    desk.fund("0.4btc")
+    desk.run("hot -w old retire --to new -o move.psbt")
+    desk.run("synod mine")
+
+    again = desk.json("hot -w old retire --to new -o rest.psbt")
+    assert [(it["amount_sat"], it["reason"]) for it in again["data"]["left"]] == [(10_000_000, "it is reserved by payment 1")]
+    assert "move 0.50000000 BTC in 2 coins" in again["warnings"][-1]
+    assert len(again["data"]["txids"]) == 1
+
+
 def test_the_service_issues_no_address_of_a_wallet_that_was_retired_while_it_runs(desk: Desk) -> None:
     service = Api("wallet", desk.network.endpoints["wallet"])
     service("createWallet", {"name": "served", "definition": desk.run("hot -w old export watch-only").stdout})

@@ -78,6 +78,8 @@ struct Move<'a> {
     /// The numbers of the drafts.
     payments: Vec<i64>,
     left: Vec<Left>,
+    /// The amounts of the coins that the PSBTs of an earlier run move, in satoshis.
+    drafted_sat: Vec<u64>,
 }
 
 pub(crate) async fn run(hot: &HotSession, args: &RetireArgs) -> Result<Output, Failure> {
@@ -108,6 +110,7 @@ pub(crate) async fn run(hot: &HotSession, args: &RetireArgs) -> Result<Output, F
         reviews: Vec::new(),
         payments: Vec::new(),
         left: holdings(hot, &old).await?,
+        drafted_sat: Vec::new(),
     };
     let outcome = Box::pin(moving.finish(hot, args)).await;
     if outcome.is_err() {
@@ -193,7 +196,14 @@ impl Move<'_> {
         });
         let more = self.left.len().saturating_sub(MAX_SHOWN);
         let more = (more > 0).then(|| format!("not moved: {more} more, which --json lists"));
-        Ok(output.warn_all(shown.chain(more)))
+        let earlier = (!self.drafted_sat.is_empty()).then(|| {
+            format!(
+                "the PSBTs of an earlier `retire` move {} in {}: sign and broadcast them too",
+                format_btc(self.drafted_sat.iter().sum()),
+                counted(self.drafted_sat.len(), "coin")
+            )
+        });
+        Ok(output.warn_all(shown.chain(more).chain(earlier)))
     }
 
     /// Returns the spendable coins by label, and leaves the others.
@@ -208,8 +218,12 @@ impl Move<'_> {
         });
         let labels = self.old.find_labels(&Vec::from_iter(references)).await?;
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let moves = self.find_earlier_moves(&coins).await?;
         for held in coins {
             match obstacle(&held) {
+                Some(_) if held.1.is_some_and(|number| moves.contains(&number)) => {
+                    self.drafted_sat.push(held.0.amount_sat);
+                }
                 Some(reason) => self.leave(&[held.0], &reason),
                 None => {
                     let label = labels.of_coin(&held.0).map(str::to_owned);
@@ -218,6 +232,22 @@ impl Move<'_> {
             }
         }
         Ok(groups)
+    }
+
+    /// Returns the numbers of the payments by which an earlier run has reserved coins for the same successor.
+    async fn find_earlier_moves(&self, coins: &[HeldCoin]) -> Result<BTreeSet<i64>, HotError> {
+        let (label, mut moves) = (Some(self.payment_label()), BTreeSet::new());
+        for number in BTreeSet::from_iter(coins.iter().filter_map(|it| it.1)) {
+            let found = self.old.payments(Some(number + 1), 1).await?;
+            if found.iter().any(|it| it.request.label == label) {
+                moves.insert(number);
+            }
+        }
+        Ok(moves)
+    }
+
+    fn payment_label(&self) -> String {
+        format!("moved to {}", self.new.name())
     }
 
     fn leave(&mut self, coins: &[CoinView], reason: &str) {
@@ -295,7 +325,7 @@ impl Move<'_> {
             from: coins.iter().map(|it| it.outpoint).collect(),
             ..Funding::default()
         };
-        let label = format!("moved to {}", self.new.name());
+        let label = self.payment_label();
         let payment = ParsedPayment::new(None, vec![recipient], funding, Some(&label));
         Order::of_payment(payment, self.fee_rate, Overrides::default())
     }
