@@ -339,12 +339,14 @@ impl Explorer {
                 is_supported: Some(status.engine != "pow"),
                 height: status.final_height,
             },
-            Err(_) => Finality {
-                is_supported: (matches!(response.status, 404 | 405)
-                    || self.is_plain() && response.status < 429)
-                    .then_some(false),
-                height: None,
-            },
+            // Correctness: a proxy whose explorer is down may respond with 404 to everything, which says nothing about the engine.
+            Err(_) if self.is_plain() && response.status < 429 && self.height().await.is_ok() => {
+                Finality {
+                    is_supported: Some(false),
+                    height: None,
+                }
+            }
+            Err(_) => Finality::default(),
         }
     }
 

@@ -9,10 +9,11 @@ use synod_api::{
 use synod_wallet_core::bitcoin::{Amount, Txid};
 
 use crate::{
+    mock_explorer::MockExplorer,
     paying::payment,
     replacing::call,
     running::{Running, code},
-    support::{ELSEWHERE, address, foreign},
+    support::{ELSEWHERE, address, explorer, foreign},
 };
 
 /// An application that follows the events of a funded wallet.
@@ -305,6 +306,23 @@ async fn under_an_engine_with_finality_no_number_of_blocks_settles_or_cancels() 
         "withdrawal.cancelled deposit.settled"
     );
     reader.running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_working_esplora_server_that_names_no_engine_makes_blocks_count() {
+    for (is_plain, broken, expected) in [
+        (true, None, Some(false)),
+        (true, Some(404), None),
+        (false, Some(404), None),
+    ] {
+        let mock = MockExplorer::start();
+        mock.chain().is_plain = is_plain;
+        let explorer = explorer(&mock);
+        assert_eq!(explorer.has_batch_sync().await, Ok(!is_plain));
+        mock.chain().hides_engine = true;
+        mock.chain().broken = broken;
+        assert_eq!(explorer.finality().await.is_supported, expected);
+    }
 }
 
 /// The mock names `pow` at first, so that the database holds what a release that counted blocks under `pos` has left in it.

@@ -48,6 +48,8 @@ pub(crate) struct Chain {
     pub(crate) coinbase_maturity: Option<u32>,
     /// Whether it is a network of proof of stake.
     pub(crate) has_stake: bool,
+    /// Whether it lacks the route that names its engine.
+    pub(crate) hides_engine: bool,
     /// Whether its stake is delegated, so that delegations are votes.
     pub(crate) has_votes: bool,
     /// The entries of `GET /v1/validators`.
@@ -327,6 +329,7 @@ impl Chain {
                 (200, json!({"chain_id": id}).to_string())
             }
             ["v1", "validators"] => (200, json!({"validators": self.validators}).to_string()),
+            ["stake"] if get && self.hides_engine => unknown(),
             ["stake"] if get => {
                 let terms = self.has_stake.then(|| {
                     json!({"min_bond_sat": 1_000_000, "min_delegation_sat": 1_000_000,
