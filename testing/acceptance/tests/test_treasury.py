@@ -19,7 +19,7 @@ from network import PATIENCE_S, SOMEBODY, Person, bearer, get, request, wait_for
 FUNDS = 10_000_000
 NUMBERS = itertools.count(1)
 # Each test takes one. They have no password, which would cost two key derivations.
-HOT_WALLETS = [f"hot{number}" for number in range(19)]
+HOT_WALLETS = [f"hot{number}" for number in range(20)]
 
 
 @pytest.fixture(scope="module")
@@ -178,6 +178,15 @@ def test_the_failed_batch_of_a_revoked_token_is_retried_only_after_approval(netw
     decide(hot, "approve", payout)
     network.mine()
     wait_for("the approved retry", lambda: hot.payout(payout["id"])["state"] in ("pending", "confirmed"))
+
+
+def test_a_failed_payout_of_a_revoked_token_can_be_approved_before_its_first_retry(network, hot):
+    shop = grant(network, hot)
+    payout = shop.create_payout(SOMEBODY, 50_000)
+    fail_batch(network, hot)
+    hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
+    assert decide(hot, "approve", payout)["decision"]["approved"]
+    assert hot.retry_payout(payout["id"])["payouts"] == [payout["id"]]
 
 
 def test_a_cancelled_batch_is_retried_only_on_request(network, hot):

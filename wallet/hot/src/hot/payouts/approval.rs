@@ -24,6 +24,9 @@ impl Payouts<'_> {
         let mut decision = PayoutDecision::default();
         (decision.approved, decision.decided_at) = (approved, self.hot.now().network);
         decision.decided_by = caller.token();
+        if approved {
+            self.hot.store.limit_revoked(id).await?;
+        }
         self.hot.store.decide(id, &decision).await?;
         let row = self.row(id).await?;
         let is_ending = row.request.instruction == Instruction::Cancel
