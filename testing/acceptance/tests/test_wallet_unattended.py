@@ -384,6 +384,34 @@ def test_the_queue_leaves_capacity_in_its_chain_and_raises_fees_up_to_its_cap(ne
     wait_for("the last payout", lambda: wallet.payout(21)["state"] == "pending")
 
 
+@pytest.mark.parametrize("relative", ["parent", "child"])
+def test_the_queue_does_not_raise_a_large_cheap_payment_for_a_small_batch(network, relative):
+    def pay_many():
+        wallet.call("POST", "/payments", {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}] * 250})
+
+    def child_fees():
+        return [it["fee_sat"] for it in wallet.payments(state="pending") if it["direction"] == "internal"]
+
+    wallet = network.create_wallet(f"cheap-{relative}", 20_000_000, coins=2)
+    spare = [wallet.coins()[0]["outpoint"]]
+    wallet.call("POST", "/coins/freeze", {"coins": spare})
+    wallet.create_payout(SOMEBODY, 50_000)
+    for step in (pay_many, wallet.flush_payouts) if relative == "parent" else (wallet.flush_payouts, pay_many):
+        step()
+    wallet.call("POST", "/coins/unfreeze", {"coins": spare})
+    wallet.call("POST", "/payments", {"recipients": [{"address": SOMEBODY, "amount_sat": 60_000}], "from": spare, "raise_fee": True})
+    miss_a_block(network)
+    network.set_fees(50)
+    wallet.configure_payouts(max_fee_rate=50)
+    # A pass raises batches before direct payments. That payment and its child have 251 vB.
+    wait_for("the child of the direct payment", child_fees)
+    assert sum(child_fees()) < 251 * 50
+    assert "other transactions with a low fee rate" in wallet.payout_queue()["error"]
+    network.mine()
+    assert wallet.payout(1)["state"] == "confirmed"
+    assert wallet.payout_queue()["error"] is None
+
+
 def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(network):
     wallet = network.create_wallet("small", 100_000_000)
     wallet.configure_payouts(paused=True, batch_size=10, max_age_s=0, fee_rate=80)

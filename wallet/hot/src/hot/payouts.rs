@@ -257,7 +257,7 @@ impl Payouts<'_> {
             queue.error = self.batch_refusal().await?;
         }
         if let (None, Some(explorer)) = (&queue.error, explorer) {
-            queue.error = self.batch_at_cap(explorer, queue.settings).await?;
+            queue.error = self.batch_below_estimate(explorer, queue.settings).await?;
         }
         Ok(queue)
     }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::BoxFuture;
 use synod_api::wallet::PayoutSettings;
 use synod_wallet_core::{
     bitcoin::{Amount, FeeRate, Txid},
-    psbt::Overrides,
+    psbt::{MAX_FEE_SAT, MAX_FEE_SHARE_PERCENT, Overrides, exceeds_share},
     wallet::Wallet,
 };
 
@@ -14,7 +15,7 @@ use crate::{
     explorer::Explorer,
     hot::{AmendRequest, Amendment, HotError, HotWallet, RecentWallet, sending::attempts::current},
     request::{
-        Request,
+        Purpose, Request,
         retry::{Action, Link, Trouble, actions},
         state::State,
     },
@@ -177,6 +178,9 @@ impl<'w> Rescue<'w> {
         let Some(chain) = stuck_chain(wallet, batch, rate) else {
             return Ok(Vec::new());
         };
+        if pays_for_others(self.hot, wallet, &chain, rate).await? {
+            return Ok(Vec::new());
+        }
         let mut links = Vec::new();
         for &txid in &chain {
             let request = self.request(wallet, txid).await?;
@@ -219,8 +223,8 @@ impl<'w> Rescue<'w> {
 }
 
 impl Payouts<'_> {
-    /// Describes a batch that has missed a block, and that the cap keeps below the estimate.
-    pub(super) async fn batch_at_cap(
+    /// Describes a batch that has missed a block, and whose fee the queue does not raise to the estimate.
+    pub(super) async fn batch_below_estimate(
         self,
         explorer: &Explorer,
         settings: PayoutSettings,
@@ -229,7 +233,7 @@ impl Payouts<'_> {
             return Ok(None);
         };
         // The queue can be read while the explorer is unreachable.
-        let Some(estimate) = explorer.fee_rate().await.ok().filter(|rate| *rate > cap) else {
+        let Ok(estimate) = explorer.fee_rate().await else {
             return Ok(None);
         };
         let unconfirmed = self
@@ -239,11 +243,19 @@ impl Payouts<'_> {
         let locked = self.hot.lock_about(&unconfirmed).await?;
         let wallet = locked.wallet();
         for txid in unconfirmed {
-            if self
-                .is_batch(self.hot.payment_id(wallet, txid).await?)
-                .await?
-                && stuck_chain(wallet, txid, estimate).is_some()
-            {
+            let Some(chain) = stuck_chain(wallet, txid, estimate) else {
+                continue;
+            };
+            let first = self.hot.payment_id(wallet, txid).await?;
+            if !self.is_batch(first).await? {
+                continue;
+            }
+            if pays_for_others(self.hot, wallet, &chain, estimate.min(cap)).await? {
+                return Ok(Some(format!(
+                    "batch {txid} is unconfirmed, and its fee is not raised, because that would pay more than 10 % of its amount, or 0.1 BTC, for other transactions with a low fee rate; wait for those to confirm, or add a child with `synod-wallet cpfp --allow-high-fee`"
+                )));
+            }
+            if estimate > cap {
                 return Ok(Some(format!(
                     "batch {txid} is unconfirmed, and the fee estimate of {} sat/vB exceeds the queue's maximum fee rate; raise that, or wait for lower fees",
                     estimate.to_sat_per_vb_ceil()
@@ -252,6 +264,47 @@ impl Payouts<'_> {
         }
         Ok(None)
     }
+}
+
+/// Returns whether raising a chain and its ancestors to a rate pays too much for those among them whose fees the queue was not
+/// asked to raise. That part has the usual limits on fees, for the amounts that the rest of them send.
+fn pays_for_others<'a>(
+    hot: &'a HotWallet,
+    wallet: &'a Wallet,
+    chain: &'a [Txid],
+    rate: FeeRate,
+) -> BoxFuture<'a, Result<bool, HotError>> {
+    Box::pin(async move {
+        let (mut waiting, mut visited) = (chain.to_vec(), BTreeSet::new());
+        let (mut others_sat, mut sent_sat) = (0, 0);
+        while let Some(txid) = waiting.pop() {
+            if !wallet.is_unconfirmed(txid) || !visited.insert(txid) {
+                continue;
+            }
+            let (Some(transaction), Some(cost)) = (wallet.transaction(txid), wallet.cost(txid))
+            else {
+                // The wallet has only the costs that the explorer reports for another party's transaction.
+                others_sat += wallet.ancestor_fee([txid], rate).to_sat();
+                continue;
+            };
+            waiting.extend(cost.parents);
+            let first = hot.payment_id(wallet, txid).await?;
+            let request = hot.request_of(first).await?;
+            if request.raises_fee
+                || matches!(request.purpose, Purpose::Batch(_) | Purpose::Surplus)
+                || request.purpose.amended(Amendment::Cpfp).is_some()
+            {
+                let outputs = transaction.output.iter();
+                let sent = outputs.filter(|it| !wallet.is_change(&it.script_pubkey));
+                sent_sat += sent.map(|it| it.value.to_sat()).sum::<u64>();
+            } else {
+                // What earlier children have paid is included, so that the limit also holds while the estimate rises in steps.
+                let wanted_sat = rate.fee_vb(cost.size_vb).map_or(0, Amount::to_sat);
+                others_sat += wanted_sat.saturating_sub(cost.fee_sat);
+            }
+        }
+        Ok(others_sat > MAX_FEE_SAT || exceeds_share(others_sat, sent_sat, MAX_FEE_SHARE_PERCENT))
+    })
 }
 
 /// Returns a batch and the wallet's transactions that depend on it, parents first, if none of them brings it to a fee rate.
@@ -289,7 +342,7 @@ fn amend(amendment: Amendment, txid: Txid, rate: FeeRate) -> Remedy {
         fee_rate: Some(rate),
         cancels_later: false,
         fee_from_amount: false,
-        // The queue's cap is the limit that its operator has chosen.
+        // The queue's cap is the limit that its operator has chosen, and `pays_for_others` has checked the rest of the chain.
         overrides: Overrides {
             high_fee: true,
             ..Overrides::default()
