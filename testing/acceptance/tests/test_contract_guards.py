@@ -48,12 +48,16 @@ def in_utc(desk, seconds):
 
 
 class Swap:
-    """One contract of a swap, whose secret the command line has made."""
+    """One contract of a swap, whose secret the command line has made, or else the service for a wallet."""
 
-    def __init__(self, desk, delay, maker="", receiver=None):
+    def __init__(self, desk, delay, maker="", receiver=None, wallet=None):
         self.desk, self.name = desk, f"swap-{next(NUMBERS)}"
-        self.hash = desk.text(f"{maker} contract secret {self.name}.secret")
-        self.secret = (desk.folder / f"{self.name}.secret").read_text().strip()
+        if wallet:
+            self.secret, self.hash = desk.network.wallet(wallet).contract_secret()
+            (desk.folder / f"{self.name}.secret").write_text(self.secret)
+            (desk.folder / f"{self.name}.secret").chmod(0o600)
+        else:
+            self.hash = desk.text(f"{maker} contract secret {self.name}.secret")
         self.file = self.compile(self.name, delay, receiver or desk.network.wallet("first").contract_key())
         self.claim = f"contract spend {self.name} --to {SOMEBODY} --preimage-file {self.name}.secret"
         self.fund(1_000_000)
@@ -118,18 +122,20 @@ def test_no_route_funds_a_contract_whose_deadline_has_passed_but_a_repeat_gets_i
     desk.text(f"-w {name} send {address} 60000sat --allow-weak-timelock")
 
 
-@pytest.mark.parametrize(("maker", "hours", "error"), [("other", 48, "weak-timelock"), ("other", 47, None), ("own", 49, None)])
+@pytest.mark.parametrize(
+    ("maker", "hours", "error"), [("other", 48, "weak-timelock"), ("service", 48, "weak-timelock"), ("other", 47, None), ("own", 49, None)]
+)
 def test_the_party_without_the_secret_funds_only_with_the_earlier_deadline(desk, maker, hours, error):
     # The network's clock may be far ahead, so both deadlines are.
     theirs, own = (in_utc(desk, it * HOUR + 10_000 * HOUR) for it in (48, hours))
     party, name = funded_wallet(desk)
-    swap = Swap(desk, theirs, f"--dir {maker}" if maker == "other" else "", party.contract_key())
+    swap = Swap(desk, theirs, f"--dir {maker}" if maker == "other" else "", party.contract_key(), "second" if maker == "service" else None)
     desk.status(swap.file)
     swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), party.contract_key())
     assert code(desk, f"-w {name} contract fund {swap.name}.own 0.001btc --dry-run") == error
 
 
-@pytest.mark.parametrize("maker", ["", "-w first"], ids=["own directory", "network's directory"])
+@pytest.mark.parametrize("maker", ["", "-w first"], ids=["no wallet", "network's wallet"])
 def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
     swap = Swap(desk, 8, maker)
     assert code(desk, f"-w first {swap.claim} --dry-run") is None
@@ -144,6 +150,27 @@ def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
     desk.network.wallet("payer").pay(other["address"], 500_000)
     desk.network.mine()
     desk.text(f"-w second contract spend {swap.name}.other --to {SOMEBODY} --preimage-file {swap.name}.secret")
+
+
+def test_the_second_party_claims_in_the_service_that_made_the_secret(desk):
+    # The maker has published it on another network. The refunds are open.
+    typed, posted = (Swap(desk, 1, wallet="second") for _ in range(2))
+    desk.text(f"-w first {typed.claim}")
+    assert desk.network.wallet("first").spend_contract(posted.file, SOMEBODY, secrets=[posted.secret])["is_complete"]
+
+
+def test_a_secret_from_the_command_line_is_guarded_on_another_network_and_then_is_public_on_both(desk, tmp_path):
+    swap = Swap(desk, 1, "-w second")
+    with start(tmp_path) as network:
+        keys = {"receiver": network.wallet("second").contract_key(), "sender": network.wallet("first").contract_key()}
+        file = network.wallet("second").compile_contract(keys, template="swap", hash=swap.hash, delay="1")
+        (desk.folder / "far.json").write_text(json.dumps(file))
+        network.wallet("payer").pay(file["address"], 300_000)
+        network.mine()
+        claim = f"--data {tmp_path / 'data'} -w second contract spend far.json --to {SOMEBODY} --preimage-file {swap.name}.secret"
+        assert code(desk, claim) == "contract-unsafe-claim"
+        desk.text(f"{claim} --allow-unsafe-claim")
+    desk.text(f"-w first {swap.claim}")
 
 
 def test_a_short_swap_is_claimed_in_time_and_an_unused_secret_does_not_stop_a_refund(desk):
@@ -169,9 +196,8 @@ def test_unconfirmed_coins_delay_a_first_claim_unless_they_are_dust(desk):
 def test_a_claim_that_a_cold_wallet_signs_too_late_is_not_broadcast(desk):
     desk.text("--dir cold create safe", "synod-wallet-cold")
     desk.text("--dir cold export watch-only -o safe.json", "synod-wallet-cold")
-    desk.text("create safe --watch-only safe.json")
-    swap = Swap(desk, 8, "-w first", desk.text("-w safe contract key"))
-    desk.service.call("POST", "/v1/wallets", {"name": "watched", "definition": (desk.folder / "safe.json").read_text()})
+    desk.service.call("POST", "/v1/wallets", {"name": "safe", "definition": (desk.folder / "safe.json").read_text()})
+    swap = Swap(desk, 8, receiver=desk.text("-w safe contract key"), wallet="safe")
     desk.status(swap.file)
     desk.text(f"-w safe {swap.claim} -o claim.psbt")
     signed = desk.text("--dir cold psbt sign claim.psbt --yes", "synod-wallet-cold")

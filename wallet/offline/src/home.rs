@@ -29,7 +29,7 @@ pub const KEYSTORE_ENDING: &str = ".wallet";
 pub const WATCH_ONLY_ENDING: &str = ".watch.json";
 /// Ending of the file with a wallet's contracts.
 pub const CONTRACTS_ENDING: &str = ".contracts";
-/// Ending of the empty file that marks a swap's secret as unpublished.
+/// Ending of the file that marks a swap's secret as unpublished.
 pub const UNPUBLISHED_ENDING: &str = ".unpublished";
 /// Ending of the file with the hashes of a wallet's tokens for the wallet service.
 pub const TOKENS_ENDING: &str = ".tokens.json";

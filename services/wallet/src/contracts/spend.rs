@@ -70,6 +70,8 @@ impl SpendRequest {
         wallet: &OpenWallet,
         account: &AccountKey,
     ) -> Result<Spent, ApiError> {
+        self.unpublished
+            .forget_learnt_by(wallet.hot().name(), &self.secrets);
         let party = ContractParty::new(&self.contract, account);
         let explorer = state.wallets.explorer();
         if self.is_dry_run {

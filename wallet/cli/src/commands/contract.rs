@@ -74,6 +74,10 @@ pub(crate) struct StatusArgs {
 
 pub(crate) async fn run(hot: &HotSession, command: &ContractCommand) -> Result<Output, Failure> {
     match command {
+        // Correctness: the claim may be on another network, which could not reach a record in this one's directory.
+        ContractCommand::Local(command @ offline::ContractCommand::Secret(_)) => {
+            offline::run(&hot.own, command)
+        }
         ContractCommand::Local(command) => offline::run(&hot.session, command),
         ContractCommand::Fund(args) => fund(hot, args).await,
         ContractCommand::Status(args) => status::run(hot, &args.file).await,

@@ -79,7 +79,7 @@ impl FundingCheck<'_> {
         let mut claims = contract.branches().iter().filter(|it| !party.has_part(it));
         let hash = claims
             .find_map(Branch::sha256)
-            .filter(|it| !self.unpublished.contains(*it))?;
+            .filter(|it| !self.unpublished.is_kept_by(self.wallet.name(), *it))?;
         let own = contract
             .branches()
             .iter()

@@ -202,7 +202,7 @@ fn random_index() -> Result<u32, Failure> {
 }
 
 fn secret(session: &Session, args: &SecretArgs) -> Result<Output, Failure> {
-    let secret = session.home.new_secret()?;
+    let secret = session.home.new_secret(None)?;
     let path = args.file.display();
     // Security: readable for its owner only, from the first byte on.
     let file = private::options()

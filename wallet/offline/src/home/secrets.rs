@@ -1,4 +1,5 @@
-//! The swap secrets that were made in a directory and have not left it (ADR 46). Each has an empty file, named by its SHA256.
+//! The swap secrets that were made in a directory and have not left it (ADR 46). Each has a file, named by its SHA256.
+//! The file is empty, or names the one wallet that the secret was made for.
 
 use std::{fs, path::PathBuf};
 
@@ -26,6 +27,22 @@ impl Unpublished {
         self.0.iter().any(|home| home.secret_record(hash).exists())
     }
 
+    /// Returns whether the secret with this SHA256 is unpublished, and was not made for another wallet.
+    ///
+    /// Security: both parties of a swap may have wallets in one service.
+    pub fn is_kept_by(&self, wallet: &str, hash: sha256::Hash) -> bool {
+        let records = self.0.iter().map(|home| fs::read(home.secret_record(hash)));
+        records
+            .flatten()
+            .any(|maker| maker.is_empty() || maker == wallet.as_bytes())
+    }
+
+    /// Deletes the records of secrets that a wallet has although they were made for another, which has therefore disclosed them.
+    pub fn forget_learnt_by(&self, wallet: &str, secrets: &[Secret]) {
+        let is_learnt = |it: &&Secret| !self.is_kept_by(wallet, it.sha256());
+        self.forget(secrets.iter().filter(is_learnt));
+    }
+
     /// Deletes the records of secrets that others know, or are about to.
     pub fn forget<'a>(&self, secrets: impl IntoIterator<Item = &'a Secret>) {
         for secret in secrets {
@@ -45,14 +62,15 @@ impl Unpublished {
 }
 
 impl Home {
-    /// Generates a secret, and durably records it as unpublished.
+    /// Generates a secret, and durably records it as unpublished. Without a wallet it belongs to all of the directory.
     ///
     /// # Errors
     /// When the system gives no random bytes, or the record cannot be written.
-    pub fn new_secret(&self) -> Result<Secret, Failure> {
+    pub fn new_secret(&self, wallet: Option<&str>) -> Result<Secret, Failure> {
         let secret = Secret::random()?;
         self.make()?;
-        create_private_file(&self.secret_record(secret.sha256()), &[])?;
+        let maker = wallet.unwrap_or_default().as_bytes();
+        create_private_file(&self.secret_record(secret.sha256()), maker)?;
         Ok(secret)
     }
 

@@ -37,7 +37,7 @@ pub(crate) async fn secret(
     Path(name): Path<String>,
 ) -> Result<(StatusCode, Json<ContractSecret>), ApiError> {
     state.wallets.find(&name).await?;
-    let made = tokio::task::spawn_blocking(move || state.wallets.home.new_secret());
+    let made = tokio::task::spawn_blocking(move || state.wallets.home.new_secret(Some(&name)));
     let made = made.await.map_err(ApiError::internal)?;
     let secret = made.map_err(|e| of_contract_failure(&e))?;
     let body = ContractSecret {

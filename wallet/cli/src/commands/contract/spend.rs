@@ -100,6 +100,7 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     }
     let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let wallet = hot.wallet().await?;
+    hot.unpublished().forget_learnt_by(wallet.name(), &secrets);
     let fee_rate = hot.fee_rate(&wallet, given).await?;
     let draft = spender
         .draft(branch, (&destination, fee_rate), (&wallet, &hot.explorer))
