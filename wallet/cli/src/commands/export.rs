@@ -13,10 +13,10 @@ pub(crate) async fn run(hot: &HotSession, command: &ExportCommand) -> Result<Out
     if matches!(command, ExportCommand::Key(_)) {
         return offline::run(&hot.session, command);
     }
-    let needed = needed_gap_limit(hot).await;
+    let carries_gap = matches!(command, ExportCommand::WatchOnly(_));
+    let needed = needed_gap_limit(hot, carries_gap).await;
     let gap = needed.as_ref().ok().copied().flatten();
     let output = offline::run_with_gap_limit(&hot.session, command, gap)?;
-    let carries_gap = matches!(command, ExportCommand::WatchOnly(_));
     match needed {
         Ok(None) => {}
         Ok(Some(gap)) if gap <= MAX_GAP && carries_gap => {}
@@ -35,12 +35,14 @@ pub(crate) async fn run(hot: &HotSession, command: &ExportCommand) -> Result<Out
     Ok(output)
 }
 
-async fn needed_gap_limit(hot: &HotSession) -> Result<Option<u32>, Failure> {
+async fn needed_gap_limit(hot: &HotSession, carries_gap: bool) -> Result<Option<u32>, Failure> {
     let name = hot.session.public_wallet()?.name;
     if !Store::path(hot.session.home.dir(), name.as_str()).exists() {
         return Ok(None);
     }
     let wallet = hot.wallet().await?;
     let needed = wallet.gap_limit_for_copies(hot.network()).await;
-    needed.map_err(failure)
+    // A copy does not know which addresses its original has issued, so it passes on the limit that it was given.
+    let raised = wallet.raised_gap_limit().filter(|_| carries_gap);
+    Ok(needed.map_err(failure)?.max(raised))
 }

@@ -116,6 +116,11 @@ impl HotWallet {
         Ok((needed > default).then_some(needed))
     }
 
+    /// Returns the wallet's own gap limit if an import or a scan has raised it above that of a new copy.
+    pub fn raised_gap_limit(&self) -> Option<u32> {
+        Some(self.gap_limit()).filter(|gap| *gap > RECOVERY_GAP)
+    }
+
     /// Returns the most receiving addresses in a row that may lack a confirmed payment: those that are unused, or are paid by a
     /// transaction that is in no block.
     async fn longest_possible_gap(&self) -> Result<usize, HotError> {
