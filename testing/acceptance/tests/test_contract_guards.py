@@ -227,3 +227,8 @@ def test_the_service_guards_its_own_secret_and_repeats_a_claim_after_the_refund_
         with pytest.raises(ControlError, match="contract-unsafe-claim"):
             first.call("POST", "/contracts/spend", body, key)
     assert first.spend_contract(files[1], SOMEBODY, secrets=late["secrets"], allow_unsafe_claim=True)["is_complete"]
+
+
+def test_the_service_names_the_override_for_an_address_of_an_undefined_witness_version(desk):
+    with pytest.raises(ControlError, match=r"unknown-script.*--allow-unspendable"):
+        desk.network.wallet("payer").pay("bcrt1zw508d6qejxtdg4y5r3zarvaryv2wuatf", 50_000)

@@ -120,6 +120,9 @@ fn remedy(code: &str) -> Option<&'static str> {
         "fee-too-high" | "fee-rate-too-high" | "fee-share-too-high" => {
             "Set a lower `fee_rate_sat_vb` (for payouts, in the queue's settings), or pay more per transaction. Only the command line can override this check, with `--allow-high-fee`."
         }
+        "unknown-script" | "unspendable-output" => {
+            "Pay a P2PKH, P2SH, P2WPKH, P2WSH or P2TR address. Only the command line can override this check, with `--allow-unspendable`."
+        }
         "dust" => "The limit is 294 to 546 satoshis, by address type.",
         "proof-is-private" => "POST /v1/reserves/private/verify verifies it.",
         "too-few-keys" => "Lower `amount_sat` or `anonymity_set`.",
