@@ -64,6 +64,7 @@ use bdk_wallet::{
     },
 };
 
+pub(crate) use self::build::MAX_LOCKED_BACK;
 pub use self::{
     ancestry::{Ancestry, MAX_PACKAGE_TRANSACTIONS, Package, TransactionCost},
     build::{BuildError, MAX_RECIPIENTS, Payment, Recipient},

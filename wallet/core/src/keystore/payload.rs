@@ -90,7 +90,9 @@ pub struct SignedRecord {
 pub struct SignedTerms {
     /// The fee, in satoshis.
     pub fee_sat: u64,
-    /// A hash of the inputs that are more than coins of this wallet.
+    /// The lock time; 0 if it is not enforced.
+    pub lock_time: u32,
+    /// A hash of the inputs that are more than coins of this wallet, or have a relative lock.
     pub inputs: sha256d::Hash,
     /// A hash of all outputs but change.
     pub outputs: sha256d::Hash,

@@ -451,7 +451,7 @@ fn a_keystore_that_has_signed_any_number_of_payments_still_opens() {
 fn the_payload_of_version_three_stays_the_same() {
     let hash = |digit: &str| digit.repeat(64);
     let text = format!(
-        r#"{{"words":"{ABOUT}","kind":"wpkh","account":0,"revealed":{{"external":2,"internal":1}},"shared_revealed":{{"{}":{{"external":4,"internal":3}}}},"labels":{{}},"signed":[{{"txid":"{}","inputs":["{}:0"],"payments":[["51",9]],"references":["{}"],"terms":{{"fee_sat":5,"inputs":"{}","outputs":"{}","lone_output":"{}","replaces":"{}"}}}}]}}"#,
+        r#"{{"words":"{ABOUT}","kind":"wpkh","account":0,"revealed":{{"external":2,"internal":1}},"shared_revealed":{{"{}":{{"external":4,"internal":3}}}},"labels":{{}},"signed":[{{"txid":"{}","inputs":["{}:0"],"payments":[["51",9]],"references":["{}"],"terms":{{"fee_sat":5,"lock_time":6,"inputs":"{}","outputs":"{}","lone_output":"{}","replaces":"{}"}}}}]}}"#,
         hash("1"),
         hash("2"),
         hash("3"),

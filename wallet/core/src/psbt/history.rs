@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use bdk_wallet::bitcoin::{
-    Address, OutPoint, ScriptBuf, Txid,
+    Address, OutPoint, ScriptBuf, TxIn, Txid,
+    absolute::LOCK_TIME_THRESHOLD,
     hashes::{Hash as _, sha256d},
 };
 use serde::Serialize;
@@ -15,6 +16,7 @@ use crate::{
     NETWORK,
     amount::format_btc,
     keystore::{SignedRecord, SignedTerms},
+    wallet::MAX_LOCKED_BACK,
 };
 
 /// The most payments of each version that a difference names.
@@ -57,9 +59,12 @@ pub enum Difference {
     Outputs,
     /// The inputs that are more than coins of this wallet are not the same.
     #[error(
-        "the two differ in the stake, the contracts or the coins of others that they spend, or in a record's author"
+        "the two differ in the stake, the contracts or the coins of others that they spend, in a relative lock, or in a record's author"
     )]
     Inputs,
+    /// It has a lock time that the reviewed one does not keep.
+    #[error("this one can be mined before that one's lock time of {0}")]
+    Earlier(u32),
     /// The fee does not rise: the old and the new one, in satoshis.
     #[error("its fee of {0} sat is not raised by one of {1} sat")]
     Fee(u64, u64),
@@ -98,8 +103,10 @@ impl Review {
         }
         let fee_sat = self.fee_sat?;
         let is_lone = self.outputs.iter().filter(|it| it.amount_sat > 0).count() == 1;
+        let is_locked = self.psbt.unsigned_tx.is_lock_time_enabled();
         Some(SignedTerms {
             fee_sat,
+            lock_time: if is_locked { self.lock_time } else { 0 },
             inputs: self.hash_inputs(),
             outputs: self.hash_outputs(0),
             lone_output: is_lone.then(|| self.hash_outputs(fee_sat)),
@@ -117,8 +124,7 @@ impl Review {
             match view.stake {
                 Some(_) => Some(format!("{coin} {sequence} {index}")),
                 None if is_author => Some(format!("{coin} author")),
-                None => self.places[index]
-                    .is_none()
+                None => (self.places[index].is_none() || has_delay(input))
                     .then(|| format!("{coin} {sequence}")),
             }
         });
@@ -148,6 +154,19 @@ impl Review {
             lines.push(format!("{} {sat} {position}", view.script));
         }
         hash_sorted(lines)
+    }
+}
+
+fn has_delay(input: &TxIn) -> bool {
+    input.sequence.is_relative_lock_time() && input.sequence.0 & 0xffff != 0
+}
+
+/// Returns whether a lock time opens no earlier than another, apart from the blocks by which wallets backdate a payment.
+fn keeps_lock(now: u32, before: u32) -> bool {
+    match (now < LOCK_TIME_THRESHOLD, before < LOCK_TIME_THRESHOLD) {
+        (true, true) => now + MAX_LOCKED_BACK >= before,
+        (false, false) => now >= before,
+        _ => before == 0,
     }
 }
 
@@ -220,6 +239,9 @@ fn compare(
         None => Err(Difference::Unknown),
         Some(_) if !is_same => Err(Difference::Outputs),
         Some((now, before)) if now.inputs != before.inputs => Err(Difference::Inputs),
+        Some((now, before)) if !keeps_lock(now.lock_time, before.lock_time) => {
+            Err(Difference::Earlier(before.lock_time))
+        }
         Some(terms) => Ok(terms),
     }
 }

@@ -527,7 +527,7 @@ pub(super) fn tip_lock(tip: u32) -> LockTime {
 }
 
 /// The most blocks by which a lock time is backdated.
-const MAX_LOCKED_BACK: u32 = 100;
+pub(crate) const MAX_LOCKED_BACK: u32 = 100;
 
 /// Returns the height that a payment is locked to (attack M11: a miner that goes back to take the
 /// fees of blocks could not take this one with them). One in ten is slightly backdated, so that

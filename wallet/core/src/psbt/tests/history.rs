@@ -178,6 +178,44 @@ fn a_bump_keeps_every_output_but_change() {
 }
 
 #[test]
+fn a_bump_does_not_let_a_postdated_payment_confirm_earlier() {
+    const TIME: u32 = 1_900_000_000;
+    const OPEN: u32 = 0xffff_fffd;
+    let locked = |fee_sat, (lock_time, sequence)| {
+        let mut psbt = rent(1, fee_sat);
+        psbt.unsigned_tx.lock_time = LockTime::from_consensus(lock_time);
+        psbt.unsigned_tx.input[0].sequence.0 = sequence;
+        psbt
+    };
+    for (before, now, expected) in [
+        ((5000, OPEN), (5001, OPEN), Ok(1000)),
+        ((5000, OPEN), (4900, OPEN), Ok(1000)),
+        ((5000, OPEN), (4899, OPEN), Err(Difference::Earlier(5000))),
+        (
+            (5000, OPEN),
+            (5000, u32::MAX),
+            Err(Difference::Earlier(5000)),
+        ),
+        ((5000, OPEN), (TIME, OPEN), Err(Difference::Earlier(5000))),
+        ((5000, u32::MAX), (TIME, OPEN), Ok(1000)),
+        ((TIME, OPEN), (TIME, OPEN), Ok(1000)),
+        (
+            (TIME, OPEN),
+            (TIME - 1, OPEN),
+            Err(Difference::Earlier(TIME)),
+        ),
+        ((TIME, OPEN), (5000, OPEN), Err(Difference::Earlier(TIME))),
+        ((0, 144), (0, 144), Ok(1000)),
+        ((0, 144), (0, OPEN), Err(Difference::Inputs)),
+        ((0, 0), (0, OPEN), Ok(1000)),
+    ] {
+        let records = signed(&[&locked(1000, before)]);
+        let found = outcome(&locked(2000, now), &records);
+        assert_eq!(found, expected, "{before:?} {now:?}");
+    }
+}
+
+#[test]
 fn only_a_lone_output_may_pay_the_added_fee() {
     let records = signed(&[&spend(0b1, &[to(1, 999_000)], 1000)]);
     for (coins, outputs, is_bump) in [
