@@ -182,13 +182,16 @@ sweep specter 'Specter against the drop-in bitcoind' \
     'services/rpc/src/wallet' \
     'needs_variable SYNOD_SPECTER "a Python that has Specter installed"; acceptance test_bitcoind_frameworks.py -k specter'
 
-# Wallets. SYNOD_EXCHANGE_ENGINE chooses another engine than pow for the first three.
+# Wallets. SYNOD_EXCHANGE_ENGINE chooses another engine than pow for exchange, exchange-accounts and wallet-restores.
 sweep exchange 'an exchange with concurrent clients, payouts, webhooks, reorganizations and crashes' \
     "$exchange" \
     'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120) acceptance test_exchange.py'
 sweep exchange-accounts 'the accounts of examples/exchange under restores of backups, fee spikes and partitions' \
     "$exchange examples/exchange/" \
     'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) acceptance test_exchange_accounts.py'
+sweep exchange-partitions 'those accounts under pos and dpos, with the wallet on either side of partitions' \
+    "$exchange examples/exchange/" \
+    'export SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120); SYNOD_EXCHANGE_ENGINE=pos acceptance test_exchange_accounts.py && SYNOD_EXCHANGE_ENGINE=dpos acceptance test_exchange_accounts.py'
 sweep wallet-restores "restores of a wallet's copied files, beside a second application" \
     "$exchange examples/exchange/" \
     'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) SYNOD_EXCHANGE_VOLUMES=1 acceptance test_exchange_accounts.py'
