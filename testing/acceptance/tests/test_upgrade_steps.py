@@ -27,6 +27,7 @@ CHANGELOG = f"""# Changelog
 
 * In a script, replace `--old`
   with `--new`.
+* `show` prints a new line `note`.
 
 ### Changed
 
@@ -36,8 +37,10 @@ CHANGELOG = f"""# Changelog
 
 
 def test_only_the_steps_of_later_releases_count():
-    assert PLUGIN["replacements"](CHANGELOG, EARLIER) == [("show key", "show key --reveal"), ("--old", "--new")]
-    assert PLUGIN["replacements"](EARLIER, EARLIER) == []
+    steps = PLUGIN["steps_since"](CHANGELOG, EARLIER)
+    assert PLUGIN["replacements"](steps) == [("show key", "show key --reveal"), ("--old", "--new")]
+    assert PLUGIN["without_new_lines"]("fee   1\nnote  2\nsee note\n", steps) == "fee   1\nsee note\n"
+    assert PLUGIN["steps_since"](EARLIER, EARLIER) == ""
 
 
 @pytest.mark.parametrize(
