@@ -19,7 +19,7 @@ ACTIONS = {
     "Use a new key for each new request": "reuse_key",
     "queue smaller payouts": "split_payout",
     "queue another amount": "split_payout",
-    "queue the others again": "requeue_payout",
+    "cancel the other payouts, and queue them again": "requeue_payout",
     "Cancel the payouts of a batch and queue them again": "requeue_payout",
 }
 

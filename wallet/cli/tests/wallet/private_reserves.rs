@@ -81,7 +81,9 @@ fn a_private_proof_holds_for_its_challenge_and_block() {
     assert_eq!(program.fails(&other, 10), "proof-invalid");
 
     mock.pay_on(decoy, &foreign(9), 400_000);
-    assert_eq!(program.fails(&verify, 10), "reserves-partly-spent");
+    let (exit, result) = program.run(program.command(&verify));
+    assert_eq!((exit, &result["data"]["valid"]), (10, &json!(false)));
+    assert_eq!(result["error"]["code"], "reserves-partly-spent");
     let verify = words("reserves verify proof audit --allow-partly-spent");
     assert_eq!(program.ok(&verify)["spent_since"], 1);
     mock.mine();

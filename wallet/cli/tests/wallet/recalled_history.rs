@@ -68,7 +68,7 @@ async fn the_service_keeps_accounts_without_loading_the_history() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_settled_deposit_follows_the_length_of_the_chain() {
+async fn a_settled_deposit_follows_a_shorter_chain_only_after_a_rescan() {
     let (running, address) = funded().await;
     settle(&running.mock, &address);
     let events = async || column(&running, "account-events", "/deposit/state").await;
@@ -76,9 +76,18 @@ async fn a_settled_deposit_follows_the_length_of_the_chain() {
     running.mock.reorganize(2);
     let excess = running.mock.chain().tip() as usize - 6;
     running.mock.shorten(excess);
-    assert_eq!(events().await[2..], ["confirmed"]);
+    let (status, refusal) = call(&running, "account-events", None).await;
+    assert_eq!((status, &refusal["code"]), (503, &json!("explorer-behind")));
+    ok(&running, "rescan", Some(json!({}))).await;
+    // The rescan has loaded the history, which `events` forbids.
+    let later = async || {
+        let page = ok(&running, "account-events", None).await;
+        let items = page["items"].as_array().expect("a list").iter().skip(2);
+        Vec::from_iter(items.map(|it| it["deposit"]["state"].clone()))
+    };
+    assert_eq!(later().await, ["confirmed"]);
     running.mock.mine();
-    assert_eq!(events().await[3..], ["settled"]);
+    assert_eq!(later().await, ["confirmed", "settled"]);
     running.stop().await;
 }
 

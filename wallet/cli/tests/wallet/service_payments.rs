@@ -280,7 +280,8 @@ async fn every_list_can_be_read_in_pages() {
         };
         let (all, none) = page(10, None).await.expect("the list");
         let (first, next) = page(2, None).await.expect("a page");
-        let (second, last) = page(2, next).await.expect("a page");
+        let rest = (all.len() - 2).try_into().expect("a short list");
+        let (second, last) = page(rest, next).await.expect("a page");
         assert_eq!((first.len(), none, last), (2, None, None), "{path:?}");
         assert_eq!([first, second].concat(), all, "{path:?}");
         assert_eq!(code(page(0, None).await).0, 400, "{path:?}");

@@ -241,10 +241,13 @@ async fn two_signers_pay_from_the_wallet_that_they_share() {
     let made = client.create(&wanted).await.expect("made");
     let multisig = made.multisig.clone().expect("several signers");
     assert_eq!((multisig.required, multisig.signers), (2, 2));
-    assert_eq!(
-        fund(&running, "shared", 1_000_000).await,
-        made.first_address
-    );
+    let funded = fund(&running, "shared", 1_000_000).await;
+    let listed = client.page::<serde_json::Value>(&["wallets", "shared", "addresses"], 10, None);
+    let (listed, _) = listed.await.expect("the addresses");
+    for (index, address) in [made.first_address.clone(), funded].iter().enumerate() {
+        let mut items = listed["items"].as_array().expect("a list").iter();
+        assert!(items.any(|it| it["index"] == index && it["address"] == **address));
+    }
     let shown = client.wallet("shared").await.expect("shown");
     assert_eq!(shown.multisig, made.multisig);
 
