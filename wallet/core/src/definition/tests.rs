@@ -260,12 +260,12 @@ fn own_exports_keep_the_birthday() {
             (about(ScriptKind::Tr), 42)
         );
     }
-    let newer = file.to_string().replace("\"version\":1", "\"version\":3");
+    let newer = file.to_string().replace("\"version\":1", "\"version\":4");
     assert!(
         read(&newer)
             .expect_err("newer")
             .to_string()
-            .ends_with("version 3 (expected at most 2); use the newer program that wrote it")
+            .ends_with("version 4 (expected at most 3); use the newer program that wrote it")
     );
 }
 

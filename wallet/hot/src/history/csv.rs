@@ -159,6 +159,7 @@ mod tests {
             ("a;\"=1", "\"a;'\"\"=1\""),
             ("a\n@b", "\"a\n'@b\""),
             ("a\r=1", "\"a\r'=1\""),
+            ("\r=1", "\"'\r'=1\""),
             ("a\r\nb", "\"a\r\nb\""),
             ("a;\nb", "\"a;\nb\""),
         ] {
@@ -168,16 +169,7 @@ mod tests {
 
     #[test]
     fn cells_are_escaped_against_formula_injection() {
-        for text in [
-            "=1+1",
-            "+1",
-            "-1",
-            "@SUM(A1)",
-            "\t=1",
-            "\r=1",
-            " =1",
-            "\u{ff1d}1",
-        ] {
+        for text in ["=1+1", "+1", "-1", "@SUM(A1)", "\t=1", " =1", "\u{ff1d}1"] {
             assert_eq!(cell(text), format!("\"'{text}\""), "{text:?}");
         }
         assert_eq!(cell("a=1"), "a=1");
