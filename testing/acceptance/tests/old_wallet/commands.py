@@ -90,7 +90,7 @@ def payouts(run: Run) -> None:
     first, second = (run.command("payout add", "--to", f"{RECIPIENT}:{sat}sat")["id"] for sat in (50_000, 51_000))
     run.command("payout cancel", first)
     run.person.json("cancel", run.command("payout flush")["txid"], "--fee-rate", "50", "--yes")
-    run.mine(6)
+    run.settle()
     run.command("payout retry", second)
     run.command("payout show", second)
     run.command("payout list", "--limit", 50)

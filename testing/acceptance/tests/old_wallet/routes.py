@@ -106,7 +106,7 @@ def payouts(run: Run) -> None:
     run.prepare("configurePayouts", {"max_fee_rate_sat_vb": None})
     run.call("cancelPayout", payout=run.call("createPayout")["id"])
     run.prepare("mendPayment", txid=run.call("flushPayouts")["payment"]["txid"], mending="cancel")
-    run.mine(6)
+    run.settle()
     run.call("retryPayout", payout=approved)
     run.call("getPayout", payout=approved)
     run.call("listPayouts")

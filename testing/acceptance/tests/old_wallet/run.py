@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from api_client import Api
-from network import PATIENCE_S, Network, Person, program
+from network import PATIENCE_S, Network, Person, get, program
 
 from .history import NAME, NETWORK_OPTIONS, PASSPHRASE, Service
 
@@ -94,6 +94,17 @@ class Run:
 
     def mine(self, blocks: int = 1) -> None:
         self.network.control.mine(blocks)
+
+    def settle(self) -> None:
+        """Mines what is in the mempool, and further blocks until that is final."""
+        self.mine()
+        height = self.chain()["height"]
+        while self.chain()["finalized"]["height"] < height:
+            assert self.chain()["height"] < height + 100, "finality has stopped"
+            self.mine()
+
+    def chain(self) -> Any:
+        return get(f"{self.network.node()}/v1/chain").json
 
     def prepare(self, operation: str, body: Any = None, /, **parameters: Any) -> Any:
         """Sends a request that is not measured."""
