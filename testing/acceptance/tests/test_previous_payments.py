@@ -69,7 +69,7 @@ class Side:
         return {"transaction": contents, "weight": transaction.calc_weight()}
 
     def fund(self, amount_sat):
-        txid = self.network.faucet(self.network.wallet("shop").call("POST", "/addresses", {})["address"], amount_sat)
+        txid = self.network.faucet(self.network.wallet("shop").call("POST", "/addresses", {"min_index": 1})["address"], amount_sat)
         self.learn(bytes.fromhex(self.network.explorer.call("GET", f"/api/tx/{txid}/hex")), amount_sat)
 
     def comparable(self, value):
