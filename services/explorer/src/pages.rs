@@ -64,6 +64,7 @@ mod texts;
 mod transaction;
 mod transactions;
 mod tx_tables;
+mod unknown_filter;
 mod v1;
 mod votes;
 mod wallet;
@@ -111,7 +112,7 @@ pub(crate) fn routes() -> Router<Explorer> {
     synod_service::compress_text(pages)
 }
 
-/// CSV files.
+/// CSV files and other downloads.
 fn table_routes() -> Router<Explorer> {
     Router::new()
         .route("/block/{name}/{part}", get(erase(block_parts::part)))
@@ -139,6 +140,7 @@ fn table_routes() -> Router<Explorer> {
         )
         .route("/webhooks.csv", get(erase(developer::webhooks_table)))
         .route("/names.csv", get(erase(names::table)))
+        .route("/names.jsonl", get(erase(names::file)))
         .route("/wallet.csv", get(erase(wallet::table)))
         .route("/validators.csv", get(erase(stake::validators_table)))
         .route(
@@ -157,7 +159,6 @@ fn table_routes() -> Router<Explorer> {
 fn visitor_routes() -> Router<Explorer> {
     Router::new()
         .route("/names", get(erase(names::names)).post(erase(names::give)))
-        .route("/names.jsonl", get(erase(names::file)))
         .route("/wallet", get(erase(wallet::wallet)))
         .route("/developer", get(erase(developer::developer)))
         .route(

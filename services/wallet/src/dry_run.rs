@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use synod_api::wallet::SpendPreview;
-use synod_service::{ApiError, Json, extract::read_body, refuse_dry_run};
+use synod_service::{ApiError, Json, extract::read_body};
 use synod_wallet_hot::hot::Order;
 use utoipa::{
     PartialSchema as _, ToSchema,
@@ -44,6 +44,7 @@ const OPERATIONS: [&str; 18] = [
 
 /// The options of every spend.
 #[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct SpendOptions {
     /// Returns a preview with status 200, and signs, reserves and sends nothing. Only at the top level of a body.
     #[serde(default)]
@@ -53,54 +54,42 @@ pub(crate) struct SpendOptions {
 impl SpendOptions {
     /// Returns whether a body asks for a dry run.
     pub(crate) fn is_dry_run(body: &[u8]) -> bool {
-        mentions(body, FIELD) && serde_json::from_slice::<Self>(body).is_ok_and(|it| it.dry_run)
+        mentions_field(body)
+            && serde_json::from_slice::<AmongOthers>(body).is_ok_and(|it| it.dry_run)
     }
 }
 
-/// Takes a field out of a request's body, and reads it as the only field of a `T`. A body without it stays as it is.
-fn take_field<T: DeserializeOwned + Default + Send + 'static>(
-    request: Request,
-    field: &'static str,
-) -> BoxFuture<'static, Result<(T, Request), ApiError>> {
+/// The field in a body whose other fields are read later.
+#[derive(Deserialize)]
+struct AmongOthers {
+    #[serde(default)]
+    dry_run: bool,
+}
+
+/// Takes the field out of a request's body. A body without it stays as it is.
+fn take_field(request: Request) -> BoxFuture<'static, Result<(bool, Request), ApiError>> {
     Box::pin(async move {
         let (parts, body) = request.into_parts();
         let mut body = read_body(Request::from_parts(parts.clone(), body)).await?;
-        let mut taken = T::default();
-        if mentions(&body, field) {
+        let mut dry_run = false;
+        if mentions_field(&body) {
             let whole = Request::from_parts(parts.clone(), body.clone().into());
-            Json(taken) = Json::from_request(whole, &()).await?;
-            body = without(&body, field).unwrap_or(body);
+            Json(AmongOthers { dry_run }) = Json::from_request(whole, &()).await?;
+            body = without_field(&body).unwrap_or(body);
         }
-        Ok((taken, Request::from_parts(parts, body.into())))
+        Ok((dry_run, Request::from_parts(parts, body.into())))
     })
 }
 
-fn mentions(body: &[u8], field: &str) -> bool {
-    String::from_utf8_lossy(body).contains(field)
+fn mentions_field(body: &[u8]) -> bool {
+    String::from_utf8_lossy(body).contains(FIELD)
 }
 
 /// Returns the rest of a body that has `dry_run`.
 pub(crate) fn without_field(body: &[u8]) -> Option<Bytes> {
-    without(body, FIELD)
-}
-
-fn without(body: &[u8], field: &str) -> Option<Bytes> {
     let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
-    fields.remove(field)?;
+    fields.remove(FIELD)?;
     Some(Value::Object(fields).to_string().into())
-}
-
-impl<S: Send + Sync> FromRequest<S> for SpendOptions {
-    type Rejection = ApiError;
-
-    async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
-        let (options, rest) = take_field(request, FIELD).await?;
-        // Released callers may send any body, so other unknown fields stay ignored.
-        let detail =
-            "The field must be spelled `dry_run` and be at the top level of a JSON body in UTF-8.";
-        refuse_dry_run(&read_body(rest).await?, detail)?;
-        Ok(options)
-    }
 }
 
 /// The JSON body of a spend, and whether it is a dry run.
@@ -109,10 +98,10 @@ pub(crate) struct SpendBody<T>(pub(crate) T, pub(crate) bool);
 impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for SpendBody<T> {
     type Rejection = ApiError;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
-        let (options, request) = take_field::<SpendOptions>(request, FIELD).await?;
-        let Json(body) = Json::from_request(request, state).await?;
-        Ok(Self(body, options.dry_run))
+    async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
+        let (dry_run, request) = take_field(request).await?;
+        let Json(body) = Json::read_rest(request, &[FIELD]).await?;
+        Ok(Self(body, dry_run))
     }
 }
 

@@ -127,6 +127,7 @@ pub struct MemberVote {
 
 /// A membership change: `POST /v1/members/changes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct ChangeMembers {
     /// The key of the member that joins.
     #[serde(default, skip_serializing_if = "Option::is_none")]

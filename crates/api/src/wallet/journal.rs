@@ -47,6 +47,7 @@ pub struct AppendJournal {
 
 /// The numbers of addresses that an account has issued.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct IssuedAddresses {
     /// Receiving addresses.

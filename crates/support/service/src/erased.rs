@@ -5,6 +5,7 @@
 
 use std::sync::LazyLock;
 
+use axum::body::HttpBody as _;
 use axum::extract::Request;
 use axum::handler::Handler;
 use axum::response::Response;
@@ -21,7 +22,7 @@ pub struct ErasedHandler<S: 'static> {
 }
 
 impl<S> ErasedHandler<S> {
-    /// For `routes!`: checks queries. The rules are built for the first request that has one or writes.
+    /// For `routes!`: checks queries. The rules are built for the first request that has a query or a body.
     #[doc(hidden)]
     #[must_use]
     pub fn checking(mut self, rules: &'static LazyLock<QueryRules>) -> Self {
@@ -42,7 +43,7 @@ impl<S: Send> Handler<(), S> for ErasedHandler<S> {
     type Future = ResponseFuture;
 
     fn call(self, request: Request, state: S) -> ResponseFuture {
-        let needs_check = request.uri().query().is_some() || !request.method().is_safe();
+        let needs_check = request.uri().query().is_some() || !request.body().is_end_stream();
         let Some(rules) = self.rules.filter(|_| needs_check) else {
             return (self.call)(request, state);
         };
@@ -65,7 +66,7 @@ where
 }
 
 /// As `utoipa_axum::routes!`, with each handler behind [`erase`] and the check of its query, so `params(...)` must list
-/// every parameter that the handler reads. See also [`App::deferred`](crate::App::deferred).
+/// every parameter that the handler reads, and `request_body` its body. See also [`App::deferred`](crate::App::deferred).
 #[macro_export]
 macro_rules! routes {
     ($parent:ident::$module:ident::$handler:ident) => {{
@@ -80,7 +81,7 @@ macro_rules! routes {
     ($($handler:ident),+ $(,)?) => {{
         $(let $handler = $crate::erase($handler).checking({
             static RULES: std::sync::LazyLock<$crate::QueryRules> = std::sync::LazyLock::new(|| {
-                $crate::QueryRules::of(&utoipa_axum::paste!([<__path_ $handler>]), env!("CARGO_PKG_NAME"))
+                $crate::QueryRules::of(&utoipa_axum::paste!([<__path_ $handler>]))
             });
             &RULES
         });)+

@@ -18,6 +18,7 @@ use serde_path_to_error::Error as FieldError;
 use synod_api::problem::code;
 
 use crate::ApiError;
+use crate::nearest_name::nearest_name;
 use crate::stack::{BodyLimit, BodyTimeout};
 
 /// The media type that command-line tools send by default.
@@ -42,10 +43,20 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Json<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
+        Self::read_rest(request, &[]).await
+    }
+}
+
+impl<T: DeserializeOwned> Json<T> {
+    /// Reads a body whose fields `taken` have been removed, and which a hint may still name.
+    ///
+    /// # Errors
+    /// As the extractor.
+    pub async fn read_rest(request: Request, taken: &[&str]) -> Result<Self, ApiError> {
         let body = read_json(request).await?;
         let mut json = serde_json::Deserializer::from_slice(or_empty_object(&body));
         let value = serde_path_to_error::deserialize(&mut json);
-        let value = value.map_err(|error| body_error(&error, body.is_empty()))?;
+        let value = value.map_err(|error| body_error(&error, body.is_empty(), taken))?;
         json.end().map_err(|error| syntax_error(&error))?;
         Ok(Self(value))
     }
@@ -85,12 +96,14 @@ fn syntax_error(error: &serde_json::Error) -> ApiError {
     ApiError::new(StatusCode::BAD_REQUEST, code::BAD_JSON, detail)
 }
 
-fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool) -> ApiError {
+fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool, taken: &[&str]) -> ApiError {
     let cause = error.inner();
     if !cause.is_data() {
         return syntax_error(cause);
     }
     let field = field_of(error);
+    let message = cause.to_string();
+    let nearest = nearest_field(&message, taken);
     let detail = match &field {
         Some(field) if is_empty => format!("The request needs a JSON body with `{field}`."),
         None if is_empty => "The request needs a JSON body.".to_owned(),
@@ -98,11 +111,15 @@ fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool) -> ApiError
         None => format!("The body does not match the schema: {cause}."),
     };
     let error = ApiError::unprocessable(code::BAD_BODY, detail);
+    let error = match nearest {
+        Some(name) => error.with_hint(format!("Did you mean `{name}`?")),
+        None => error,
+    };
     match field {
         // serde's message names a Rust type.
         Some(field)
             if (field.ends_with("_sat") || field == "amount")
-                && cause.to_string().contains("expected u64") =>
+                && message.contains("expected u64") =>
         {
             error
                 .with("field", field)
@@ -111,6 +128,16 @@ fn body_error(error: &FieldError<serde_json::Error>, is_empty: bool) -> ApiError
         Some(field) => error.with("field", field),
         None => error,
     }
+}
+
+/// Returns the field that an unknown one resembles. serde has the names only in its message, each in backticks.
+fn nearest_field<'a>(message: &'a str, taken: &[&'a str]) -> Option<&'a str> {
+    let names = message.strip_prefix("unknown field `")?;
+    let mut names = names.split('`').step_by(2);
+    let unknown = names.next()?;
+    // A taken field is known only at the top level, so it is no correction of itself.
+    let taken = taken.iter().copied().filter(|it| *it != unknown);
+    nearest_name(unknown, names.chain(taken))
 }
 
 fn query_error(rejection: &QueryRejection) -> ApiError {

@@ -1,77 +1,53 @@
-//! Checks the names in a request's query against its OpenAPI operation (docs/api.md, "Query parameters").
+//! Refuses the query parameters and the body that a request's OpenAPI operation does not list (docs/api.md, "Unknown names").
 
-mod dry_run;
 mod rules;
-mod spend;
 
-use axum::body::{Bytes, HttpBody as _};
+use axum::body::{Body, HttpBody as _};
 use axum::extract::{Query, Request};
-use axum::http::{HeaderMap, HeaderValue, Uri};
-use axum::middleware::Next;
+use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse as _, Response};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 
-pub use self::dry_run::refuse_dry_run;
-use self::dry_run::{DRY_RUN, is_dry_run};
-use self::rules::Handling;
 pub use self::rules::QueryRules;
 use crate::ApiError;
-use crate::extract::{or_empty_object, read_body};
+use crate::extract::read_body;
+use crate::nearest_name::{nearest_name, short_name};
 
-/// The response header that names the parameters without effect.
-const IGNORED: &str = "ignored-parameters";
-/// The most names in that header; further ones are left out.
-const MAX_IGNORED: usize = 16;
-/// The most bytes of a name in that header; a longer one is cut.
-const MAX_NAME_BYTES: usize = 64;
+const NO_BODY: &str = "This route takes no body.";
+const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 
 /// One parameter of a query.
 struct Parameter<'a> {
     /// As it was sent: `NAME=VALUE`, percent-encoded.
     raw: &'a str,
     name: String,
-    value: String,
 }
 
-/// Middleware for a route outside the OpenAPI document: reports the parameters that are not `known`, or refuses them under
-/// `Prefer: handling=strict`.
-pub async fn report_ignored(known: &[&str], request: Request, next: Next) -> Response {
-    QueryRules::lenient(known)
-        .run(request, |request| next.run(request))
-        .await
+/// Checks the query of a route outside the OpenAPI document.
+///
+/// # Errors
+/// 400 for a parameter that is not `known`.
+pub fn check_query(uri: &Uri, known: &[&str]) -> Result<(), ApiError> {
+    QueryRules::of_parameters(known).refuse_unknown(&parse(uri)?)
 }
 
 impl QueryRules {
-    /// Calls the handler unless the query is refused, and names the ignored parameters in its response.
+    /// Calls the handler unless the request is refused.
     pub(crate) async fn run<F: Future<Output = Response>>(
         &self,
         request: Request,
         handler: impl FnOnce(Request) -> F,
     ) -> Response {
-        let (request, ignored) = match self.check(request).await {
-            Ok(checked) => checked,
-            Err(refusal) => return refusal.into_response(),
-        };
-        let mut response = handler(request).await;
-        if let Some(names) = ignored {
-            response.headers_mut().insert(IGNORED, names);
+        match self.check(request).await {
+            Ok(request) => handler(request).await,
+            Err(refusal) => refusal.into_response(),
         }
-        response
     }
 
-    /// Returns the request with the operation's own spelling of each filter, and the value of [`IGNORED`].
-    async fn check(
-        &self,
-        mut request: Request,
-    ) -> Result<(Request, Option<HeaderValue>), ApiError> {
-        if self.handling == Handling::Unchecked {
-            return Ok((request, None));
-        }
-        if self.ignores_dry_run && !request.method().is_safe() && !request.body().is_end_stream() {
-            let bytes;
-            (request, bytes) = buffer(request).await?;
-            refuse_dry_run(&bytes, "This route has no dry run.")?;
+    /// Returns the request with the operation's own spelling of each filter.
+    async fn check(&self, mut request: Request) -> Result<Request, ApiError> {
+        if self.is_tolerant {
+            return Ok(request);
         }
         let uri = request.uri().clone();
         let mut given = parse(&uri)?;
@@ -79,17 +55,14 @@ impl QueryRules {
             let target = format!("{}?{query}", uri.path());
             *request.uri_mut() = target.parse().map_err(ApiError::internal)?;
         }
-        given.retain(|it| !self.parameters.contains_key(&it.name));
-        let Some(first) = given.first() else {
-            return Ok((request, None));
-        };
-        if !request.method().is_safe() {
-            request = self.compare_with_body(request, &given).await?;
+        self.refuse_unknown(&given)?;
+        if self.takes_body || request.body().is_end_stream() {
+            return Ok(request);
         }
-        if self.handling == Handling::Strict || prefers_strict(request.headers()) {
-            return Err(self.unknown(&first.name));
-        }
-        Ok((request, ignored_header(&given)))
+        let (parts, body) = request.into_parts();
+        let body = read_body(Request::from_parts(parts.clone(), body)).await;
+        refuse_content(&body.map_err(|_| ApiError::bad_request(NO_BODY))?)?;
+        Ok(Request::from_parts(parts, Body::empty()))
     }
 
     /// Replaces synonyms; returns the new query if there were any.
@@ -112,80 +85,45 @@ impl QueryRules {
         query.map(|pairs| pairs.join("&"))
     }
 
-    /// Refuses a parameter that is meant as a field of the body, unless the body has the same value.
-    async fn compare_with_body(
-        &self,
-        request: Request,
-        unknown: &[Parameter<'_>],
-    ) -> Result<Request, ApiError> {
-        let is_field = |it: &&Parameter<'_>| is_dry_run(&it.name) || self.has_field(&it.name);
-        let fields = Vec::from_iter(unknown.iter().filter(is_field));
-        if fields.is_empty() && !self.is_spend && !self.takes_only_fields() {
-            return Ok(request);
-        }
-        let (request, bytes) = buffer(request).await?;
-        let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        let sent = self.field_values(&body);
-        for Parameter { name, value, .. } in fields {
-            let agrees = match sent.get(normalize(name).as_str()) {
-                Some(values) => matches!(values[..], [only] if is_same(only, value)),
-                None => is_dry_run(name) && is_same(&Value::Bool(false), value),
-            };
-            if !agrees {
-                return Err(match self.has_field(name) {
-                    true => misplaced(name),
-                    false => self.unknown(name),
-                });
-            }
-        }
-        if self.is_spend {
-            self.check_spend(unknown, request.headers(), &body)?;
-        }
-        // Otherwise `POST /mine?count=5` would succeed with the defaults.
-        if let Some(first) = unknown.first()
-            && self.takes_only_fields()
-            && or_empty_object(bytes.trim_ascii()) == b"{}"
-        {
-            return Err(misplaced(&first.name));
-        }
-        Ok(request)
-    }
-
-    fn unknown(&self, name: &str) -> ApiError {
-        let known = Vec::from_iter(self.parameters.keys().map(String::as_str));
-        let hint = match known.as_slice() {
-            [] => "This route takes no query parameters.".to_owned(),
-            known => format!("This route takes `{}`.", known.join("`, `")),
+    fn refuse_unknown(&self, given: &[Parameter<'_>]) -> Result<(), ApiError> {
+        let mut names = given.iter().map(|it| it.name.as_str());
+        let Some(name) = names.find(|it| !self.parameters.contains_key(*it)) else {
+            return Ok(());
         };
-        ApiError::bad_request(format!("The query parameter `{name}` is unknown."))
-            .with("field", name)
-            .with_hint(hint)
+        let short = short_name(name);
+        let error = ApiError::bad_request(format!("The query parameter `{short}` is unknown."));
+        Err(error.with("field", short).with_hint(self.hint(name)))
+    }
+
+    /// Says which field, header or parameter an unknown parameter resembles.
+    fn hint(&self, name: &str) -> String {
+        let parameters = Vec::from_iter(self.parameters.keys().map(String::as_str));
+        let fields = self.fields.iter().map(String::as_str);
+        let header = self.takes_body.then_some(IDEMPOTENCY_KEY);
+        // Of equally similar names the last is chosen.
+        let known = fields.chain(header).chain(parameters.iter().copied());
+        match nearest_name(name, known) {
+            Some(it) if parameters.contains(&it) => format!("Did you mean `{it}`?"),
+            Some(IDEMPOTENCY_KEY) => format!("Did you mean the header `{IDEMPOTENCY_KEY}`?"),
+            Some(it) => format!("Did you mean the field `{it}` of the JSON body?"),
+            None if parameters.is_empty() => "This route takes no query parameters.".to_owned(),
+            None => format!("This route takes `{}`.", parameters.join("`, `")),
+        }
     }
 }
 
-/// Returns what the spellings of a name have in common: `amountsat` for `amount_sat`, `amountSat` and `recipients[0][amount-sat]`.
-fn normalize(name: &str) -> String {
-    let mut parts = name.rsplit(['[', ']']);
-    let name = parts
-        .find(|it| it.contains(char::is_alphabetic))
-        .unwrap_or(name);
-    name.replace(['_', '-', ' '], "").to_ascii_lowercase()
-}
-
-/// Reads the body, and leaves it in the request.
-async fn buffer(request: Request) -> Result<(Request, Bytes), ApiError> {
-    let (parts, body) = request.into_parts();
-    let bytes = read_body(Request::from_parts(parts.clone(), body)).await?;
-    Ok((Request::from_parts(parts, bytes.clone().into()), bytes))
-}
-
-fn misplaced(name: &str) -> ApiError {
-    let detail = format!(
-        "This route takes no query parameters in place of its body, which lacks this value of `{name}`."
-    );
-    ApiError::bad_request(detail)
-        .with("field", name)
-        .with_hint("Send the values as fields of a JSON body.")
+/// Checks the body of a route that takes none. Clients send `{}` or `null` for nothing.
+fn refuse_content(body: &[u8]) -> Result<(), ApiError> {
+    let error = ApiError::bad_request(NO_BODY);
+    match serde_json::from_slice(body) {
+        Ok(Value::Null) => Ok(()),
+        Ok(Value::Object(fields)) => match fields.keys().next() {
+            Some(name) => Err(error.with("field", short_name(name))),
+            None => Ok(()),
+        },
+        _ if body.trim_ascii().is_empty() => Ok(()),
+        _ => Err(error),
+    }
 }
 
 fn parse(uri: &Uri) -> Result<Vec<Parameter<'_>>, ApiError> {
@@ -194,22 +132,8 @@ fn parse(uri: &Uri) -> Result<Vec<Parameter<'_>>, ApiError> {
     let raw = uri.query().unwrap_or_default().split('&');
     let pairs = raw.filter(|it| !it.is_empty()).zip(decoded);
     Ok(pairs
-        .map(|(raw, (name, value))| Parameter { raw, name, value })
+        .map(|(raw, (name, _))| Parameter { raw, name })
         .collect())
-}
-
-fn is_same(field: &Value, text: &str) -> bool {
-    match field {
-        Value::String(field) => field == text,
-        Value::Number(field) => text.parse().ok() == field.as_f64(),
-        Value::Array(items) if items.len() == 1 && is_same(&items[0], text) => true,
-        _ => serde_json::from_str::<Value>(text).is_ok_and(|it| it == *field),
-    }
-}
-
-/// Returns whether the request has `Prefer: handling=strict` (RFC 7240).
-fn prefers_strict(headers: &HeaderMap) -> bool {
-    preference(headers, "handling") == Some("strict")
 }
 
 /// Returns the first value that the `Prefer` headers of a request give a preference (RFC 7240).
@@ -223,22 +147,4 @@ pub fn preference<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
         .filter_map(|it| it.split(';').next()?.split_once('='))
         .find(|(name, _)| name.trim().eq_ignore_ascii_case(wanted))
         .map(|(_, value)| value.trim().trim_matches('"'))
-}
-
-/// Lists the names, percent-encoded.
-fn ignored_header(ignored: &[Parameter<'_>]) -> Option<HeaderValue> {
-    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
-        .remove(b'-')
-        .remove(b'.')
-        .remove(b'_')
-        .remove(b'~');
-    let mut names: Vec<String> = Vec::new();
-    for parameter in ignored {
-        let name = parameter.name.as_bytes();
-        let name = percent_encode(&name[..name.len().min(MAX_NAME_BYTES)], ESCAPED).to_string();
-        if names.len() < MAX_IGNORED && !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    names.join(", ").try_into().ok()
 }

@@ -11,6 +11,7 @@ use synod_explorer_index::explore::ExploreError;
 use super::filter::{NO_DATE, REVERSED};
 use super::page::{Page, Visit, respond};
 use super::scan::BAD_GAP;
+use super::unknown_filter::FilterNames;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
 
@@ -91,8 +92,11 @@ impl<T: DeserializeOwned> FromRequestParts<Explorer> for PageQuery<T> {
         explorer: &Explorer,
     ) -> Result<Self, Self::Rejection> {
         let Ok(visit) = Visit::from_request_parts(parts, explorer).await;
+        let filters = FilterNames::of(parts);
+        filters.know::<T>();
         let asked = Query::try_from_uri(&parts.uri);
         asked.map(|Query(asked)| Self(asked)).map_err(|error| {
+            filters.forget();
             let refusal = Refusal {
                 status: StatusCode::BAD_REQUEST,
                 text: error.body_text(),

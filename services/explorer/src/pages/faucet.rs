@@ -11,7 +11,7 @@ use synod_api::{AmountSat, Problem};
 use synod_explorer_index::text;
 use synod_primitives::Txid;
 
-use super::failure::not_found_page;
+use super::failure::{PageQuery, not_found_page};
 use super::html::{self, Html};
 use super::page::{Page, Visit, respond};
 use super::texts::Language;
@@ -51,7 +51,7 @@ pub(crate) struct FormQuery {
 pub(crate) async fn form(
     State(explorer): State<Explorer>,
     visit: Visit,
-    Query(query): Query<FormQuery>,
+    PageQuery(query): PageQuery<FormQuery>,
 ) -> Response {
     let request = Request {
         address: String::new(),

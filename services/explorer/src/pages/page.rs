@@ -10,6 +10,7 @@ use synod_explorer_index::clock::Clock;
 use super::assets;
 use super::status::Status;
 use super::texts::{Language, Texts};
+use super::unknown_filter::FilterNames;
 use crate::access::Role;
 use crate::http::state::Explorer;
 
@@ -57,6 +58,7 @@ pub(crate) struct Visit {
     pub(crate) theme: Theme,
     /// Path and query of the page.
     pub(crate) path: String,
+    filters: FilterNames,
     is_posted: bool,
     role: Role,
 }
@@ -81,7 +83,8 @@ fn in_query<'q>(query: &'q str, name: &str) -> Option<&'q str> {
 }
 
 impl Visit {
-    fn new(parts: &Parts, role: Role) -> Self {
+    fn new(parts: &mut Parts, role: Role) -> Self {
+        let filters = FilterNames::of(parts);
         let headers = &parts.headers;
         let query = parts.uri.query().unwrap_or_default();
         let accepted = headers
@@ -104,6 +107,7 @@ impl Visit {
             language,
             theme,
             path,
+            filters,
             is_posted: parts.method == Method::POST,
             role,
         }
@@ -120,7 +124,8 @@ impl FromRequestParts<Explorer> for Visit {
         if explorer.follower.is_connected() {
             explorer.clock.sync(&explorer.node).boxed().await;
         }
-        Ok(Self::new(parts, Role::new(explorer, parts)))
+        let role = Role::new(explorer, parts);
+        Ok(Self::new(parts, role))
     }
 }
 
@@ -149,6 +154,8 @@ pub(crate) struct Page {
     /// The part of the site that the page belongs to.
     pub(crate) section: &'static str,
     pub(crate) status: Status,
+    /// Says which parameter of the query has no effect.
+    pub(crate) unknown_filter: Option<String>,
     /// The script of the controls; `None` without `synod up`.
     pub(crate) controls_script: Option<&'static str>,
     /// The API route with the same data.
@@ -206,6 +213,7 @@ impl Page {
             clock: explorer.clock.clone(),
             role: visit.role,
             status,
+            unknown_filter: visit.filters.notice(t),
             controls_script: explorer.console.is_some().then(assets::controls_path),
         }
     }
@@ -307,7 +315,7 @@ mod tests {
             request = request.header(*name, *value);
         }
         Visit::new(
-            &request.body(()).expect("a request").into_parts().0,
+            &mut request.body(()).expect("a request").into_parts().0,
             Role::Viewer,
         )
     }

@@ -1,10 +1,10 @@
-//! The query parameters that each CSV file applies. Others are reported, or refused under strict handling.
+//! The query parameters that each CSV file applies. Others are refused.
 
 use axum::extract::{Query, Request};
 use axum::http::Uri;
 use axum::middleware::Next;
-use axum::response::Response;
-use synod_service::report_ignored;
+use axum::response::{IntoResponse as _, Response};
+use synod_service::{ApiError, check_query};
 
 use super::period::Span;
 use super::references;
@@ -15,15 +15,30 @@ const FILTERS: &[&str] = &["kind", "state", "status", "address"];
 
 /// Middleware for the routes of CSV files.
 pub(super) async fn check(request: Request, next: Next) -> Response {
-    match parameters(request.uri()) {
-        Some(known) => report_ignored(&known, request, next).await,
-        None => next.run(request).await,
+    match refuse_unknown(request.uri()) {
+        Ok(()) => next.run(request).await,
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+fn refuse_unknown(uri: &Uri) -> Result<(), ApiError> {
+    let Some(known) = parameters(uri) else {
+        return Ok(());
+    };
+    check_query(uri, &known)?;
+    // A page shows which period it has chosen instead of an unknown one, but a file cannot.
+    match Query::<Span>::try_from_uri(uri) {
+        Ok(span) => span.period().map(drop),
+        Err(_) => Ok(()),
     }
 }
 
 /// Returns `None` for a page that shares its route with a file.
 fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
-    let path = Vec::from_iter(uri.path().strip_suffix(".csv")?.split('/').skip(1));
+    let stem = [".csv", ".jsonl"]
+        .into_iter()
+        .find_map(|it| uri.path().strip_suffix(it));
+    let path = Vec::from_iter(stem?.split('/').skip(1));
     Some(match path[..] {
         ["transactions"] => [PERIOD, FILTERS].concat(),
         ["payments"] => [PERIOD, FILTERS, references::PARAMETERS].concat(),
@@ -36,8 +51,8 @@ fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
             wallet_parameters(uri),
         ]
         .concat(),
-        ["miners"] => [PERIOD, span(uri)].concat(),
-        ["charts"] => span(uri).to_vec(),
+        ["miners"] => [PERIOD, &["span"]].concat(),
+        ["charts"] => vec!["span"],
         ["wallet"] => vec!["q", "gap_limit"],
         ["validators"] => vec!["sort"],
         [_, _, "unspent" | "delegators" | "outputs"] => Vec::new(),
@@ -46,14 +61,6 @@ fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
         }
         _ => Vec::new(),
     })
-}
-
-/// An unknown span is ignored: the file covers the whole chain.
-fn span(uri: &Uri) -> &'static [&'static str] {
-    match Query::<Span>::try_from_uri(uri) {
-        Ok(span) if span.period().is_err() => &[],
-        _ => &["span"],
-    }
 }
 
 /// `q` is a synonym of `wallet`, and only a wallet has a gap limit.

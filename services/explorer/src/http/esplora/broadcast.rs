@@ -1,10 +1,12 @@
 //! `POST /tx`.
 
-use axum::extract::State;
+use axum::extract::{Query, State};
+use axum::http::Uri;
 use bytes::Bytes;
 use synod_api::ClientError;
 use synod_explorer_index::follow::BroadcastPermit;
 use synod_primitives::{Transaction, hex};
+use synod_service::plain_name;
 
 use crate::http::reply::{CachePolicy, HandlerResult, Refusal, Reply};
 use crate::http::state::Explorer;
@@ -24,14 +26,30 @@ const NODE_BEHIND: &str =
     request_body(content = String, content_type = "text/plain", description = "The transaction in hex."),
     responses(
         (status = 200, description = "The transaction's id.", body = String, content_type = "text/plain"),
-        (status = 400, description = "It is malformed or the node rejects it; the response ends with the reject code.", body = String, content_type = "text/plain"),
+        (status = 400, description = "It is malformed, the query has `dry_run`, or the node rejects it; then the response ends with the reject code.", body = String, content_type = "text/plain"),
         (status = 503, description = "Too many broadcasts are in progress, or the node is overloaded, behind or unreachable; try again.", body = String, content_type = "text/plain"),
     ),
 )]
-pub(crate) async fn broadcast(State(explorer): State<Explorer>, body: Bytes) -> HandlerResult {
+pub(crate) async fn broadcast(
+    State(explorer): State<Explorer>,
+    uri: Uri,
+    body: Bytes,
+) -> HandlerResult {
+    refuse_dry_run(&uri)?;
     let transaction = parse(&body)?;
     let txid = submit(&explorer, transaction).await?;
     Ok(Reply::text(txid, CachePolicy::NoStore))
+}
+
+/// Esplora ignores unknown parameters, but with this one the caller expects that nothing is sent.
+pub(super) fn refuse_dry_run(uri: &Uri) -> Result<(), Refusal> {
+    let pairs = Query::<Vec<(String, String)>>::try_from_uri(uri);
+    if pairs.is_ok_and(|it| it.iter().any(|(name, _)| plain_name(name) == "dryrun")) {
+        return Err(Refusal::bad(
+            "a broadcast has no dry_run, so nothing was sent; POST /txs/test checks transactions without sending them",
+        ));
+    }
+    Ok(())
 }
 
 /// Reads a transaction in hex; white space around it is passed over.

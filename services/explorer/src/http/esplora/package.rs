@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::{Query, State};
+use axum::http::Uri;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use synod_api::AmountSat;
@@ -81,14 +82,16 @@ pub(crate) struct PackageFees {
     request_body(content = Vec<String>, description = "1 to 25 transactions in hex, parents first.", example = json!([super::test_txs::EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The result of each transaction.", body = PackageBody),
-        (status = 400, description = "The package is malformed or rejected.", body = String, content_type = "text/plain"),
+        (status = 400, description = "The package is malformed or rejected, or the query has `dry_run`.", body = String, content_type = "text/plain"),
     ),
 )]
 pub(crate) async fn package(
     State(explorer): State<Explorer>,
     Query(query): Query<PackageQuery>,
+    uri: Uri,
     body: Bytes,
 ) -> HandlerResult {
+    broadcast::refuse_dry_run(&uri)?;
     let max_rate = limit(query.maxfeerate.as_deref(), "Invalid maxfeerate")?.map(sat_per_vb);
     let max_burn = limit(query.maxburnamount.as_deref(), "Invalid maxburnamount")?;
     let (texts, transactions) = parse(&body)?;

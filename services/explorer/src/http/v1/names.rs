@@ -30,6 +30,7 @@ synod_service::problems! {
 /// A name in the format of a BIP329 label.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[schema(as = Name, examples(json!({"type": "addr", "ref": "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080", "label": "Shop"})))]
+#[serde(deny_unknown_fields)]
 pub(crate) struct NameBody {
     /// `addr`, `tx` or `pubkey`.
     #[schema(pattern = "^(addr|tx|pubkey)$")]

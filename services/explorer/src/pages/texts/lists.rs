@@ -8,6 +8,8 @@ catalogue! {
     from_date: "From (UTC)", "起始日期 (UTC)";
     to_date: "To (UTC)", "截止日期 (UTC)";
     bad_date: "Write a date as 2026, 2026-01 or 2026-01-31.", "日期请写作 2026、2026-01 或 2026-01-31。";
+    unknown_filter: "This page does not know the filter “{name}”, so it is not applied.", "本页不认识筛选条件“{name}”，因此未应用它。";
+    misspelled_filter: "This page does not know the filter “{name}”, so it is not applied. Did you mean “{nearest}”?", "本页不认识筛选条件“{name}”，因此未应用它。您是指“{nearest}”吗？";
     reversed_period: "The period ends before it begins.", "截止日期早于起始日期。";
     empty_period: "Nothing in this period.", "此期间没有记录。";
     earned_in_period: "Earned in this period", "期间收益";

@@ -37,7 +37,7 @@ pub(crate) async fn flush(
     Extension(caller): Extension<Caller>,
     key: Key,
     Path(name): Path<String>,
-    options: SpendOptions,
+    Json(options): Json<SpendOptions>,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     if options.dry_run {

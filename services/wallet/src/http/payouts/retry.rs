@@ -39,7 +39,7 @@ pub(crate) async fn retry(
     Extension(caller): Extension<Caller>,
     key: Key,
     PayoutPath { name, id }: PayoutPath,
-    options: SpendOptions,
+    Json(options): Json<SpendOptions>,
 ) -> Result<Json<PayoutBatch>, ApiError> {
     let wallet = state.wallets.find(&name).await?;
     if options.dry_run {
