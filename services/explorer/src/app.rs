@@ -79,7 +79,7 @@ pub fn run(
 }
 
 async fn follow_and_serve(
-    config: ExplorerConfig,
+    mut config: ExplorerConfig,
     listeners: Listeners,
     shutdown: Shutdown,
 ) -> Result<(), ExplorerError> {
@@ -105,6 +105,7 @@ async fn follow_and_serve(
         clock.clone(),
         catch_up_timeout,
     );
+    config.access.is_closed = handle.closed_flag();
     let explorer = Explorer {
         snapshots,
         store,

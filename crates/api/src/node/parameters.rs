@@ -43,6 +43,9 @@ pub struct ChainParameters {
     /// The longest `OP_RETURN` script that this node relays, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_data_bytes: Option<u32>,
+    /// Whether the network accepts only members and listed followers as peers, and no foreign web origin; absent if it is open.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_closed: bool,
 }
 
 /// A difficulty adjustment schedule.

@@ -54,9 +54,10 @@ pub struct ChainSpec {
     pub trust: Trust,
     /// Nodes to connect to at the start, as base URLs.
     pub peers: Vec<String>,
-    /// Keys of the nodes that may communicate with each other, as X-only hex; if empty, any node
-    /// may.
+    /// Keys of nodes that may connect, as X-only hex. With any, a node refuses all others but the current members.
     pub members: Vec<String>,
+    /// Whether nodes accept only members and listed followers as peers, and no foreign web origin.
+    pub is_closed: bool,
     /// The longest `OP_RETURN` script that nodes relay, in bytes. Blocks may contain longer ones.
     pub max_data_bytes: u32,
     /// The lowest fee rate that nodes relay and put into blocks, in satoshis per 1,000 vbytes; `None` leaves Bitcoin Core's.

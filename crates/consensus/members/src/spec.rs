@@ -114,6 +114,10 @@ impl EngineSettings for MembersSpec {
         check_sealed_start(consensus).map(drop)
     }
 
+    fn founding_members(&self) -> &[[u8; 32]] {
+        &self.members
+    }
+
     fn format(&self) -> String {
         EngineTable::format(&MembersFile::from(self))
     }

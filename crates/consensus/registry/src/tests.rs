@@ -364,6 +364,13 @@ fn the_minimum_fee_rate_is_outside_the_chain_id_and_is_zero_only_with_members() 
         };
         let unset = parse_spec(&rest).expect(engine);
         assert!(!unset.format().contains("min_fee"), "{engine}");
+        assert!(!unset.format().contains("closed"), "{engine}");
+        let closed = parse_spec(&format!("closed = true\n{rest}"));
+        assert_eq!(closed.is_ok(), has_members, "{engine}");
+        if let Ok(closed) = closed {
+            assert_eq!(closed.network_id(), unset.network_id());
+            assert!(parse_spec(&closed.format()).expect(engine).is_closed);
+        }
         for rate in [0, 1, 1_000] {
             match parse_spec(&format!("min_fee_sat_kvb = {rate}\n{rest}")) {
                 Ok(spec) => {

@@ -5,6 +5,8 @@
 //! all routes or none.
 
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use axum::http::{
     HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Version, header,
@@ -37,6 +39,8 @@ pub struct AccessPolicy {
     pub is_publicly_readable: bool,
     /// Paths that any origin may post to (they need no token and spend no coins).
     pub public_writes: Vec<String>,
+    /// While set, no route is public. It is shared, because an explorer learns from its node that the network is closed.
+    pub is_closed: Arc<AtomicBool>,
 }
 
 impl Default for AccessPolicy {
@@ -46,6 +50,7 @@ impl Default for AccessPolicy {
             allowed_origins: Vec::new(),
             is_publicly_readable: true,
             public_writes: Vec::new(),
+            is_closed: Arc::default(),
         }
     }
 }
@@ -55,7 +60,7 @@ impl AccessPolicy {
     ///
     /// # Errors
     /// 400 without exactly one host, 421 for the host of another service, 403 for a write by a
-    /// page of another site.
+    /// page of another site, and for its WebSocket to a closed service.
     pub(crate) fn check<B>(&self, request: &Request<B>) -> Result<(), ApiError> {
         let host = host_of(request)?;
         if let Some(host) = &host {
@@ -65,7 +70,10 @@ impl AccessPolicy {
             *request.method(),
             Method::GET | Method::HEAD | Method::OPTIONS
         );
-        if is_read || self.is_public_write(request.method(), request.uri().path()) {
+        // Security: browsers apply no CORS to a WebSocket.
+        let is_guarded = self.is_closed() && request.headers().contains_key(header::UPGRADE);
+        if (is_read && !is_guarded) || self.is_public_write(request.method(), request.uri().path())
+        {
             return Ok(());
         }
         self.check_origin(request.headers(), host.as_deref())
@@ -129,13 +137,19 @@ impl AccessPolicy {
         origin.filter(|origin| allowed.any(|it| *origin == it.as_str()))
     }
 
+    fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Relaxed)
+    }
+
     fn is_public_write(&self, method: &Method, path: &str) -> bool {
-        *method == Method::POST && self.public_writes.iter().any(|it| it == path)
+        *method == Method::POST
+            && !self.is_closed()
+            && self.public_writes.iter().any(|it| it == path)
     }
 
     fn is_public(&self, method: &Method, path: &str) -> bool {
         match *method {
-            Method::GET | Method::HEAD => self.is_publicly_readable,
+            Method::GET | Method::HEAD => self.is_publicly_readable && !self.is_closed(),
             _ => self.is_public_write(method, path),
         }
     }
@@ -291,6 +305,33 @@ mod tests {
         assert!(host_is_answered(&policy, "node"));
         assert!(host_is_answered(&policy, "Node:9330"));
         assert!(!host_is_answered(&policy, "node.evil.com"));
+    }
+
+    #[test]
+    fn a_closed_service_has_no_public_route_or_websocket() {
+        let policy = AccessPolicy {
+            allowed_origins: vec!["http://app.example".parse().expect("an origin")],
+            public_writes: vec!["/tx".to_owned()],
+            ..AccessPolicy::default()
+        };
+        for is_closed in [false, true] {
+            policy.is_closed.store(is_closed, Ordering::Relaxed);
+            assert_eq!(policy.is_public(&Method::GET, "/"), !is_closed);
+            for (origin, is_foreign) in [
+                ("http://localhost:9332", false),
+                ("http://app.example", false),
+                ("http://news.example", true),
+            ] {
+                let socket = Request::get("/ws").header(header::UPGRADE, "websocket");
+                for request in [Request::post("/tx"), socket] {
+                    let request = request
+                        .header(header::HOST, "localhost:9332")
+                        .header(header::ORIGIN, origin);
+                    let checked = policy.check(&request.body(()).expect("a request"));
+                    assert_eq!(checked.is_err(), is_closed && is_foreign, "{origin}");
+                }
+            }
+        }
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The HTTP listeners: the main one, and one for peers only where it is configured.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 
 use anyhow::Result;
 use futures_util::TryFutureExt as _;
@@ -86,6 +87,7 @@ fn wiring(config: &NodeConfig, state: &AppState, health: &Health) -> Wiring {
             allowed_hosts: config.hosts(),
             allowed_origins: config.http.allowed_origins.clone(),
             public_writes: PUBLIC_WRITES.map(str::to_owned).to_vec(),
+            is_closed: Arc::new(state.spec.is_closed.into()),
             ..AccessPolicy::default()
         },
         health: health.clone(),

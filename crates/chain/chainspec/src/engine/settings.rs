@@ -50,6 +50,11 @@ pub trait EngineSettings: Any + Debug + Send + Sync {
     /// Returns the lines of its table in a spec file: see `EngineTable::format`.
     fn format(&self) -> String;
 
+    /// Returns the keys of the members that a permissioned network begins with.
+    fn founding_members(&self) -> &[[u8; 32]] {
+        &[]
+    }
+
     /// Returns the terms before any amendment.
     fn founding_terms(&self) -> Terms {
         Terms::default()

@@ -120,6 +120,8 @@ pub(super) struct Shared {
     pub(super) ticker: ArcSwapOption<Ticker>,
     pub(super) max_data_bytes: ArcSwapOption<u32>,
     pub(super) min_fee_sat_kvb: ArcSwapOption<u32>,
+    /// The network is closed, or the node has not reported on it yet.
+    pub(super) is_closed: Arc<AtomicBool>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
     /// A tip of the index that a quorum of members no longer has.
@@ -156,6 +158,7 @@ impl Shared {
             ticker: ArcSwapOption::default(),
             max_data_bytes: ArcSwapOption::default(),
             min_fee_sat_kvb: ArcSwapOption::default(),
+            is_closed: Arc::new(AtomicBool::new(true)),
             can_mine: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
@@ -316,6 +319,11 @@ impl FollowerHandle {
     /// The chain spec's minimum fee rate in sat/kvB, if it sets one and the node has responded.
     pub fn min_fee_sat_kvb(&self) -> Option<u32> {
         self.shared.min_fee_sat_kvb.load().as_deref().copied()
+    }
+
+    /// The flag that is set until the node reports an open network.
+    pub fn closed_flag(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.shared.is_closed)
     }
 
     /// The network, once the node has responded.

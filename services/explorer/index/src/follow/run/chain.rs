@@ -221,6 +221,9 @@ impl Follower {
             self.shared.max_data_bytes.store(max_data_bytes);
             let min_fee = parameters.min_fee_sat_kvb.map(Arc::new);
             self.shared.min_fee_sat_kvb.store(min_fee);
+            self.shared
+                .is_closed
+                .store(parameters.is_closed, Ordering::Relaxed);
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
             self.shared.can_mine.store(can_mine, Ordering::Relaxed);
             self.shared
