@@ -91,8 +91,8 @@ pub struct NodeConfig {
     /// The program name that peers see, in place of the node's own.
     #[serde(skip)]
     pub agent: Option<String>,
-    /// Keys of the members of a permissioned network, besides those of the chain spec; this node
-    /// connects to no other peers.
+    /// Keys of nodes that may be peers, besides those of the chain spec and the current members; this node
+    /// connects to no others.
     #[serde(default)]
     pub member: Vec<String>,
     /// The payout address of the blocks that this node proposes as a member; by default the address of its key.

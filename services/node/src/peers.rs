@@ -1,7 +1,9 @@
 //! The node's side of the peer-to-peer protocol: chain access, peer addresses and the member key.
 
 pub(crate) mod address_file;
+pub(crate) mod admission;
 pub(crate) mod better_chain;
+pub(crate) mod followers;
 mod gossip_adapter;
 mod header_page;
 pub(crate) mod member_key;

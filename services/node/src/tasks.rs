@@ -8,6 +8,7 @@
 //! | [`announce_again`] | on a network without fees, offers waiting transactions to peers again |
 //! | [`engine_timers`] | wakes the chain thread for the timers of the consensus engine |
 //! | [`send_peer_messages`] | hands votes and evidence to the peer sessions |
+//! | [`admit_peers`] | admits the current members and the listed followers, and disconnects other keys |
 //! | [`update_coin_stats`] | keeps number, sum and hash of all coins up to date |
 //! | [`validate_snapshot`] | checks the blocks below the snapshot that the node started from |
 //! | [`disk_space`] | fails readiness while the disk is full, and resumes when it is not |
@@ -18,6 +19,7 @@
 //!
 //! All end when shutdown begins but `publish_events`, which ends with the chain thread.
 
+mod admit_peers;
 mod announce_again;
 mod disk_space;
 mod download;
@@ -100,7 +102,9 @@ impl Tasks {
         let messages = send_peer_messages::run(inputs.peer_messages, state.peers.clone(), stop());
         let repairs = repair_blocks::run(state.clone(), config.data.clone());
         let mut plain = Self::spawn_checks(state, health, shutdown);
+        let admission = admit_peers::run(config.clone(), state.clone());
         plain.extend([
+            ("admitting peers", tokio::spawn(admission)),
             ("engine timers", tokio::spawn(timers)),
             ("messages to peers", tokio::spawn(messages)),
             ("repairing blocks", tokio::spawn(repairs)),

@@ -46,7 +46,7 @@ pub struct ApprovedChange {
     /// The members.
     #[serde(flatten)]
     pub status: MemberStatus,
-    /// What the operator still has to do, such as adding the joining key to a node's `--member` list.
+    /// What the operator still has to do, such as listing the joining key as a follower.
     #[serde(default)]
     pub warnings: Vec<String>,
 }

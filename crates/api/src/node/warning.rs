@@ -44,7 +44,7 @@ pub enum WarningCode {
     Diverged,
     /// The disk is full.
     StorageFull,
-    /// A member is missing from this node's `--member` list.
+    /// A key that is proposed as a member is not among this node's followers, so it cannot sync from here yet.
     UnlistedMember,
     /// The chain suffers from something that an amendment would prevent.
     MissingTerm,

@@ -47,7 +47,7 @@ pub struct PeerNetworkConfig<N: NodeBackend> {
     pub upload_bytes_per_s: u64,
     /// A random number.
     pub salt: u64,
-    /// The members of a permissioned network: the node communicates only with them.
+    /// This node's key and the keys that it admits; `None` for a node that cannot sign.
     pub members: Option<Arc<Members>>,
     /// How peers are reached; `None` for plain connections.
     pub tunnel: Option<Arc<dyn PeerTunnel>>,

@@ -1,6 +1,6 @@
 //! Members of a permissioned network sign every request and every response.
 //!
-//! A node with a list of members communicates with no other node. Before its first request it
+//! A closed node communicates only with the keys of its [`Admission`]. Before its first request it
 //! fetches the other node's key, its *run* (a random number drawn at each start) and the next
 //! sequence number that it accepts ([`MemberHello`]). From then on it signs every request
 //! ([`Envelope`]) and verifies every chunk of the responses ([`ResponseVerifier`]). No clocks are
@@ -12,6 +12,7 @@
 //!
 //! [`MemberHello`]: synod_api::p2p::MemberHello
 
+mod admission;
 mod digest;
 mod envelope;
 mod key;
@@ -19,6 +20,7 @@ mod members;
 mod response;
 mod window;
 
+pub use admission::{Access, Admission};
 pub use digest::SignableRequest;
 pub use envelope::{Envelope, MemberError};
 pub use key::{MemberId, MemberKey};

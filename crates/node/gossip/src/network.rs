@@ -15,7 +15,7 @@ use crate::context::PeerContext;
 use crate::download::BlockDownloads;
 use crate::identity::NodeIdentity;
 use crate::inbound::Inbound;
-use crate::member::Members;
+use crate::member::{Admission, Members};
 use crate::net::PeerUrl;
 use crate::outbound::Dialer;
 use crate::registry::{AddPeerError, Origin, PeerRegistry};
@@ -136,10 +136,25 @@ impl<N: NodeBackend> PeerNetwork<N> {
         &self.context.identity
     }
 
-    /// Returns the members of a permissioned network; `None` in an open one.
+    /// Returns this node's key and the keys that it admits; `None` if it cannot sign.
     #[must_use]
     pub fn members(&self) -> Option<&Arc<Members>> {
         self.context.members.as_ref()
+    }
+
+    /// Replaces who may be a peer, and ends the connections with all others.
+    pub fn set_admission(&self, admission: &Admission) {
+        let Some(members) = self.members() else {
+            return;
+        };
+        members.set_admission(admission);
+        let registry = &self.context.registry;
+        for peer in registry.list() {
+            // The key of a new session is recorded just after its handshake.
+            if peer.is_inbound() && peer.member.is_some() && !admission.allows(peer.member) {
+                registry.drop_peer(peer.id);
+            }
+        }
     }
 
     /// Returns the registry of peers.

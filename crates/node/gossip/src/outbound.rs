@@ -1,5 +1,6 @@
 //! Connections that this node opens: one session for each peer, and the dialer that starts them.
 
+mod admission;
 mod announcements;
 mod dialer;
 mod error;

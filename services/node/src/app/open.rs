@@ -1,11 +1,13 @@
 //! Opening a data directory: the store, the node core on top of it, and the chain thread.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use anyhow::{Context, Result, anyhow};
 use synod_api::HashHex;
 use synod_chainspec::{ChainSpec, genesis_block};
+use synod_gossip::Members;
 use synod_mempool::{FeeRate, Policy};
 use synod_node_core::{ChainSettings, Node, Settings, StorageError};
 use synod_service::{EventLog, ServiceFuture, Token, bind_option};
@@ -18,6 +20,7 @@ use crate::clock;
 use crate::config::{DevControl, NodeConfig};
 use crate::events;
 use crate::mempool_store::{MempoolJournal, MempoolStore, dropped};
+use crate::peers::admission;
 use crate::stake::{self, StakeChannels};
 use crate::tools::network;
 
@@ -42,6 +45,7 @@ pub struct OpenedNode {
     pub(super) reader: Reader,
     pub(super) maintenance: Maintenance,
     pub(super) token: Token,
+    pub(super) members: Option<Arc<Members>>,
     pub(super) peer_listener: Option<TcpListener>,
 }
 
@@ -85,7 +89,10 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         ),
         None => None,
     };
+    let begins_closing = admission::begins_closing(config, &spec).await;
     let (mut node, reader, maintenance) = open_with(config, &spec, unmapped()).await?;
+    // Correctness: this may generate the key that `member_duties` reads.
+    let members = admission::open_members(config, &spec, &node, begins_closing)?.map(Arc::new);
     if let Some(version) = config.block_version {
         node.set_block_version(version);
     }
@@ -126,6 +133,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         reader,
         maintenance,
         token,
+        members,
         peer_listener,
     })
 }

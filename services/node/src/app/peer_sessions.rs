@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::OpenedNode;
 use crate::clock;
 use crate::config::NodeConfig;
-use crate::peers::{AddressFile, GossipAdapter, load_members};
+use crate::peers::{AddressFile, GossipAdapter};
 use crate::tls::{Certificates, Tunnels};
 
 pub(crate) const AGENT: &str = concat!("synod-node/", env!("CARGO_PKG_VERSION"));
@@ -29,7 +29,7 @@ impl PeerSessions {
     /// Starts to connect to the peers of the configuration, of the chain spec and of the last run.
     ///
     /// # Errors
-    /// The URL of a peer or the key of a member is malformed.
+    /// The URL of a peer is malformed.
     pub(super) fn start(
         config: &NodeConfig,
         opened: &OpenedNode,
@@ -63,7 +63,7 @@ impl PeerSessions {
             allow_private_addresses: config.allow_private,
             upload_bytes_per_s: config.peer_upload_bytes_per_s,
             salt: u64::from_le_bytes(random()?),
-            members: load_members(config, spec, node_id)?.map(Arc::new),
+            members: opened.members.clone(),
             tunnel: tunnel(config)?,
         }));
         for url in peers {

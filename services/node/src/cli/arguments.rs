@@ -252,7 +252,7 @@ pub(super) struct NodeArgs {
     /// A peer, as http://HOST:PORT.
     #[arg(long)]
     pub(super) peer: Vec<String>,
-    /// The key of a member; if `run` has any, only those can be its peers. The REST API stays open.
+    /// The key of a peer; if `run` has any, it refuses all others but the current members. The REST API stays open.
     #[arg(long, value_name = "KEY")]
     pub(super) member: Vec<String>,
     /// The payout address of the blocks that this node proposes under bft, raft and paxos.

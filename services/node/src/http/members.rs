@@ -9,7 +9,7 @@ mod withdraw;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
-pub(super) use list::overview;
+pub(crate) use list::overview;
 
 use crate::state::AppState;
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use synod_chainspec::ChainSpec;
 use synod_engine::{Finality, FinalityConflict, MemberOverview, MemberRole, Millis};
 use synod_gossip::MemberId;
+use synod_gossip::member::Access;
 use synod_node_core::ChainView;
 use synod_primitives::Height;
 use synod_seal::{DelegateHash, Epoch, SealKey};
@@ -155,24 +156,21 @@ pub(super) fn blocked_key((key, height): (SealKey, Height)) -> String {
     )
 }
 
-/// Returns a warning if this node refuses the connections of a member, or of a key that is proposed as one.
+/// Returns a warning if this node refuses the connections of a key that is proposed as a member.
 pub(crate) fn unlisted_members(state: &AppState, overview: &MemberOverview) -> Option<String> {
-    let list = state.peers.members()?;
-    let joining = overview
+    let list = state
+        .peers
+        .members()
+        .filter(|it| it.access() != Access::Open)?;
+    let mut joining = overview
         .proposed
         .iter()
         .filter_map(|(change, _)| change.joins);
-    let keys = overview.members.iter().map(|it| it.key).chain(joining);
-    let missing = keys.filter(|key| !list.contains(&MemberId(key.0)));
-    let options = Vec::from_iter(missing.map(|key| format!("--member {key}")));
-    (!options.is_empty()).then(|| {
-        format!(
-            "A present or proposed member is missing from this node's --member list, so it cannot connect here, although \
-             every member counts toward the quorum; restart the node with `{}` added. If the list is in a configuration \
-             file or a variable, add the key there instead, because the option replaces that list",
-            options.join(" ")
-        )
-    })
+    let key = joining.find(|key| !list.contains(&MemberId(key.0)))?;
+    Some(format!(
+        "The proposed member {key} cannot sync from this node before the change is decided. To let it, add a line \
+         with that key to the file `followers` in the data directory"
+    ))
 }
 
 /// Returns the risks that remain on a chain with stake rules version 1.

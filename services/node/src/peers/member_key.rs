@@ -84,8 +84,16 @@ fn generate() -> Result<(MemberKey, String)> {
     }
 }
 
-/// Reads the members of a permissioned network from chain spec and configuration; `None` if there
-/// are none and the network is open.
+/// Returns the keys that the chain spec and the configuration list.
+///
+/// # Errors
+/// A key is malformed.
+pub(crate) fn listed_keys(config: &NodeConfig, spec: &ChainSpec) -> Result<BTreeSet<MemberId>> {
+    let listed = config.member.iter().chain(&spec.members);
+    Ok(listed.map(|it| it.parse()).collect::<Result<_, _>>()?)
+}
+
+/// Reads the fixed list of peers of a network without members; `None` if there is none and the network is open.
 ///
 /// # Errors
 /// A key is malformed, or this node's own key is unusable or not listed.
@@ -94,8 +102,7 @@ pub(crate) fn load_members(
     spec: &ChainSpec,
     run: NodeIdHex,
 ) -> Result<Option<Members>> {
-    let listed = config.member.iter().chain(&spec.members);
-    let known: BTreeSet<MemberId> = listed.map(|it| it.parse()).collect::<Result<_, _>>()?;
+    let known = listed_keys(config, spec)?;
     if known.is_empty() {
         return Ok(None);
     }

@@ -99,28 +99,39 @@ impl ClientError {
         }
     }
 
+    /// Returns the code of an error response.
+    pub(crate) fn code(&self) -> Option<&str> {
+        match self {
+            Self::Refused { detail, .. } => detail.split(':').next(),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the peer lacks the route, as one that cannot sign lacks the hello.
+    pub(crate) fn is_not_found(&self) -> bool {
+        matches!(self, Self::Refused { status: 404, .. })
+    }
+
     /// Explains an error response to the operator, where its code or status allows it.
     fn explanation(&self, has_members: bool) -> Option<&'static str> {
-        let Self::Refused { status, detail } = self else {
-            return None;
-        };
-        match detail.split(':').next().unwrap_or_default() {
+        match self.code()? {
             "other-chain" | "member-other-chain" => Some("the peer is on another chain"),
             "other-version" => Some("the peer has another protocol version"),
             "self-connection" => Some("the peer is this node itself"),
             "member-signature-missing" => Some(
-                "the peer's network is for members only, and this node was started without the list of members",
+                "the peer's network is for members only, and this node was started without its closed chain spec or the list of members",
             ),
-            "member-unknown" => Some("this node's key is not on the peer's list of members"),
-            _ if *status == 404 && has_members => Some(
-                "this network is for members only, and the peer was started without the list of members",
+            "member-unknown" => Some(
+                "this node's key is not on the peer's list of members and followers; `synod-node member` prints the key",
+            ),
+            _ if self.is_not_found() && has_members => Some(
+                "this network is for members only, and the peer was started without its closed chain spec or the list of members",
             ),
             _ => None,
         }
     }
 
-    /// Returns the reason for the operator; `has_members` is whether this node is in a permissioned
-    /// network.
+    /// Returns the reason for the operator; `has_members` is whether this node signs.
     pub(crate) fn reason(&self, has_members: bool) -> String {
         match self.explanation(has_members) {
             Some(explanation) => format!("{explanation} ({self})"),

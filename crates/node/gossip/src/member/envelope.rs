@@ -24,8 +24,8 @@ pub enum MemberError {
     /// It was signed for another chain.
     #[error("the request was signed for another chain")]
     OtherChain,
-    /// The signer is not a member.
-    #[error("the signer is not a member of this network")]
+    /// The signer is not a member, nor a listed follower.
+    #[error("the key is neither a member of this network nor a listed follower")]
     Unknown,
     /// It was signed for another member.
     #[error("the request was signed for another member")]

@@ -8,7 +8,9 @@ use synod_api::HashHex;
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::MemberHello;
 use synod_primitives::tagged_hash;
+use tokio::sync::watch;
 
+use super::admission::{Access, Admission};
 use super::digest::{self, SignableRequest};
 use super::envelope::{Envelope, MemberError};
 use super::key::{MemberId, MemberKey};
@@ -17,13 +19,13 @@ use super::window::ReplayWindow;
 /// The most members of a network.
 pub const MAX_MEMBERS: usize = 1024;
 
-/// The members of the network, of which this node is one.
+/// This node's key, and the keys that it communicates with.
 #[derive(Debug)]
 pub struct Members {
     pub(super) key: MemberKey,
     pub(super) chain_id: [u8; 32],
     run: [u8; 16],
-    ids: BTreeSet<MemberId>,
+    admission: watch::Sender<Admission>,
     /// The sequence numbers that each member has used towards this node.
     windows: Mutex<BTreeMap<MemberId, ReplayWindow>>,
     /// The next sequence number of this node towards each member.
@@ -68,7 +70,7 @@ pub struct VerifiedRequest {
 }
 
 impl Members {
-    /// Joins the network with the key of this node; `run` is a random number drawn at each start.
+    /// Joins a network that has a fixed list, with the key of this node; `run` is a random number drawn at each start.
     ///
     /// # Errors
     /// The list is too long, has an invalid key, or lacks this node.
@@ -87,16 +89,32 @@ impl Members {
         if !ids.contains(&key.id()) {
             return Err(MembershipError::NotListed(key.id()));
         }
-        Ok(Self {
+        let admission = Admission {
+            access: Access::Closed,
+            keys: ids,
+            lacks_quorum: false,
+        };
+        Ok(Self::with_admission(key, chain_id, run, admission))
+    }
+
+    /// As [`Members::new`], for a network whose members change. This node need not be among them.
+    #[must_use]
+    pub fn with_admission(
+        key: MemberKey,
+        chain_id: [u8; 32],
+        run: NodeIdHex,
+        admission: Admission,
+    ) -> Self {
+        Self {
             key,
             chain_id,
             run: run.to_bytes(),
-            ids,
+            admission: watch::Sender::new(admission),
             windows: Mutex::default(),
             next_sequences: Mutex::default(),
             nonce_count: AtomicU64::new(0),
             refusals: std::array::from_fn(|_| AtomicU64::new(0)),
-        })
+        }
     }
 
     /// Returns the key of this node.
@@ -108,7 +126,27 @@ impl Members {
     /// Returns whether a key may connect.
     #[must_use]
     pub fn contains(&self, id: &MemberId) -> bool {
-        self.ids.contains(id)
+        self.admission.borrow().keys.contains(id)
+    }
+
+    /// Returns how this node treats peers that do not sign.
+    #[must_use]
+    pub fn access(&self) -> Access {
+        self.admission.borrow().access
+    }
+
+    /// Replaces who may be a peer. Outbound sessions follow by themselves.
+    pub(crate) fn set_admission(&self, new: &Admission) {
+        if *self.admission.borrow() != *new {
+            self.admission.send_replace(new.clone());
+        }
+    }
+
+    /// Waits until [`Admission::allows`] returns `is_allowed` for a peer.
+    pub(crate) async fn until_allowed_is(&self, is_allowed: bool, key: Option<MemberId>) {
+        let mut changes = self.admission.subscribe();
+        // The sender is in `self`, so the channel stays open.
+        let _ = changes.wait_for(|it| it.allows(key) == is_allowed).await;
     }
 
     /// Returns the number of refused requests by error code.
@@ -132,7 +170,7 @@ impl Members {
     /// `from` is not a member.
     pub fn hello(&self, from: HashHex, nonce: NodeIdHex) -> Result<MemberHello, MemberError> {
         let from = MemberId(from.to_bytes());
-        if !self.ids.contains(&from) {
+        if !self.contains(&from) {
             return Err(self.count_refusal(MemberError::Unknown));
         }
         let next = self.windows().get(&from).map_or(1, ReplayWindow::next);
@@ -159,7 +197,8 @@ impl Members {
         NodeIdHex::from_bytes(nonce)
     }
 
-    /// Verifies the hello of another member, which this node may then send requests to.
+    /// Verifies the hello of another member, which this node may then send requests to. While
+    /// [`Admission::lacks_quorum`] holds, any key passes.
     ///
     /// # Errors
     /// The sender is not a member, or did not sign the hello for this node and this nonce.
@@ -169,7 +208,8 @@ impl Members {
         nonce: NodeIdHex,
     ) -> Result<RemoteMember, MemberError> {
         let to = MemberId(hello.key.to_bytes());
-        if !self.ids.contains(&to) {
+        let lacks_quorum = self.admission.borrow().lacks_quorum;
+        if !lacks_quorum && !self.contains(&to) {
             return Err(MemberError::Unknown);
         }
         let run = hello.run.to_bytes();
@@ -178,6 +218,10 @@ impl Members {
             return Err(MemberError::Forged);
         }
         let mut sequences = self.next_sequences();
+        // Security: a peer could name a new key in each hello. The next hello restores a forgotten number.
+        if sequences.len() > 2 * MAX_MEMBERS {
+            sequences.retain(|id, _| self.contains(id));
+        }
         let next = sequences.entry(to).or_insert(hello.next);
         *next = hello.next.max(*next);
         Ok(RemoteMember { id: to, run })
@@ -228,7 +272,7 @@ impl Members {
         if envelope.chain_id != self.chain_id {
             return Err(MemberError::OtherChain);
         }
-        if !self.ids.contains(&envelope.from) {
+        if !self.contains(&envelope.from) {
             return Err(MemberError::Unknown);
         }
         if envelope.to != self.id() {

@@ -61,7 +61,7 @@ impl<N: NodeBackend> Session<N> {
         WithInstance { message, instance }
     }
 
-    fn is_manual(&self) -> bool {
+    pub(super) fn is_manual(&self) -> bool {
         self.origin().is_some_and(Origin::is_manual)
     }
 

@@ -7,16 +7,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use synod_api::HashHex;
+use synod_api::hex::NodeIdHex;
 use synod_primitives::Wtxid;
 use synod_time::{Backoff, Quota, TokenBucket};
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::admission::NOT_ADMITTED;
 use super::error::SessionError;
 use super::stream::StreamReader;
 use crate::backend::NodeBackend;
 use crate::client::{ClientError, PeerClient};
 use crate::context::PeerContext;
+use crate::member::MemberError;
 use crate::net::PeerUrl;
 use crate::outbox::ANNOUNCEMENT_INTERVAL_MS;
 use crate::registry::{Origin, PeerHandle};
@@ -114,7 +117,13 @@ impl<N: NodeBackend> Session<N> {
             match error {
                 SessionError::Unusable(_) => backoff.clamp_next(LONGEST_RETRY, LONGEST_RETRY),
                 SessionError::Interrupted(_)
-                | SessionError::Client(ClientError::Unreachable(_)) => {
+                | SessionError::Client(ClientError::Unreachable(_) | ClientError::NotAMember(_)) => {
+                    backoff.clamp_next(FIRST_RETRY, LONGEST_RECONNECT);
+                }
+                // The key may be listed or voted in at any time.
+                SessionError::Client(error)
+                    if error.code() == Some(MemberError::Unknown.code()) =>
+                {
                     backoff.clamp_next(FIRST_RETRY, LONGEST_RECONNECT);
                 }
                 _ => {}
@@ -123,13 +132,27 @@ impl<N: NodeBackend> Session<N> {
         }
     }
 
-    /// Exchanges everything with the peer until something fails.
+    /// Exchanges everything with the peer until something fails, or the peer is no longer admitted.
     async fn run_connection(&mut self) -> Result<Infallible, SessionError> {
         self.connect().await?;
-        let session = self.handshake().await?;
+        let session = self.open_session().await?;
         if self.origin() == Some(Origin::Feeler) {
             return Err(SessionError::FeelerSucceeded);
         }
+        let Some(members) = self.context.members.clone() else {
+            return self.run_session(session).await;
+        };
+        let key = self.client.member();
+        tokio::select! {
+            biased;
+            () = members.until_allowed_is(false, key) => {}
+            ended = self.run_session(session) => return ended,
+        }
+        self.context.registry.release_requests(self.peer.id);
+        Err(SessionError::Interrupted(NOT_ADMITTED))
+    }
+
+    async fn run_session(&mut self, session: NodeIdHex) -> Result<Infallible, SessionError> {
         self.client = self.client.clone().with_session(session);
         self.context.registry.set_client(self.peer.id, &self.client);
         // The reader ends with this connection, when it is dropped.
@@ -227,8 +250,7 @@ impl<N: NodeBackend> Session<N> {
             .read(self.peer.id, |state| state.origin)
     }
 
-    /// Creates the client for a connection, after the only DNS lookup; in a permissioned network
-    /// also requests the peer's member identity.
+    /// Creates the client for a connection, after the only DNS lookup.
     ///
     /// Security: with another lookup the name could lead elsewhere after the check (DNS rebinding, P17).
     async fn connect(&mut self) -> Result<(), ClientError> {
@@ -241,13 +263,6 @@ impl<N: NodeBackend> Session<N> {
             None => PeerClient::http(self.url.host(), &resolved),
         };
         self.client = PeerClient::new(http, self.url.clone(), Arc::clone(&self.peer.traffic));
-        if let Some(members) = &self.context.members {
-            self.client = self.client.clone().authenticate(members).await?;
-            let member = self.client.member();
-            self.context
-                .registry
-                .update(self.peer.id, |state| state.member = member);
-        }
         Ok(())
     }
 

@@ -116,8 +116,8 @@ async fn check_live_quorum(state: &AppState, change: MemberChange) -> Result<(),
     }
     let detail = format!(
         "After this change the members that respond would be {missing} short of a quorum, and no block would \
-         be decided. Start the joining node, bring back or remove the members that are down, or repeat the \
-         request with ?force=true."
+         be decided. Start the joining node (on a closed network, list it in `followers`), bring back or remove the \
+         members that are down, or repeat the request with ?force=true."
     );
     Err(ChangeProblem::NoLiveQuorum.error(detail))
 }

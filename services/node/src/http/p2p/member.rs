@@ -45,7 +45,7 @@ pub(crate) async fn identify_member(
 ) -> Result<Json<MemberHello>, ApiError> {
     let members = state.peers.members();
     let members =
-        members.ok_or_else(|| AbsentProblem::NotFound.error("This network has no members."))?;
+        members.ok_or_else(|| AbsentProblem::NotFound.error("This node has no member key."))?;
     members
         .hello(query.from, query.nonce)
         .map(Json)

@@ -11,7 +11,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use synod_api::p2p::{MEMBER_HEADER, SESSION_HEADER};
-use synod_gossip::member::{ResponseSigner, SignableRequest, VerifiedRequest};
+use synod_gossip::member::{Access, ResponseSigner, SignableRequest, VerifiedRequest};
 use synod_gossip::{MemberError, MemberId};
 use synod_service::ApiError;
 use synod_service::docs::with_problems;
@@ -26,12 +26,12 @@ synod_service::problems! {
     MemberProblem {
         /// In a permissioned network: the request has no fresh signature of a member; `code` gives the reason
         NotSigned = 401,
-        /// In a network with members: the key that signed the request is not one of theirs
+        /// In a network with members: the key that signed the request is neither a member's nor a listed follower's
         NotMember = 403,
     }
 }
 
-/// Requires requests to be signed by a member, if the network has members.
+/// Verifies signed requests if this node has a key, and refuses other requests unless it is open.
 pub(super) fn require_member(
     routes: OpenApiRouter<AppState>,
     state: Option<&AppState>,
@@ -54,7 +54,7 @@ pub(super) fn refusal(error: MemberError) -> ApiError {
     ApiError::new(status, error.code(), format!("{error}."))
 }
 
-/// The member that signed a request; `None` in an open network.
+/// The member that signed a request; `None` for an unsigned one.
 pub(super) struct RequestMember(pub(super) Option<MemberId>);
 
 impl FromRequestParts<AppState> for RequestMember {
@@ -71,6 +71,9 @@ async fn authenticate(State(state): State<AppState>, request: Request, next: Nex
     let Some(members) = state.peers.members() else {
         return next.run(request).await;
     };
+    if members.access() == Access::Open && !request.headers().contains_key(MEMBER_HEADER) {
+        return next.run(request).await;
+    }
     // The extensions have the route's limit for the body.
     let (mut parts, body) = request.into_parts();
     let bytes = match read_body(Request::from_parts(parts.clone(), body)).await {
