@@ -30,9 +30,11 @@ const INCLUSION_ONLY: u8 = 3;
 #[must_use]
 pub fn command() -> clap::Command {
     Cli::command().mut_subcommand("create-network", |command| {
-        command.mut_args(help::hide_if_for_serving).mut_arg("member", |it| {
- it.help("The key of a member that decides on blocks; to keep other nodes out, also pass it to `run`")
-})
+        command
+            .mut_args(help::hide_if_for_serving)
+            .mut_arg("member", |it| {
+                it.help("The key of a member that decides on blocks")
+            })
     })
 }
 

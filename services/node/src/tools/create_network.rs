@@ -60,6 +60,9 @@ pub struct NewNetwork {
     /// validators no extra slots, and under pow limits how far an outage lowers the difficulty.
     #[arg(long, value_delimiter = ',')]
     terms: Vec<String>,
+    /// Under bft, raft and paxos, let any node follow the ledger, and any web page read it from nodes and explorers.
+    #[arg(long)]
+    public: bool,
     #[command(flatten)]
     coin: coin::CoinArgs,
     #[command(flatten)]
@@ -262,7 +265,9 @@ fn permissioned_spec(
         members.join(", "),
         key.id(),
     );
-    coin.complete(&(text + &subsidy))
+    let mut spec = coin.complete(&(text + &subsidy))?;
+    spec.is_closed = !network.public;
+    Ok(spec)
 }
 
 fn random_key() -> Result<MemberKey> {

@@ -55,7 +55,7 @@ impl Deployment {
         let spec = self.path("old.toml");
         let mut create = vec!["create-network", "--engine", engine, "--block-time", "1"];
         let payout = address_of(&anyone());
-        create.extend(["--payout", &payout, &spec]);
+        create.extend(["--public", "--payout", &payout, &spec]);
         create.extend(keys.iter().flat_map(|key| ["--member", key]));
         self.tool(members[0], &create).expect("a network");
     }
