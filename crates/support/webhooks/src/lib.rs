@@ -17,8 +17,7 @@ pub use deliveries::{
     skip,
 };
 pub use outbox::{
-    Attempt, Credential, LOG_LENGTH, MAX_PENDING, NewMessage, Outbox, OutboxState, Outcome,
-    WebhookMessage,
+    Attempt, LOG_LENGTH, MAX_PENDING, NewMessage, Outbox, OutboxState, Outcome, WebhookMessage,
 };
 pub use sender::{Retry, Sender};
 pub use signature::generate_secret;

@@ -78,22 +78,14 @@ impl Outcome {
     }
 }
 
-/// How a receiver authenticates messages.
-pub enum Credential {
-    /// Not at all.
-    None,
-    /// By this text in the header `x-synod-secret`.
-    Header(String),
-    /// By a signature with this secret.
-    Signature(String),
-}
-
 /// A webhook's receiver and progress. It has no `Debug`, since the URL is a secret too.
 pub struct OutboxState {
     /// Where messages are posted.
     pub url: String,
-    /// How they are authenticated.
-    pub credential: Credential,
+    /// The secret that signs them; empty for none.
+    pub signing_secret: String,
+    /// The text of the header `x-synod-secret`; empty for none.
+    pub header_secret: String,
     /// The sequence number of the last message that was delivered or skipped.
     pub finished: i64,
 }

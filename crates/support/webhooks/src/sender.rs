@@ -8,7 +8,7 @@ use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use synod_service::ApiError;
 
 use crate::signature::SigningKey;
-use crate::{Attempt, Credential, NewMessage, Outbox, OutboxState, Outcome};
+use crate::{Attempt, NewMessage, Outbox, OutboxState, Outcome};
 
 /// The time that a receiver has to respond.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -94,17 +94,12 @@ impl Sender {
             .header("webhook-id", &message.id)
             .header("webhook-timestamp", now)
             .body(message.body.clone());
-        match &to.credential {
-            Credential::None => {}
-            Credential::Header(secret) => request = request.header("x-synod-secret", secret),
-            Credential::Signature(secret) => {
-                if let Some(key) = SigningKey::parse(secret) {
-                    request = request.header(
-                        "webhook-signature",
-                        key.sign(&message.id, now, &message.body),
-                    );
-                }
-            }
+        if !to.header_secret.is_empty() {
+            request = request.header("x-synod-secret", &to.header_secret);
+        }
+        if let Some(key) = SigningKey::parse(&to.signing_secret) {
+            let signature = key.sign(&message.id, now, &message.body);
+            request = request.header("webhook-signature", signature);
         }
         let response = request.send().await;
         // Security: the text of the client's errors contains the URL, which is a secret.

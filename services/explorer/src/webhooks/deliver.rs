@@ -6,7 +6,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use synod_explorer_index::clock::system_time;
 use synod_explorer_index::store::{Role, StoreError, WebhookFormat};
 use synod_service::{ApiError, Metrics};
-use synod_webhooks::{Attempt, Credential, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
+use synod_webhooks::{Attempt, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -119,13 +119,14 @@ impl Outbox for IndexOutbox {
             return Ok(None);
         };
         let subscription = webhook.subscription;
+        let (signing_secret, header_secret) = match subscription.format {
+            WebhookFormat::Mempool => (subscription.mempool_signing_secret, subscription.secret),
+            WebhookFormat::Events => (subscription.secret, String::new()),
+        };
         Ok(Some(OutboxState {
             url: subscription.url,
-            credential: match subscription.format {
-                WebhookFormat::Mempool if subscription.secret.is_empty() => Credential::None,
-                WebhookFormat::Mempool => Credential::Header(subscription.secret),
-                WebhookFormat::Events => Credential::Signature(subscription.secret),
-            },
+            signing_secret,
+            header_secret,
             finished: webhook.finished,
         }))
     }

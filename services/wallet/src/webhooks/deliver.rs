@@ -9,9 +9,7 @@ use std::{
 use prometheus_client::metrics::gauge::Gauge;
 use synod_service::{ApiError, Metrics, Shutdown};
 use synod_wallet_hot::store::Work;
-use synod_webhooks::{
-    Attempt, Credential, Outbox, OutboxState, Outcome, Retry, Sender, WebhookMessage,
-};
+use synod_webhooks::{Attempt, Outbox, OutboxState, Outcome, Retry, Sender, WebhookMessage};
 use tokio::{
     task::{JoinError, JoinSet},
     time::timeout,
@@ -164,7 +162,8 @@ impl Outbox for WalletOutbox {
         let webhook = webhooks.into_iter().find(|webhook| webhook.id == self.id);
         Ok(webhook.map(|webhook| OutboxState {
             url: webhook.url,
-            credential: Credential::Signature(webhook.secret),
+            signing_secret: webhook.secret,
+            header_secret: String::new(),
             finished: webhook.finished,
         }))
     }

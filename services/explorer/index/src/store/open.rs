@@ -78,6 +78,11 @@ static SCHEMA: Schema = Schema::new(
             "stale inputs",
             include_str!("../../../../../migrations/explorer/0012_stale_inputs.sql"),
         ),
+        (
+            13,
+            "signed webhooks",
+            include_str!("../../../../../migrations/explorer/0013_signed_webhooks.sql"),
+        ),
     ],
 );
 

@@ -19,7 +19,7 @@ pub enum WebhookFormat {
     /// The messages of mempool.space's websocket.
     #[default]
     Mempool,
-    /// Typed events, signed as Standard Webhooks specifies.
+    /// Typed events.
     Events,
 }
 
@@ -39,8 +39,10 @@ pub struct Subscription {
     pub url: String,
     /// An address; empty for blocks.
     pub subject: String,
-    /// What authenticates messages; empty for nothing.
+    /// In the format `events` the signing secret. In `mempool` the text of `x-synod-secret`; empty for none.
     pub secret: String,
+    /// The signing secret in the format `mempool`; empty for none.
+    pub mempool_signing_secret: String,
     /// The format of its messages.
     pub format: WebhookFormat,
     /// Confirmations of a payment that are reported.
@@ -92,7 +94,7 @@ pub struct ScanResult {
 }
 
 const SELECT: &str = "SELECT id, url, subject, secret, format, confirmations, height, hash, \
-    floor_height, revision, queued, finished FROM webhooks";
+    floor_height, revision, queued, finished, mempool_signing_secret FROM webhooks";
 
 fn webhook(row: &Row) -> Result<Webhook, StoreError> {
     let id = row.try_get("id")?;
@@ -105,6 +107,7 @@ fn webhook(row: &Row) -> Result<Webhook, StoreError> {
             url: row.try_get("url")?,
             subject: row.try_get("subject")?,
             secret: row.try_get("secret")?,
+            mempool_signing_secret: row.try_get("mempool_signing_secret")?,
             format: format.ok_or_else(|| StoreError::bad_row("webhooks", "format", id))?,
             confirmations: number_column(row, "webhooks", "confirmations")?,
         },
@@ -159,9 +162,9 @@ impl Writer {
             let tx = writer.begin()?.tx;
             let id = tx.first(
                 "INSERT INTO webhooks
-                 (url, subject, secret, format, confirmations, height, floor_height, hash)
-                 SELECT $1, $2, $3, $4, $5, $6, $6, $7
-                 WHERE (SELECT count(*) FROM webhooks) < $8 RETURNING id",
+                 (url, subject, secret, format, confirmations, height, floor_height, hash, mempool_signing_secret)
+                 SELECT $1, $2, $3, $4, $5, $6, $6, $7, $8
+                 WHERE (SELECT count(*) FROM webhooks) < $9 RETURNING id",
                 &[
                     subscription.url.as_str().into(),
                     subscription.subject.as_str().into(),
@@ -170,6 +173,7 @@ impl Writer {
                     subscription.confirmations.into(),
                     after.height.into(),
                     after.hash.as_bytes()[..].into(),
+                    subscription.mempool_signing_secret.as_str().into(),
                     limit.into(),
                 ],
                 |row| row.get(0),

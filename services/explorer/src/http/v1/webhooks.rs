@@ -60,7 +60,7 @@ pub(crate) struct WebhookBody {
     pending: i64,
     /// The signing secret, only in the response that generated it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    secret: Option<String>,
+    pub(crate) secret: Option<String>,
 }
 
 /// A new subscription.
@@ -73,8 +73,8 @@ pub(crate) struct AddBody {
     /// An address whose payments are reported; without it blocks are.
     #[serde(default)]
     pub(crate) address: String,
-    /// With the format `mempool`, a text that is sent in the header `x-synod-secret`. With `events`, the signing
-    /// secret: `whsec_` and 24 to 64 bytes in base64; it is generated if left out.
+    /// The signing secret: `whsec_` and 24 to 64 bytes in base64. Without one, it is generated. With the format
+    /// `mempool`, any other text is sent in the header `x-synod-secret`.
     #[serde(default)]
     pub(crate) secret: String,
     /// The format of messages; `mempool` by default.
@@ -100,7 +100,16 @@ impl WebhookBody {
 }
 
 impl AddBody {
-    fn validate(self) -> Result<Subscription, &'static str> {
+    /// Returns whether `secret` is meant to sign. Security: such a secret never goes into a header.
+    fn has_signing_secret(&self) -> bool {
+        match self.format {
+            WebhookFormat::Events => !self.secret.is_empty(),
+            WebhookFormat::Mempool => self.secret.starts_with("whsec_"),
+        }
+    }
+
+    /// `generated` is the signing secret if the request has none.
+    fn validate(self, generated: Option<String>) -> Result<Subscription, &'static str> {
         check_url(&self.url)?;
         if !self.address.is_empty() && parse::address(&self.address).is_err() {
             return Err("The address is not valid on this chain.");
@@ -108,13 +117,16 @@ impl AddBody {
         if self.secret.len() > MAX_SECRET || !self.secret.bytes().all(|it| it.is_ascii_graphic()) {
             return Err("A secret must be at most 200 printable ASCII characters, without spaces.");
         }
+        let (signing_secret, header_secret) = match generated {
+            Some(generated) => (generated, self.secret),
+            None => (self.secret, String::new()),
+        };
+        check_signing_secret(&signing_secret)?;
         let has_events = self.format == WebhookFormat::Events;
-        if has_events {
-            check_signing_secret(&self.secret)?;
-        } else if self.secret.starts_with("whsec_") {
-            // Security: the format `mempool` would put the signing key into every message.
-            return Err("A signing secret (whsec_...) needs the format `events`.");
-        }
+        let (secret, mempool_signing_secret) = match has_events {
+            true => (signing_secret, String::new()),
+            false => (header_secret, signing_secret),
+        };
         let confirmations = match (self.confirmations, has_events && !self.address.is_empty()) {
             (None, false) => 1,
             (requested, true) => check_confirmations(requested)?,
@@ -125,7 +137,8 @@ impl AddBody {
         Ok(Subscription {
             url: self.url,
             subject: self.address,
-            secret: self.secret,
+            secret,
+            mempool_signing_secret,
             format: self.format,
             confirmations,
         })
@@ -166,14 +179,12 @@ pub(crate) async fn visible(explorer: &Explorer) -> Result<Vec<Webhook>, StoreEr
 }
 
 /// Adds a webhook that reports the mempool and every block after the present tip.
-pub(crate) async fn add(explorer: &Explorer, mut asked: AddBody) -> Result<WebhookBody, ApiError> {
+pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBody, ApiError> {
     check_editable(explorer)?;
     let bad = |detail: &str| WebhookProblem::BadWebhook.error(detail);
-    let is_generated = asked.format == WebhookFormat::Events && asked.secret.is_empty();
-    if is_generated {
-        asked.secret = generate_secret().map_err(ApiError::internal)?;
-    }
-    let subscription = asked.validate().map_err(bad)?;
+    let generated = (!asked.has_signing_secret()).then(generate_secret);
+    let generated = generated.transpose().map_err(ApiError::internal)?;
+    let subscription = asked.validate(generated.clone()).map_err(bad)?;
     let current = explorer
         .snapshot()
         .await
@@ -198,7 +209,7 @@ pub(crate) async fn add(explorer: &Explorer, mut asked: AddBody) -> Result<Webho
         explorer.webhook_positions.set(id, 0, state);
     }
     Ok(WebhookBody {
-        secret: is_generated.then(|| subscription.secret.clone()),
+        secret: generated,
         ..WebhookBody::new(id, subscription, 0)
     })
 }
@@ -236,8 +247,8 @@ pub(crate) async fn list(
 /// Add a webhook
 ///
 /// The explorer posts JSON to the URL for new blocks, or for the payments of an address. Messages are stored, posted in
-/// order, and retried until the response has a status of 2xx. The format `events` has typed events that are
-/// signed as Standard Webhooks specifies; `mempool` has the messages of the websocket.
+/// order, and retried until the response has a status of 2xx. They are signed as Standard Webhooks specifies. The
+/// format `events` has typed events, and `mempool` the messages of the websocket.
 #[utoipa::path(
     post,
     path = "/v1/webhooks",

@@ -12,7 +12,7 @@ pub(crate) const WEBHOOKS_BEFORE_OUTBOX: [&str; 2] = [
     "DROP TABLE webhook_messages; DROP TABLE webhook_payments; DROP TABLE webhooks;
      CREATE TABLE webhooks (id INTEGER PRIMARY KEY, url TEXT NOT NULL, subject TEXT NOT NULL,
          secret TEXT NOT NULL) STRICT;
-     DELETE FROM _sqlx_migrations WHERE version = 7",
+     DELETE FROM _sqlx_migrations WHERE version IN (7, 13)",
     "DROP TABLE webhook_messages; DROP TABLE webhook_payments; DROP TABLE webhooks;
      CREATE TABLE webhooks (id BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, url TEXT NOT NULL,
          subject TEXT NOT NULL, secret TEXT NOT NULL);

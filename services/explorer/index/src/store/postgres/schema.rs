@@ -15,6 +15,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../../migrations/explorer-postgres/0006_stake.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0007_pool_payees.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0008_stale_inputs.sql"),
+    include_str!("../../../../../../migrations/explorer-postgres/0009_signed_webhooks.sql"),
 ];
 
 fn newest() -> i64 {
