@@ -2,6 +2,7 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use synod_service::ApiError;
 use tokio::net::TcpListener;
 
 use crate::config::ExplorerConfig;
@@ -9,7 +10,7 @@ use crate::http::state::Explorer;
 use crate::proxy;
 
 /// What a viewer can do to become an editor.
-pub(crate) const READ_ONLY_HINT: &str = "Send the token of its --token-file, or start it with --editable true. Under `synod up --listen`, \
+pub(crate) const READ_ONLY_HINT: &str = "Send the explorer's token, or start it with --editable true. Under `synod up --listen`, \
      send the network's token.";
 
 /// Each role includes the ones before it.
@@ -17,7 +18,7 @@ pub(crate) const READ_ONLY_HINT: &str = "Send the token of its --token-file, or 
 pub(crate) enum Role {
     /// Reads, broadcasts signed transactions and uses the faucet.
     Viewer,
-    /// Sets names, manages webhooks and mines on a development node.
+    /// Sets names and mines on a development node.
     Editor,
     /// Controls a network of `synod up`.
     Operator,
@@ -57,11 +58,7 @@ impl Role {
         {
             return Self::Operator;
         }
-        if explorer
-            .token
-            .as_ref()
-            .is_some_and(|it| it.check(&request.headers).is_ok())
-        {
+        if explorer.token.check(&request.headers).is_ok() {
             return Self::Editor;
         }
         match explorer.editors {
@@ -87,6 +84,20 @@ impl FromRequestParts<Explorer> for WithRole {
             role: Role::new(explorer, parts),
             ..explorer.clone()
         }))
+    }
+}
+
+/// The service, for a request with its token.
+///
+/// Security: the URLs of webhooks hold secrets, so no role gives access to them.
+pub(crate) struct WithToken(pub(crate) Explorer);
+
+impl FromRequestParts<Explorer> for WithToken {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, explorer: &Explorer) -> Result<Self, ApiError> {
+        explorer.token.check(&parts.headers)?;
+        Ok(Self(explorer.clone()))
     }
 }
 

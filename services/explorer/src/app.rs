@@ -84,6 +84,7 @@ async fn follow_and_serve(
     shutdown: Shutdown,
 ) -> Result<(), ExplorerError> {
     let data = DataDir::open(&config.data)?;
+    let token = config.token()?;
     let node = Node::from_pool(config.nodes()?);
     let Some((store, writer)) = open_index(&config, &data, &listeners.main, &shutdown).await?
     else {
@@ -121,7 +122,7 @@ async fn follow_and_serve(
         names: config.names.clone(),
         scanner: Scanner::new(config.max_scan_keys),
         editors: Editors::new(&config, &listeners.main),
-        token: config.token.clone(),
+        token,
         role: Role::Viewer,
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use synod_api::NodeClient;
 use synod_api::node::Retarget;
 use synod_explorer_index::names::Names;
+use synod_service::auth::TokenError;
 use synod_service::upstreams::Nodes;
 use synod_service::{AccessPolicy, Limits, Token};
 
@@ -14,6 +15,9 @@ use crate::console::Console;
 use crate::electrum::ElectrumConfig;
 use crate::faucet::Faucet;
 use crate::handle::ExplorerHandle;
+
+/// The name of the token's file in the data directory.
+pub const TOKEN_FILE: &str = "token";
 
 /// What an explorer needs to run.
 #[derive(Clone, Debug)]
@@ -37,10 +41,10 @@ pub struct ExplorerConfig {
     /// The root of a Lightning node whose public graph is shown. It may be set after the start, since such a node needs
     /// the explorer first; until then the network has no channels.
     pub lightning: Arc<OnceLock<String>>,
-    /// Whether visitors may give names, add webhooks and have blocks mined; `None` to allow it where only programs of
+    /// Whether visitors may give names and have blocks mined; `None` to allow it where only programs of
     /// this machine reach the explorer.
     pub is_editable: Option<bool>,
-    /// The token that makes a request an editor. With it, local visitors are not editors by default.
+    /// Replaces the token of [`TOKEN_FILE`]. With it, local visitors are not editors by default.
     pub token: Option<Token>,
     /// True to empty the index and begin again.
     pub reindex: bool,
@@ -80,6 +84,12 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_SCAN_KEYS: usize = 100_000;
 
 impl ExplorerConfig {
+    /// Returns the token that webhooks need. Unless one is configured, it is read from the data directory, or made there.
+    pub(crate) fn token(&self) -> Result<Token, TokenError> {
+        let stored = || Token::load_or_create(&self.data.join(TOKEN_FILE));
+        self.token.clone().map_or_else(stored, Ok)
+    }
+
     pub(crate) fn nodes(&self) -> Result<Nodes, synod_api::ClientError> {
         self.pool.clone().map_or_else(
             || Nodes::parse(&self.node_url).map(Nodes::avoiding_future_tips),

@@ -12,6 +12,9 @@ pub enum ExplorerError {
     /// The data directory is in use or cannot be written.
     #[error(transparent)]
     DataDir(#[from] DataDirError),
+    /// The token's file cannot be used.
+    #[error(transparent)]
+    Token(#[from] synod_service::auth::TokenError),
     /// The index cannot be opened.
     #[error("{0}")]
     Index(String),

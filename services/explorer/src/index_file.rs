@@ -22,7 +22,7 @@ const REPLACED: &str = "replaced";
 /// and `synod down --delete` deletes only these.
 /// The copies in `replaced` are left to the operator.
 pub fn is_data_file(name: &str) -> bool {
-    [private::LOCK_FILE, INDEX].contains(&name)
+    [private::LOCK_FILE, crate::TOKEN_FILE, INDEX].contains(&name)
 }
 
 /// Opens the index that the configuration names.

@@ -36,7 +36,7 @@ mod visitors;
 mod webhooks;
 
 pub use app::{Listeners, openapi, run};
-pub use config::ExplorerConfig;
+pub use config::{ExplorerConfig, TOKEN_FILE};
 pub use console::{Console, Operator, Producer, ProducerClient};
 pub use electrum::ElectrumConfig;
 pub use error::ExplorerError;

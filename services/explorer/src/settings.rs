@@ -54,11 +54,12 @@ pub struct Arguments {
     /// Base URL of a Lightning node whose announced channels `/api/v1/lightning` shows.
     #[arg(long, value_name = "URL")]
     lightning: Option<String>,
-    /// Whether visitors may set names, add webhooks and mine blocks: true or false [default: true if the explorer is
+    /// Whether visitors may set names and mine blocks: true or false [default: true if the explorer is
     /// reachable only from this machine].
     #[arg(long, value_name = "BOOL")]
     editable: Option<bool>,
-    /// Reserve webhooks, names and mining for requests with the bearer token in this file, which is created if missing.
+    /// File with the bearer token that webhooks need, which is created if missing; names and mining then need it too
+    /// [default: token in the data directory].
     #[arg(long, value_name = "FILE")]
     token_file: Option<String>,
     /// Listen address for pages and `/api` [default: 127.0.0.1:9332].
@@ -112,7 +113,7 @@ struct Settings {
     other_nodes: Vec<String>,
     /// The base URL of a Lightning node whose announced channels are shown.
     lightning: Option<String>,
-    /// Whether visitors may set names, add webhooks and mine.
+    /// Whether visitors may set names and mine.
     editable: Option<bool>,
     /// A file with the bearer token for webhooks, names and mining; created if missing.
     token_file: Option<PathBuf>,

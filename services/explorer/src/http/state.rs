@@ -53,8 +53,8 @@ pub(crate) struct Explorer {
     /// Whether the database is shared, or a webhook was requested in this run. Until then one query shows that there is none.
     pub(crate) may_gain_webhooks: Arc<AtomicBool>,
     pub(crate) editors: Editors,
-    /// The token that makes a request an editor.
-    pub(crate) token: Option<synod_service::Token>,
+    /// The token that webhooks need. It also makes a request an editor.
+    pub(crate) token: synod_service::Token,
     /// Set by [`crate::access::WithRole`].
     pub(crate) role: Role,
     /// Further nodes whose tips are shown.

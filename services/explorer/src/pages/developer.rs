@@ -1,7 +1,7 @@
 //! `GET /developer` and its forms: transactions to look at and to send, wallets, blocks to mine, webhooks.
 
 use askama::Template;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
 use synod_explorer_index::snapshot::Snapshot;
@@ -19,7 +19,7 @@ use super::parts::{Fact, fact, mono};
 use super::summary::payment;
 use super::table::{download, untrusted};
 use super::texts::Texts;
-use crate::access::WithRole;
+use crate::access::{WithRole, WithToken};
 use crate::http::esplora::body::address_of;
 use crate::http::esplora::broadcast;
 use crate::http::state::Explorer;
@@ -55,8 +55,17 @@ struct DeveloperPage {
     can_mine: bool,
     /// The address that the last block paid.
     payout: String,
-    is_editable: bool,
-    webhooks: Vec<Webhook>,
+    /// `None` without the explorer's token.
+    webhooks: Option<Webhooks>,
+}
+
+/// The webhooks, for a visitor who has the explorer's token.
+struct Webhooks {
+    all: Vec<Webhook>,
+    /// The token that the visitor has entered, which the next form sends again.
+    token: String,
+    /// The signing secret of the webhook that was just added.
+    new_secret: Option<String>,
 }
 
 impl DeveloperPage {
@@ -69,7 +78,7 @@ impl DeveloperPage {
 
 /// Shows the forms.
 pub(crate) async fn developer(WithRole(explorer): WithRole, visit: Visit) -> Response {
-    let outcome = show(&explorer, &visit, "", None).await;
+    let outcome = show(&explorer, &visit, "", None, None).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -98,7 +107,7 @@ pub(crate) async fn transaction(
         true => ("transaction", format!("{explanation} ({reason})")),
         false => ("transaction", reason),
     });
-    let outcome = show(&explorer, &visit, form.text("raw"), refused).await;
+    let outcome = show(&explorer, &visit, form.text("raw"), refused, None).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -146,9 +155,9 @@ async fn show(
     visit: &Visit,
     raw: &str,
     refused: Option<(&'static str, String)>,
+    webhooks: Option<Webhooks>,
 ) -> PageResult {
     let t = visit.language.texts();
-    let webhooks = webhooks::visible(explorer).await?;
     let mut snapshot = explorer.snapshot().await?;
     let parsed = (!raw.is_empty()).then(|| parse(raw));
     let (preview, unread) = match parsed {
@@ -176,7 +185,6 @@ async fn show(
         refused: refused.map(|(form, reason)| Refused { form, reason }),
         can_mine: explorer.may_edit() && explorer.follower.can_mine(),
         payout: payout.unwrap_or_default(),
-        is_editable: explorer.may_edit(),
         webhooks,
     };
     let status = match page.refused {
@@ -246,13 +254,13 @@ pub(crate) async fn mine(WithRole(explorer): WithRole, visit: Visit, body: Bytes
     } else {
         t.mining_count.to_owned()
     };
-    let outcome = show(&explorer, &visit, "", Some(("mine", refusal))).await;
+    let outcome = show(&explorer, &visit, "", Some(("mine", refusal)), None).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-/// `GET /webhooks.csv`: the webhooks without their secrets, for those whom the page shows them.
-pub(crate) async fn webhooks_table(WithRole(explorer): WithRole, visit: Visit) -> Response {
-    let outcome = webhooks::visible(&explorer).await.map(|webhooks| {
+/// `GET /webhooks.csv`: the webhooks without their secrets.
+pub(crate) async fn webhooks_table(WithToken(explorer): WithToken, visit: Visit) -> Response {
+    let outcome = webhooks::all(&explorer).await.map(|webhooks| {
         download(
             "webhooks",
             &webhooks,
@@ -267,29 +275,41 @@ pub(crate) async fn webhooks_table(WithRole(explorer): WithRole, visit: Visit) -
     page_or_error(&explorer, &visit, outcome.map_err(Into::into))
 }
 
-/// `POST /developer/webhooks`: adds a webhook, or removes one.
+/// `POST /developer/webhooks`: lists the webhooks, after adding or removing one. A form cannot set a header, so the token is
+/// a field.
 pub(crate) async fn webhook(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
-    let form = Form::parse(&body);
+    let outcome = manage_webhooks(&explorer, &visit, &Form::parse(&body)).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+async fn manage_webhooks(explorer: &Explorer, visit: &Visit, form: &Form) -> PageResult {
+    let token = form.text("token").to_owned();
+    let bearer = HeaderValue::try_from(format!("Bearer {token}")).ok();
+    let headers = HeaderMap::from_iter(bearer.map(|it| (header::AUTHORIZATION, it)));
+    if explorer.token.check(&headers).is_err() {
+        let reason = visit.language.texts().webhook_wrong_token.to_owned();
+        return show(explorer, visit, "", Some(("webhooks", reason)), None).await;
+    }
+    let [url, address, secret] = ["url", "subject", "secret"].map(|it| form.text(it).to_owned());
     let changed = match form.text("remove").parse() {
-        Ok(id) => webhooks::remove(&explorer, id).await,
+        Ok(id) => webhooks::remove(explorer, id).await.map(|()| None),
+        Err(_) if url.is_empty() => Ok(None),
         Err(_) => {
-            let [url, address, secret] =
-                ["url", "subject", "secret"].map(|it| form.text(it).to_owned());
             let asked = webhooks::AddBody {
                 url,
                 address,
                 secret,
                 ..Default::default()
             };
-            webhooks::add(&explorer, asked).await.map(drop)
+            webhooks::add(explorer, asked).await.map(|it| it.secret)
         }
     };
-    match changed {
-        Ok(()) => Redirect::to("/developer#webhooks").into_response(),
-        Err(error) => {
-            let refusal = ("webhooks", error.problem().detail.clone());
-            let outcome = show(&explorer, &visit, "", Some(refusal)).await;
-            page_or_error(&explorer, &visit, outcome)
-        }
-    }
+    let refused = changed.as_ref().err();
+    let refused = refused.map(|error| ("webhooks", error.problem().detail.clone()));
+    let shown = Webhooks {
+        all: webhooks::all(explorer).await?,
+        token,
+        new_secret: changed.ok().flatten(),
+    };
+    show(explorer, visit, "", refused, Some(shown)).await
 }

@@ -52,7 +52,9 @@ impl Layout {
         // Both are missing after a clean shutdown.
         let _ = fs::remove_file(self.chain.join("node/peers.json"));
         if !self.is_single {
-            let _ = fs::remove_file(self.chain.join("node/token"));
+            for token in ["node/token", "explorer/token"] {
+                let _ = fs::remove_file(self.chain.join(token));
+            }
         }
     }
 }

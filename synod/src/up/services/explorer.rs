@@ -70,6 +70,7 @@ pub(in crate::up) fn start(
     config.instance = Some(instance::load(data.path())?);
     config.retarget = retarget(network);
     config.access = network.http.access(config.access);
+    token::of_service(data.path(), &config.data.join(synod_explorer::TOKEN_FILE))?;
     if network.is_shared {
         config.token = Some(token::of_network(data.path())?);
     }

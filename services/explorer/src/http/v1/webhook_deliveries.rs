@@ -5,8 +5,8 @@ use synod_service::page::Paged;
 use synod_service::{ApiError, Path, Query};
 use synod_webhooks::{Delivery, DeliveryPage, DeliveryProblems, DeliveryQuery, list_deliveries};
 
-use super::webhooks::{WebhookProblem, check_editable};
-use crate::access::WithRole;
+use super::webhooks::WebhookProblem;
+use crate::access::WithToken;
 use crate::webhooks::{IndexOutbox, new_sender};
 
 /// List the deliveries of a webhook
@@ -17,6 +17,7 @@ use crate::webhooks::{IndexOutbox, new_sender};
     path = "/v1/webhooks/{id}/deliveries",
     operation_id = "listWebhookDeliveries",
     tag = "synod",
+    security(("bearer" = [])),
     params(
         ("id" = i64, Path, description = "The id of the webhook.", example = 1),
         DeliveryQuery,
@@ -25,11 +26,10 @@ use crate::webhooks::{IndexOutbox, new_sender};
     responses((status = 200, description = "A page of the log.", body = DeliveryPage), WebhookProblem),
 )]
 pub(crate) async fn list(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Path(id): Path<i64>,
     Query(query): Query<DeliveryQuery>,
 ) -> Result<Body<Paged<DeliveryPage>>, ApiError> {
-    check_editable(&explorer)?;
     let outbox = IndexOutbox { explorer, id };
     Ok(Body(list_deliveries(&outbox, query).await?))
 }
@@ -43,6 +43,7 @@ pub(crate) async fn list(
     path = "/v1/webhooks/{id}/deliveries/{sequence}/resend",
     operation_id = "resendWebhookDelivery",
     tag = "synod",
+    security(("bearer" = [])),
     params(
         ("id" = i64, Path, description = "The id of the webhook.", example = 1),
         ("sequence" = i64, Path, description = "The sequence number of the message.", example = 42),
@@ -50,10 +51,9 @@ pub(crate) async fn list(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn resend(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
-    check_editable(&explorer)?;
     let outbox = IndexOutbox { explorer, id };
     Ok(Body(
         synod_webhooks::resend(&outbox, &new_sender()?, sequence).await?,
@@ -68,6 +68,7 @@ pub(crate) async fn resend(
     path = "/v1/webhooks/{id}/deliveries/{sequence}/skip",
     operation_id = "skipWebhookDelivery",
     tag = "synod",
+    security(("bearer" = [])),
     params(
         ("id" = i64, Path, description = "The id of the webhook.", example = 1),
         ("sequence" = i64, Path, description = "The sequence number of the message.", example = 42),
@@ -75,10 +76,9 @@ pub(crate) async fn resend(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn skip(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
-    check_editable(&explorer)?;
     let outbox = IndexOutbox { explorer, id };
     Ok(Body(synod_webhooks::skip(&outbox, sequence).await?))
 }

@@ -19,7 +19,7 @@ use synod_webhooks::{
 };
 use utoipa::ToSchema;
 
-use crate::access::{READ_ONLY_HINT, WithRole};
+use crate::access::WithToken;
 use crate::http::esplora::parse;
 use crate::http::reply::Refusal;
 use crate::http::state::Explorer;
@@ -33,8 +33,6 @@ const PRIVATE_PATHS: [&str; 3] = ["/v1/webhooks", "/webhooks.csv", "/developer"]
 synod_service::problems! {
     /// Why a webhook is not changed.
     WebhookProblem {
-        /// Visitors of this explorer may change nothing
-        ReadOnly = 403 => "read-only",
         /// There is no such webhook
         NotFound = 404 => code::NOT_FOUND,
         /// The URL, the address, the secret or the number of confirmations cannot be used, or there are too many webhooks
@@ -163,24 +161,13 @@ pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
     response
 }
 
-pub(super) fn check_editable(explorer: &Explorer) -> Result<(), ApiError> {
-    let detail = "This explorer is read-only for visitors.";
-    let refusal = || WebhookProblem::ReadOnly.error(detail);
-    let refusal = || refusal().with_hint(READ_ONLY_HINT);
-    explorer.may_edit().then_some(()).ok_or_else(refusal)
-}
-
-/// Lists the webhooks; none for a visitor who may not change them.
-pub(crate) async fn visible(explorer: &Explorer) -> Result<Vec<Webhook>, StoreError> {
-    if !explorer.may_edit() {
-        return Ok(Vec::new());
-    }
+/// Lists the webhooks.
+pub(crate) async fn all(explorer: &Explorer) -> Result<Vec<Webhook>, StoreError> {
     explorer.store.begin().await?.webhooks().await
 }
 
 /// Adds a webhook that reports the mempool and every block after the present tip.
 pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBody, ApiError> {
-    check_editable(explorer)?;
     let bad = |detail: &str| WebhookProblem::BadWebhook.error(detail);
     let generated = (!asked.has_signing_secret()).then(generate_secret);
     let generated = generated.transpose().map_err(ApiError::internal)?;
@@ -216,7 +203,6 @@ pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBo
 
 /// Removes a webhook.
 pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError> {
-    check_editable(explorer)?;
     let removed = explorer.records.remove_webhook(id).await;
     removed
         .map_err(Refusal::from)?
@@ -230,15 +216,15 @@ pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError>
     path = "/v1/webhooks",
     operation_id = "listWebhooks",
     tag = "synod",
+    security(("bearer" = [])),
     params(PageQuery),
     responses((status = 200, description = "The webhooks.", body = Vec<WebhookBody>), WebhookProblem, CursorGone),
 )]
 pub(crate) async fn list(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, ApiError> {
-    check_editable(&explorer)?;
-    let webhooks = visible(&explorer).await.map_err(Refusal::from)?;
+    let webhooks = all(&explorer).await.map_err(Refusal::from)?;
     let body = |it: &Webhook| WebhookBody::new(it.id, it.subscription.clone(), it.pending());
     let page = query.select(webhooks.iter().map(body), ALL, |it| it.id)?;
     Ok(page.into_array())
@@ -254,11 +240,12 @@ pub(crate) async fn list(
     path = "/v1/webhooks",
     operation_id = "addWebhook",
     tag = "synod",
+    security(("bearer" = [])),
     request_body = AddBody,
     responses((status = 201, description = "The webhook.", body = WebhookBody), WebhookProblem),
 )]
 pub(crate) async fn create(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Json(asked): Json<AddBody>,
 ) -> Result<(StatusCode, Body<WebhookBody>), ApiError> {
     Ok((StatusCode::CREATED, Body(add(&explorer, asked).await?)))
@@ -270,11 +257,12 @@ pub(crate) async fn create(
     path = "/v1/webhooks/{id}",
     operation_id = "removeWebhook",
     tag = "synod",
+    security(("bearer" = [])),
     params(("id" = i64, Path, description = "The id of the webhook.", example = 1)),
     responses((status = 204, description = "The webhook was removed."), WebhookProblem),
 )]
 pub(crate) async fn delete(
-    WithRole(explorer): WithRole,
+    WithToken(explorer): WithToken,
     Path(id): Path<i64>,
 ) -> Result<StatusCode, ApiError> {
     remove(&explorer, id).await?;

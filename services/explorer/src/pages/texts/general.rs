@@ -55,7 +55,7 @@ catalogue! {
     role_editor: "Editor", "编辑者";
     role_operator: "Operator", "操作员";
     role_viewer_text: "You can read, broadcast signed transactions and use the faucet, if there is one.", "您可以查看数据、广播已签名的交易，以及使用水龙头（如有）。";
-    role_editor_text: "You can set names, manage webhooks, and mine on a development node.", "您可以设置名称、管理 Webhook，并在开发节点上挖矿。";
+    role_editor_text: "You can set names, and mine on a development node.", "您可以设置名称，并在开发节点上挖矿。";
     node_behind: "The node lacks blocks that are already final. The explorer keeps them and waits for it.", "节点缺少已最终确定的区块。区块浏览器会保留这些区块，并等待节点同步。";
     node_pruned: "The node has pruned blocks that the explorer needs, so this page is out of date. Follow an unpruned node.", "节点已修剪区块浏览器所需的区块，本页内容已过时。请改为跟随未修剪的节点。";
     node_unreachable: "The node is unreachable, so this page may be out of date.", "节点没有响应：此处显示的内容可能已过时。";
@@ -282,6 +282,9 @@ catalogue! {
     mining_count: "Enter a number of blocks from 1 to 100.", "请输入 1 到 100 之间的区块数。";
     webhooks: "Webhooks", "Webhooks";
     webhooks_text: "The explorer posts JSON to these URLs when there is a new block or a payment.", "有新区块或新支付时，区块浏览器会向这些 URL 发送 JSON。";
+    webhook_token: "The explorer's token, from the file named token in its data directory", "区块浏览器的令牌，位于其数据目录下名为 token 的文件中";
+    webhook_wrong_token: "This is not the explorer's token.", "这不是区块浏览器的令牌。";
+    webhook_new_secret: "The messages of the new webhook are signed with this secret. It is shown only once.", "新 Webhook 的消息将用此密钥签名。密钥只显示这一次。";
     webhook_subject: "Address to watch; empty for blocks", "要关注的地址；留空表示区块";
     webhook_secret: "Secret, sent as x-synod-secret", "密钥，以 x-synod-secret 发送";
     api_docs: "Interactive API reference", "所有接口，可在线试用";
