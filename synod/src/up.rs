@@ -28,6 +28,7 @@ pub(crate) mod services;
 mod shared_port;
 mod suite;
 
+use std::io::{IsTerminal as _, stdout};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -62,9 +63,12 @@ use crate::rest::ControlState;
 /// # Errors
 /// A port is taken, the data directory is in use or of another network, or a service failed.
 pub async fn run(mut args: UpArgs) -> Result<()> {
+    // Security: anything but a terminal may be a log that others read. The background process prints to the first one.
+    let is_key_withheld = !args.no_link && !args.in_background && !stdout().is_terminal();
     if args.detach && !args.in_background {
-        return detach::start(args.json);
+        return detach::start(args.json, is_key_withheld);
     }
+    args.no_link |= is_key_withheld;
     let started = Instant::now();
     args.apply_test_defaults();
     let files = NetworkFiles::open(&args.data, args.ephemeral)?;

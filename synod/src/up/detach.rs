@@ -18,10 +18,11 @@ const IN_BACKGROUND: &str = "--in-background";
 ///
 /// # Errors
 /// It did not come up.
-pub(super) fn start(as_json: bool) -> Result<()> {
+pub(super) fn start(as_json: bool, adds_no_link: bool) -> Result<()> {
     let mut process = Command::new(std::env::current_exe()?)
         .args(std::env::args_os().skip(1))
         .arg(IN_BACKGROUND)
+        .args(adds_no_link.then_some("--no-link"))
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;

@@ -180,7 +180,7 @@ pub struct UpArgs {
     /// A file with the JSON-RPC password for this start; or set SYNOD_UP_RPC_PASSWORD [default: derived from the token].
     #[arg(long, value_name = "FILE")]
     pub rpc_password_file: Option<PathBuf>,
-    /// Print the link to the Network page without its key, for a log that others read.
+    /// Print the link to the Network page without its key, also on a terminal.
     #[arg(long)]
     pub no_link: bool,
     /// A host name that all services accept besides loopback ones, such as that of a reverse proxy; may be given several
