@@ -5,12 +5,11 @@
 
 use axum::extract::Request;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, StatusCode, Version, header};
+use axum::http::{StatusCode, Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use synod_service::sub_path::{prefix_body, prefix_own_paths};
+use synod_service::sub_path::{PREFIX_HEADER, forwarded_prefix, prefix_body, prefix_own_paths};
 
-const PREFIX_HEADER: &str = "x-forwarded-prefix";
 /// Headers that reverse proxies add to a request.
 const PROXY_HEADERS: [&str; 7] = [
     "forwarded",
@@ -21,7 +20,6 @@ const PROXY_HEADERS: [&str; 7] = [
     "x-forwarded-proto",
     "x-real-ip",
 ];
-const MAX_PREFIX_BYTES: usize = 200;
 
 /// What precedes a path in a page. Templates escape quotation marks, so untrusted text never matches.
 const LINK_ATTRIBUTES: [&str; 3] = ["href=\"", "src=\"", "action=\""];
@@ -34,23 +32,9 @@ pub(crate) fn is_forwarded(request: &Parts) -> bool {
     request.version < Version::HTTP_11 || PROXY_HEADERS.iter().any(has_header)
 }
 
-/// Returns the sub-path without a trailing slash; empty if there is none.
-///
-/// Security: it goes into pages and redirects unescaped, so it can hold neither markup nor another host.
-fn prefix(headers: &HeaderMap) -> Option<String> {
-    let Some(value) = headers.get(PREFIX_HEADER) else {
-        return Some(String::new());
-    };
-    let prefix = value.to_str().ok()?.trim_end_matches('/');
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte);
-    let is_path = prefix.is_empty() || (prefix.starts_with('/') && !prefix.contains("//"));
-    let is_valid = is_path && prefix.len() <= MAX_PREFIX_BYTES && prefix.bytes().all(is_plain);
-    is_valid.then(|| prefix.to_owned())
-}
-
 /// Middleware that prefixes the links of pages. It must run before compression.
 pub(crate) async fn prefix_links(request: Request, next: Next) -> Response {
-    let prefix = prefix(request.headers()).unwrap_or_default();
+    let prefix = forwarded_prefix(request.headers()).unwrap_or_default();
     let response = next.run(request).await;
     let content_type = response.headers().get(header::CONTENT_TYPE);
     let is_page = content_type.is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
@@ -62,12 +46,9 @@ pub(crate) async fn prefix_links(request: Request, next: Next) -> Response {
 
 /// Middleware that refuses an invalid prefix, and applies a valid one to redirects and the API reference.
 pub(crate) async fn prefix_redirects_and_reference(request: Request, next: Next) -> Response {
-    let Some(prefix) = prefix(request.headers()) else {
-        let detail = format!(
-            "X-Forwarded-Prefix must be a path such as /explorer, of at most {MAX_PREFIX_BYTES} letters, digits and \
-             characters of /-._~; correct the proxy's configuration.\n"
-        );
-        return (StatusCode::BAD_REQUEST, detail).into_response();
+    let prefix = match forwarded_prefix(request.headers()) {
+        Ok(prefix) => prefix,
+        Err(detail) => return (StatusCode::BAD_REQUEST, detail + "\n").into_response(),
     };
     let path = request.uri().path().to_owned();
     prefix_own_paths(next.run(request).await, &path, &prefix).await

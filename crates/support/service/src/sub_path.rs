@@ -1,17 +1,39 @@
 //! Responses of a service that a proxy serves under a sub-path. Services write their paths from the root.
 //!
-//! Security: a prefix goes into the response unescaped, so the caller checks that it is a plain path.
+//! Security: a prefix goes into the response unescaped, so it can hold neither markup nor another host.
 
 use axum::body::{Body, to_bytes};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 
 use crate::ApiError;
 
+/// The header in which a proxy names the sub-path that it has stripped.
+pub const PREFIX_HEADER: &str = "x-forwarded-prefix";
+const MAX_PREFIX_BYTES: usize = 200;
 /// Far more than any page or OpenAPI document has.
 const MAX_BODY_BYTES: usize = 16 << 20;
 /// The files of the API reference that have a path, as the value of `url`.
 const REFERENCE_FILES: [&str; 2] = ["/docs/swagger-initializer.js", "/openapi.json"];
+
+/// Returns the sub-path of a request without a trailing slash; empty if there is none.
+///
+/// # Errors
+/// It is not a plain path.
+pub fn forwarded_prefix(headers: &HeaderMap) -> Result<String, String> {
+    let value = headers.get(PREFIX_HEADER).map(HeaderValue::as_bytes);
+    let value = String::from_utf8_lossy(value.unwrap_or_default());
+    let prefix = value.trim_end_matches('/');
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte);
+    let is_path = prefix.is_empty() || (prefix.starts_with('/') && !prefix.contains("//"));
+    if is_path && prefix.len() <= MAX_PREFIX_BYTES && prefix.bytes().all(is_plain) {
+        return Ok(prefix.to_owned());
+    }
+    Err(format!(
+        "X-Forwarded-Prefix must be a path such as /explorer, of at most {MAX_PREFIX_BYTES} letters, digits and \
+         characters of /-._~; correct the proxy's configuration."
+    ))
+}
 
 /// Prefixes the paths that every service sends: in redirects, in the index and in the API reference. `path` is the
 /// request's, without the prefix.

@@ -3,17 +3,18 @@
 //! Correctness: each request has a connection of its own. A pooled one could be closed by a snapshot's restart just as
 //! a payment is sent on it.
 
+use std::mem;
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Version, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header};
 use axum::response::Response;
 use futures_util::FutureExt as _;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use synod_service::ApiError;
-use synod_service::sub_path::prefix_own_paths;
+use synod_service::sub_path::{PREFIX_HEADER, forwarded_prefix, prefix_own_paths};
 use tokio::io::{self, DuplexStream};
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
@@ -33,6 +34,17 @@ pub(super) async fn forward(
     route: Route,
 ) -> Result<Response, ApiError> {
     let upgrade = hyper::upgrade::on(&mut request);
+    let outer = forwarded_prefix(request.headers()).map_err(ApiError::bad_request)?;
+    let mut prefix = outer + &route.prefix;
+    request.headers_mut().remove(PREFIX_HEADER);
+    if route.name == "explorer" && !prefix.is_empty() {
+        // It prefixes its own paths, also those in pages.
+        let value = HeaderValue::try_from(mem::take(&mut prefix)).map_err(ApiError::internal)?;
+        request.headers_mut().insert(PREFIX_HEADER, value);
+    }
+    if !prefix.is_empty() || route.lists_services {
+        ask_for_plain_body(&mut request);
+    }
     prepare(&mut request, caller, &route)?;
     let path = request.uri().path().to_owned();
     let mut response = send(request, &route.url).await.map_err(|error| {
@@ -44,7 +56,7 @@ pub(super) async fn forward(
         return Ok(response);
     }
     remove_hop_headers(response.headers_mut());
-    Ok(prefix_own_paths(response, &path, &route.prefix).await)
+    Ok(prefix_own_paths(response, &path, &prefix).await)
 }
 
 /// Turns a caller's request into the service's. `Host`, `Origin` and the token stay, for the service to check.
@@ -73,11 +85,15 @@ fn prepare(request: &mut Request, caller: IpAddr, route: &Route) -> Result<(), A
             value(format!("Bearer {}", key.reveal()))?,
         );
     }
-    if !route.prefix.is_empty() || route.lists_services {
-        // The response may be edited.
-        headers.remove(header::ACCEPT_ENCODING);
-    }
     Ok(())
+}
+
+/// Asks for a response that can be edited. HEAD needs the body too, to give its length after the edit.
+fn ask_for_plain_body(request: &mut Request) {
+    request.headers_mut().remove(header::ACCEPT_ENCODING);
+    if request.method() == Method::HEAD {
+        *request.method_mut() = Method::GET;
+    }
 }
 
 /// Removes the headers that describe one connection (RFC 9110, section 7.6.1).

@@ -5,7 +5,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use synod_api::endpoints::AllEndpoints;
 use synod_service::ApiError;
-use synod_service::sub_path::edit_body;
+use synod_service::sub_path::{edit_body, forwarded_prefix};
 
 use super::routes::{SERVICES, services};
 
@@ -16,13 +16,15 @@ const TEXT_TYPES: [&str; 3] = ["application/json", "text/html", "text/csv"];
 pub(super) struct Origin {
     scheme: &'static str,
     host: Authority,
+    /// The sub-path of a reverse proxy; may be empty.
+    prefix: String,
 }
 
 impl Origin {
     /// Reads it from the headers of a request.
     ///
     /// # Errors
-    /// There is no valid `Host`.
+    /// There is no valid `Host`, or the sub-path is invalid.
     pub(super) fn of(headers: &HeaderMap) -> Result<Self, ApiError> {
         // Security: the host goes into pages and JSON unescaped.
         let is_plain = |it: u8| it.is_ascii_alphanumeric() || b".-_:[]".contains(&it);
@@ -36,6 +38,7 @@ impl Origin {
             scheme: if is_tls { "https" } else { "http" },
             host: host
                 .ok_or_else(|| ApiError::bad_request("The Host header is missing or invalid."))?,
+            prefix: forwarded_prefix(headers).map_err(ApiError::bad_request)?,
         })
     }
 }
@@ -44,8 +47,9 @@ impl Origin {
 pub(super) struct Links(Vec<(String, String)>);
 
 impl Links {
-    pub(super) fn new(endpoints: &AllEndpoints, Origin { scheme, host }: &Origin) -> Self {
-        let root = format!("{scheme}://{host}");
+    pub(super) fn new(endpoints: &AllEndpoints, origin: &Origin) -> Self {
+        let host = &origin.host;
+        let root = format!("{}://{host}{}", origin.scheme, origin.prefix);
         let services = services(endpoints)
             .into_iter()
             .map(|(name, url)| match name {
