@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use synod_api::endpoints::AllEndpoints;
 use synod_api::{ExplorerClient, SHARED_PORT, WalletClient};
 use synod_service::{
-    ApiError, Json, Limits, Shutdown, Token, bind_option, cancel_on_disconnect, serve,
+    ApiError, Json, Limits, Shutdown, Token, TrustedProxy, bind_option, cancel_on_disconnect, serve,
 };
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -49,11 +49,15 @@ pub(super) fn parse_listen(text: &str) -> Result<SocketAddr, String> {
 /// Refuses options that contradict each other, including remembered ones.
 ///
 /// # Errors
-/// `--accept-peers` lacks `--listen`, or `--listen` meets `--compat nigiri`.
+/// `--accept-peers` or `--trusted-proxy` lacks `--listen`, or `--listen` meets `--compat nigiri`.
 pub(super) fn check(args: &UpArgs) -> Result<()> {
     ensure!(
         args.listen.is_some() || !args.accept_peers,
         "--accept-peers needs --listen, as in --listen 0.0.0.0"
+    );
+    ensure!(
+        args.listen.is_some() || args.trusted_proxy.is_empty(),
+        "--trusted-proxy needs --listen, as in --listen 127.0.0.1; without it, no limit applies to a proxy on this machine"
     );
     ensure!(
         args.listen.is_none() || !args.is_nigiri(),
@@ -93,6 +97,7 @@ pub(super) struct SharedPort {
     listener: TcpListener,
     address: SocketAddr,
     accepts_peers: bool,
+    trusted_proxies: Vec<TrustedProxy>,
 }
 
 /// What the handlers share.
@@ -117,6 +122,7 @@ impl SharedPort {
             address: listener.local_addr()?,
             listener,
             accepts_peers: args.accept_peers,
+            trusted_proxies: args.trusted_proxy.clone(),
         }))
     }
 
@@ -148,6 +154,7 @@ impl SharedPort {
         let limits = Limits {
             grace: GRACE,
             counts_loopback: true,
+            trusted_proxies: self.trusted_proxies,
             ..Limits::default()
         };
         Ok(async move { Ok(serve(self.listener, router, shutdown, limits).await?) })

@@ -11,6 +11,7 @@ use synod_api::miner::MiningPolicy;
 use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
 use synod_chainspec::{ChainSpec, EngineKind};
 use synod_miner::MiningSettings;
+use synod_service::TrustedProxy;
 use synod_service::WebOrigin;
 use synod_service::config::HttpSettings;
 
@@ -171,6 +172,10 @@ pub struct UpArgs {
     /// No caller is then trusted for being local. Without the token, a visitor can read the chain, broadcast and use the faucet.
     #[arg(long, value_name = "ADDRESS", value_parser = parse_listen)]
     pub listen: Option<SocketAddr>,
+    /// Address or network of a reverse proxy in front of the port of --listen, whose X-Forwarded-For names each visitor; may be
+    /// given several times, and holds for this start only.
+    #[arg(long, value_name = "ADDRESS", value_parser = |text: &str| TrustedProxy::try_from(text.to_owned()))]
+    pub trusted_proxy: Vec<TrustedProxy>,
     /// Let nodes of other machines join through the port of --listen; holds for this start only.
     #[arg(long)]
     pub accept_peers: bool,

@@ -133,7 +133,10 @@ fn words_of(option: &Arg, value: &Value, folder: &Path) -> Result<Vec<OsString>,
         }
         Ok(word)
     };
-    let is_list = matches!(option.get_id().as_str(), "allowed_host" | "allowed_origin");
+    let is_list = matches!(
+        option.get_id().as_str(),
+        "allowed_host" | "allowed_origin" | "trusted_proxy"
+    );
     let has_rows = !is_list && matches!(option.get_action(), clap::ArgAction::Append);
     match value {
         Value::Boolean(is_set) if !option.get_action().takes_values() => {
