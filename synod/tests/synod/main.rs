@@ -2,6 +2,7 @@
 
 mod bitcoind;
 mod client;
+mod client_proxy;
 mod command_line;
 mod contract_service;
 mod contracts;
