@@ -18,13 +18,11 @@ use crate::support::cli::{StopAtEnd, type_in};
 struct Browser {
     client: reqwest::Client,
     endpoints: EndpointsFile,
-    /// The code in the printed link.
-    code: String,
     token: String,
 }
 
 impl Browser {
-    fn new(endpoints: EndpointsFile, code: &str) -> Self {
+    fn new(endpoints: EndpointsFile) -> Self {
         // A snapshot closes open connections.
         let client = synod_api::client::http_builder()
             .no_proxy()
@@ -32,22 +30,19 @@ impl Browser {
         Self {
             client: client.build().expect("a client"),
             endpoints,
-            code: code.to_owned(),
             token: String::new(),
         }
     }
 
-    /// Starts a network and opens the link that it prints.
+    /// Starts a network and enters its control token.
     async fn open(here: &Path, options: &str) -> Self {
         let output = type_in(here, &format!("up --detach --ports auto {options}"));
         assert!(output.status.success(), "{output:?}");
-        let printed = String::from_utf8(output.stdout).expect("text");
         let file = std::fs::read_to_string(here.join(".synod/endpoints.json")).expect("written");
         let endpoints = EndpointsFile::parse("endpoints.json", &file).expect("valid");
-        let link = format!("{}/network#key=", endpoints.explorer.url);
-        let (_, rest) = printed.split_once(&link).expect("the link");
-        let mut browser = Self::new(endpoints, rest.lines().next().expect("the code"));
-        let (status, token) = browser.post("session", &browser.code, "").await;
+        let control = endpoints.control.clone().expect("a control plane");
+        let mut browser = Self::new(endpoints);
+        let (status, token) = browser.post("session", &control.token, "").await;
         assert_eq!(status, 200, "{token}");
         browser.token = token;
         browser
@@ -117,7 +112,7 @@ fn field<'h>(html: &'h str, name: &str) -> &'h str {
 
 async fn only_an_authorized_browser_operates(browser: &Browser, here: &Path) {
     let control = browser.endpoints.control.as_ref().expect("a control plane");
-    for secret in ["", "wrong", &browser.code] {
+    for secret in ["", "wrong"] {
         assert_eq!(browser.post("session", secret, "").await.0, 401);
         assert_eq!(
             browser
@@ -131,7 +126,7 @@ async fn only_an_authorized_browser_operates(browser: &Browser, here: &Path) {
     assert_eq!(second, (200, browser.token.clone()));
     let html = browser.shows("node-2 miner-2 In sync").await;
     let log = String::from_utf8(type_in(here, "logs").stdout).expect("text");
-    for secret in [&browser.code, &browser.token, &control.token] {
+    for secret in [&browser.token, &control.token] {
         assert!(!html.contains(secret) && !log.contains(secret));
     }
     for form in [
@@ -190,7 +185,7 @@ async fn peers_are_shown_without_their_addresses(endpoints: &EndpointsFile, here
             Shutdown::new(),
         );
         let running = tokio::spawn(synod_explorer::run(config, listeners, stop.clone()));
-        let visitor = Browser::new(endpoints, "");
+        let visitor = Browser::new(endpoints);
         let html = visitor.shows("This node In sync").await;
         let (_, listed) = html.split_once("data-node=\"Peer ").expect("a peer");
         assert!(text_of(listed).contains(shown), "{listed}");

@@ -10,6 +10,18 @@ import { chromium } from 'playwright-core';
 // Only a failure takes so long.
 const TIMEOUT_MS = 240_000;
 
+// Runs a command with a terminal as its output, since only that gets the link's key, and passes on what it shows.
+const ON_TERMINAL = `
+import contextlib, os, subprocess, sys
+screen, terminal = os.openpty()
+process = subprocess.Popen(sys.argv[1:], stdout=terminal)
+os.close(terminal)
+with contextlib.suppress(OSError):
+    while shown := os.read(screen, 4096):
+        os.write(1, shown)
+sys.exit(process.wait())
+`;
+
 export const launch = executablePath => chromium.launch({
   executablePath,
   // Chromium's sandbox does not work for root.
@@ -21,7 +33,7 @@ export const launch = executablePath => chromium.launch({
 export async function withNetwork(synod, options, use) {
   const data = await mkdtemp(join(tmpdir(), 'synod-'));
   const command = ['up', '--data', data, '--ports', 'auto', '--until-input-ends', ...options];
-  const child = spawn(synod, command, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn('python3', ['-c', ON_TERMINAL, synod, ...command], { stdio: ['pipe', 'pipe', 'inherit'] });
   const exited = once(child, 'exit');
   try {
     for await (const line of createInterface(child.stdout)) {

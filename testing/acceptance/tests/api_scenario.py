@@ -28,7 +28,8 @@ class Scenario:
         self.network = network
         endpoints = network.endpoints
         self.node = Api("node", endpoints["nodes"][0])
-        self.control, self.explorer, self.wallet = (Api(name, endpoints[name]) for name in ("control", "explorer", "wallet"))
+        self.control, self.wallet = (Api(name, endpoints[name]) for name in ("control", "wallet"))
+        self.explorer = Api("explorer", endpoints["explorer"] | {"token": endpoints["control"]["token"]})
         self.services = [self.wallet, self.explorer, self.node]
         if endpoints.get("miner"):
             self.services.append(Api("miner", endpoints["miner"]))

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from network import SOMEBODY, Network, bearer, get, post, request
+from network import SOMEBODY, Network, bearer, get, post
 
 
 @pytest.fixture(scope="module")
@@ -42,6 +42,5 @@ def test_the_label_matches_what_a_visitor_may_do(network, label, may_edit, may_o
     assert (get(f"{network.api}/blocks/tip/hash").text != tip) == may_edit
     post(f"{url}/names", f"ref={SOMEBODY}&name={label}", headers=headers)
     assert (label in get(f"{url}/v1/names").text) == may_edit
-    webhook = post(f"{url}/v1/webhooks", {"url": f"{url}/unused"}).json["id"]
-    assert request("DELETE", f"{url}/v1/webhooks/{webhook}", headers=headers).status == (204 if may_edit else 403)
+    assert get(f"{url}/v1/webhooks", headers=headers).status == 401
     assert post(f"{url}/network/actions", "action=heal", headers=headers).status == (204 if may_operate else 401)

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from network import PATIENCE_S, SOMEBODY, free_port, post, wait_for
+from network import PATIENCE_S, SOMEBODY, free_port, wait_for
 from test_failover import Site, mine
 from test_operator_mistakes import IS_EXTENDED
 
@@ -34,7 +34,7 @@ def test_an_explorer_takes_over_from_one_that_freezes_while_it_writes(tmp_path):
         first = site.start("explorer", *options)
         first.wait_ready()
         webhook = {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}
-        assert post(f"{first.url}/v1/webhooks", webhook).status == 201
+        assert first.post("/v1/webhooks", webhook).status == 201
         scanner = wait_for("the scan for webhooks", lambda: session(SCAN_LOCK, "granted"))
 
         # The explorer is frozen while it waits for the write lock, and then gets it.
@@ -65,12 +65,12 @@ def test_a_session_that_has_released_its_locks_may_be_idle(tmp_path):
         node = site.node()
         explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", "--node", node.url, "--database", f"{SERVER}/idle")
         explorer.wait_ready()
-        assert post(f"{explorer.url}/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
+        assert explorer.post("/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
         session = wait_for("the scan for webhooks", lambda: query(scanner))
         node.process.kill()
         wait_for("the release of the lock", lambda: not query(scanner))
         # This write takes its turn on the same session, so the release is complete.
-        assert post(f"{explorer.url}/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
+        assert explorer.post("/v1/webhooks", {"url": f"http://127.0.0.1:{free_port()}", "address": SOMEBODY}).status == 201
         explorer.process.child.send_signal(signal.SIGSTOP)
         # A session with a lock ends after 15 seconds.
         time.sleep(17)

@@ -63,7 +63,7 @@ def run_explorer(*arguments):
 
 
 def subscribe(explorer, url):
-    assert post(f"{explorer.url}/v1/webhooks", {"url": url, "address": SOMEBODY, "format": "events", "confirmations": 1}).status == 201
+    assert explorer.post("/v1/webhooks", {"url": url, "address": SOMEBODY, "format": "events", "confirmations": 1}).status == 201
 
 
 @needs_pgbouncer

@@ -135,10 +135,10 @@ def test_webhooks_are_reserved_for_a_token_that_sighup_replaces(start, tmp_path)
     def add(headers):
         return post(f"{url}/v1/webhooks", {"url": f"{url}/nothing"}, headers=headers).status
 
-    assert [add({}), add(bearer(NEW_TOKEN)), add(bearer(old))] == [403, 403, 201]
+    assert [add({}), add(bearer(NEW_TOKEN)), add(bearer(old))] == [401, 401, 201]
     file.write_text(NEW_TOKEN)
     reload(process)
-    assert [add(bearer(old)), add(bearer(NEW_TOKEN))] == [403, 201]
+    assert [add(bearer(old)), add(bearer(NEW_TOKEN))] == [401, 201]
 
 
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")

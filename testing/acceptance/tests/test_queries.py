@@ -26,7 +26,7 @@ def network(tmp_path_factory):
 def send(network, line, body=None, **headers):
     method, service, path = line.split()
     endpoint = network.endpoints["nodes"][0] if service == "node" else network.endpoints[service]
-    return request(method, endpoint["url"] + path, body, bearer(endpoint.get("token", "none")) | headers)
+    return request(method, endpoint["url"] + path, body, bearer(endpoint.get("token", network.endpoints["control"]["token"])) | headers)
 
 
 def refused_field(response):

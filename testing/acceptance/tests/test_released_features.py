@@ -80,7 +80,7 @@ def check_state(stored):
     order = {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}], "label": "order 1"}
     headers = bearer(wallet["token"]) | {"Idempotency-Key": "order-1"}
     assert post(f"{wallet['url']}/v1/wallets/shop/payments", order, headers=headers).json["txid"] == stored.payment
-    webhooks = get(f"{stored.network.pages}/v1/webhooks").json
+    webhooks = get(f"{stored.network.pages}/v1/webhooks", headers=bearer(stored.network.endpoints["control"]["token"])).json
     assert [{"id": webhook["id"], "address": webhook["address"]} for webhook in webhooks] == stored.webhooks
 
 

@@ -29,7 +29,7 @@ VISITOR_WRITES = {
 PRIVATE_READS = {
     "wallet": r"/v1/",
     "control": r"/(logs|doctor|endpoints)$",
-    "explorer": r"^/v1/webhooks|/block-template",
+    "explorer": r"/block-template",
     "node-1": r"^/v1/(peers|connections|duties|bans)",
 }
 

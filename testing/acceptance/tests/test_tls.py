@@ -16,7 +16,7 @@ import urllib.parse
 import pytest
 from synod_client.service import Service
 
-from network import PATIENCE_S, ROOT, Network, Person, post, program
+from network import PATIENCE_S, ROOT, Network, Person, bearer, post, program
 
 pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
 
@@ -203,7 +203,8 @@ def test_a_webhook_is_delivered_over_tls(network, certificates):
             self.end_headers()
 
     with serve_tls(certificates, Receiver) as url:
-        assert post(f"{network.pages}/v1/webhooks", {"url": url, "format": "events"}).status == 201
+        headers = bearer(network.endpoints["control"]["token"])
+        assert post(f"{network.pages}/v1/webhooks", {"url": url, "format": "events"}, headers=headers).status == 201
         network.control.mine()
         assert Service(network.api).call("GET", "/blocks/tip/hash") in bodies.get(timeout=PATIENCE_S)
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 
 import pytest
-from network import PATIENCE_S, SOMEBODY, free_port, post, program, wait_for
+from network import PATIENCE_S, SOMEBODY, bearer, free_port, get, post, program, wait_for
 from test_failover import mine, pay, site  # noqa: F401
 
 SECRET = "hunter2"
@@ -81,11 +81,13 @@ def test_running_services_show_no_password(site, tmp_path, monkeypatch):  # noqa
     assert wallet.post("/v1/wallets", {"name": "shop", **secret}).status == 201
     assert wallet.post("/v1/wallets/shop/unlock", secret).status == 200
     watching = webhook | {"address": SOMEBODY}
-    for created in (wallet.post("/v1/wallets/shop/webhooks", webhook), post(f"{explorer.url}/v1/webhooks", watching)):
+    for created in (wallet.post("/v1/wallets/shop/webhooks", webhook), explorer.post("/v1/webhooks", watching)):
         assert created.json["url"] == with_login(closed, "***")
     mine(node, 1)
     wait_for("the block", lambda: explorer.get("/api/blocks/tip/height").text == "1")
-    shown = [explorer.get(it).text for it in ("/developer", "/network", "/v1/webhooks", "/webhooks.csv", "/metrics")]
+    token = (explorer.data / "token").read_text().strip()
+    shown = [get(explorer.url + it, headers=bearer(token)).text for it in ("/network", "/v1/webhooks", "/webhooks.csv", "/metrics")]
+    shown += [post(f"{explorer.url}/developer/webhooks", f"token={token}").text]
     shown += [node.post("/v1/peers", webhook).text, output(tmp_path, ["synod", "doctor", with_login(explorer.url)])]
     shown += [output(tmp_path, ["synod", "block"], SYNOD_EXPLORER=with_login(explorer.url))]
     explorer.process.kill()

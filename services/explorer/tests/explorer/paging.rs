@@ -140,7 +140,9 @@ async fn cursors_lead_through_each_reorganization_name_and_webhook_once() {
                 json!({ "url": format!("{}/{tag}", node.url()) }),
             ),
         ] {
-            let request = explorer.client.post(format!("{}/v1/{route}", explorer.url));
+            let request = explorer
+                .operator()
+                .post(format!("{}/v1/{route}", explorer.url));
             let response = request.json(&body).send().await.expect("a response");
             assert!(response.status().is_success(), "{response:?}");
         }

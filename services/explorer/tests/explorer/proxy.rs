@@ -122,10 +122,11 @@ async fn the_documented_nginx_set_up_serves_the_whole_site_under_a_sub_path() {
 async fn a_request_of_http_1_0_is_not_local() {
     let node = FakeNode::serve(Chain::genesis()).await;
     let explorer = start(&node).await;
-    for (version, status) in [(Version::HTTP_11, 200), (Version::HTTP_10, 403)] {
-        let request = explorer.client.get(format!("{}/v1/webhooks", explorer.url));
+    for (version, is_allowed) in [(Version::HTTP_11, true), (Version::HTTP_10, false)] {
+        let request = explorer.client.post(format!("{}/v1/names", explorer.url));
+        let request = request.json(&json!([{ "type": "tx", "ref": "00ff", "label": "Rent" }]));
         let response = request.version(version).send().await.expect("a response");
-        assert_eq!(response.status(), status, "{version:?}");
+        assert_eq!(response.status().is_success(), is_allowed, "{version:?}");
     }
     explorer.stop().await.expect("a clean stop");
 }
@@ -184,7 +185,6 @@ async fn proxied_requests_to_operator_routes_are_refused_unless_editing_is_enabl
                 .client
                 .post(url("/names"))
                 .body("ref=00ff&name=Rent"),
-            explorer.client.get(url("/v1/webhooks")),
             explorer.client.get(url("/api/block-template")),
         ] {
             let sent = request.header("x-forwarded-for", "192.0.2.7").send();

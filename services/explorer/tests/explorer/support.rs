@@ -15,12 +15,13 @@ pub(crate) use database::database_for;
 pub(crate) use fake_node::{FakeNode, FakeStake};
 pub(crate) use sql::{WEBHOOKS_BEFORE_OUTBOX, execute};
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use reqwest::header::{AUTHORIZATION, HeaderMap};
 use reqwest::{Client, Response};
 use serde_json::Value;
-use synod_explorer::{ExplorerConfig, ExplorerError, Listeners, run};
+use synod_explorer::{ExplorerConfig, ExplorerError, Listeners, TOKEN_FILE, run};
 use synod_service::Shutdown;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -35,6 +36,7 @@ pub(crate) struct Running {
     pub(crate) root_url: String,
     pub(crate) electrum: std::net::SocketAddr,
     pub(crate) client: Client,
+    token_file: PathBuf,
     shutdown: Shutdown,
     task: JoinHandle<Result<(), ExplorerError>>,
     /// Its data directory, where nothing else needs it.
@@ -73,6 +75,7 @@ pub(crate) async fn start_with(mut config: ExplorerConfig) -> Running {
         esplora_root: Some(root),
         electrum: Some(electrum_listener),
     };
+    let token_file = config.data.join(TOKEN_FILE);
     let task = tokio::spawn(run(config, listeners, shutdown.clone()));
     let client = synod_api::client::http_builder()
         .redirect(reqwest::redirect::Policy::none())
@@ -83,6 +86,7 @@ pub(crate) async fn start_with(mut config: ExplorerConfig) -> Running {
         root_url,
         electrum,
         client,
+        token_file,
         shutdown,
         task,
         data: None,
@@ -123,6 +127,29 @@ impl Running {
             .unwrap_or_else(|_| panic!("waiting: {what}"));
     }
 
+    /// Its token.
+    pub(crate) fn token(&self) -> String {
+        let text = std::fs::read_to_string(&self.token_file).expect("a token");
+        text.trim().to_owned()
+    }
+
+    /// A client that sends its token.
+    pub(crate) fn operator(&self) -> Client {
+        let bearer = format!("Bearer {}", self.token());
+        let headers = HeaderMap::from_iter([(AUTHORIZATION, bearer.parse().expect("a header"))]);
+        let builder = synod_api::client::http_builder().default_headers(headers);
+        let builder = builder.redirect(reqwest::redirect::Policy::none());
+        builder.build().expect("a client")
+    }
+
+    /// The client for a path: only webhooks get the token.
+    fn client_for(&self, path: &str) -> Client {
+        match path.contains("/webhooks") {
+            true => self.operator(),
+            false => self.client.clone(),
+        }
+    }
+
     /// A typed client of its own routes.
     pub(crate) fn typed(&self) -> synod_api::ExplorerClient {
         synod_api::ExplorerClient::new(&self.url).expect("a client")
@@ -137,7 +164,7 @@ impl Running {
     }
 
     pub(crate) async fn get(&self, path: &str) -> Response {
-        self.client
+        self.client_for(path)
             .get(format!("{}{path}", self.url))
             .send()
             .await
@@ -170,7 +197,7 @@ impl Running {
 
     pub(crate) async fn post(&self, path: &str, body: impl Into<reqwest::Body>) -> (u16, String) {
         let sent = self
-            .client
+            .client_for(path)
             .post(format!("{}{path}", self.url))
             .body(body)
             .send()

@@ -24,7 +24,7 @@ fn address(script: &Script) -> String {
 /// Returns the status and the body of the response to a subscription.
 async fn subscribe(explorer: &Running, body: &Value) -> (u16, Value) {
     let request = explorer
-        .client
+        .operator()
         .post(format!("{}/v1/webhooks", explorer.url));
     let response = request.json(body).send().await.expect("a response");
     (

@@ -4,7 +4,7 @@ import functools
 import shutil
 from pathlib import Path
 
-from network import SOMEBODY, Person, Process, free_port, post
+from network import SOMEBODY, Person, Process, bearer, free_port, post
 from release_data.recording import absent_receiver, fund, kept_network, only, save
 from released import PASSWORD
 
@@ -34,7 +34,8 @@ def features(folder: Path) -> None:
         ana = functools.partial(person.hot, "-w", "ana", "--yes")
         person.hot("create", "ana")
         network.control.wait(txid=fund(network, person, "ana"))
-        webhook = post(f"{network.pages}/v1/webhooks", {"url": absent_receiver(), "address": SOMEBODY, "format": "events"}).json
+        subscription = {"url": absent_receiver(), "address": SOMEBODY, "format": "events"}
+        webhook = post(f"{network.pages}/v1/webhooks", subscription, headers=bearer(network.endpoints["control"]["token"])).json
         payment = network.control.wallet("shop").pay(SOMEBODY, 50_000, label="order 1", idempotency_key="order-1")
         ana("record", "create", "cargo", "--wait", "final")
         for value in "loaded", "geöffnet, 已开":

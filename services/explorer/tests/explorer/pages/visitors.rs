@@ -67,7 +67,7 @@ async fn a_name_that_a_visitor_gives_stands_beside_the_address_and_is_found() {
         "{text}"
     );
     let (_, html) = page(&explorer, "/developer").await;
-    assert!(!html.contains("/developer/webhooks") && !html.contains("/developer/mine"));
+    assert!(!html.contains("name=\"url\"") && !html.contains("/developer/mine"));
     explorer.stop().await.expect("a clean stop");
 }
 
@@ -143,7 +143,10 @@ async fn a_message_that_failed_is_sent_again_although_other_webhooks_come_and_go
     let explorer = start(&node).await;
     let webhooks = format!("{}/v1/webhooks", explorer.url);
     let add = async |url: String| {
-        let request = explorer.client.post(&webhooks).json(&json!({ "url": url }));
+        let request = explorer
+            .operator()
+            .post(&webhooks)
+            .json(&json!({ "url": url }));
         assert_eq!(request.send().await.expect("an answer").status(), 201);
     };
     add(url.clone()).await;
@@ -151,7 +154,11 @@ async fn a_message_that_failed_is_sent_again_although_other_webhooks_come_and_go
     let next = Duration::from_secs(60);
     let first = timeout(next, posted.recv()).await.expect("a message");
     add(format!("{url}other")).await;
-    let removed = explorer.client.delete(format!("{webhooks}/2")).send().await;
+    let removed = explorer
+        .operator()
+        .delete(format!("{webhooks}/2"))
+        .send()
+        .await;
     assert_eq!(removed.expect("an answer").status(), 204);
     while posted.try_recv().is_ok() {}
     assert_eq!(timeout(next, posted.recv()).await, Ok(first));
@@ -185,13 +192,13 @@ async fn webhooks_are_told_of_blocks_and_payments() {
         json!({ "url": url, "address": receiver }),
     ] {
         let request = explorer
-            .client
+            .operator()
             .post(format!("{}/v1/webhooks", explorer.url))
             .json(&body);
         assert_eq!(request.send().await.expect("an answer").status(), 201);
     }
     let bad = explorer
-        .client
+        .operator()
         .post(format!("{}/v1/webhooks", explorer.url));
     let bad = bad
         .json(&json!({ "url": "ftp://x" }))
@@ -227,7 +234,7 @@ async fn webhooks_are_told_of_blocks_and_payments() {
     told("s3", "block").await;
     told("", "block-transactions").await;
     let removed = explorer
-        .client
+        .operator()
         .delete(format!("{}/v1/webhooks/1", explorer.url))
         .send()
         .await;

@@ -128,20 +128,22 @@ async fn a_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked() 
 }
 
 #[tokio::test]
-async fn a_signing_secret_is_refused_for_the_format_that_would_send_it() {
-    let setup = Setup::new().await;
-    let explorer = &setup.explorer;
-    let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
-    let mut webhook = json!({"url": setup.receiver.url, "secret": secret});
-    for status in [422, 201] {
-        let request = explorer
-            .client
-            .post(format!("{}/v1/webhooks", explorer.url));
-        let response = request.json(&webhook).send().await.expect("a response");
-        assert_eq!(response.status(), status);
-        webhook["format"] = json!("events");
+async fn the_format_mempool_is_signed_and_sends_only_other_secrets_in_the_header() {
+    const OWN: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
+    for (secret, header) in [("", None), ("s3", Some("s3")), (OWN, None)] {
+        let setup = Setup::new().await;
+        let body = json!({"url": setup.receiver.url, "secret": secret});
+        let (status, webhook) = subscribe(&setup.explorer, &body).await;
+        assert_eq!(status, 201, "{webhook}");
+        let generated = webhook["secret"].as_str();
+        assert_eq!(generated.is_none(), secret == OWN);
+        mine(&setup.node, &[]);
+        let message = setup.receiver.next().await;
+        assert!(message.body.get("block").is_some(), "{}", message.body);
+        assert!(message.is_signed_with(generated.unwrap_or(OWN)));
+        assert_eq!(message.header("x-synod-secret"), header);
+        setup.explorer.stop().await.expect("a clean stop");
     }
-    setup.explorer.stop().await.expect("a clean stop");
 }
 
 #[tokio::test]
@@ -157,7 +159,7 @@ async fn pages_of_other_origins_cannot_read_webhooks() {
         ("/developer", false),
         ("/api/blocks", true),
     ] {
-        let request = explorer.client.get(format!("{}{path}", explorer.url));
+        let request = explorer.operator().get(format!("{}{path}", explorer.url));
         let sent = request.header("origin", "https://other.example").send();
         let response = sent.await.expect("a response");
         assert_eq!(response.status(), 200, "{path}");
@@ -301,7 +303,9 @@ async fn explorers_of_one_database_post_each_event_once_and_take_over_from_each_
     // A removal through one explorer is effective in the one that posts.
     nodes[0].set_away(false);
     let first = start(0).await;
-    let removed = first.client.delete(format!("{}/v1/webhooks/1", first.url));
+    let removed = first
+        .operator()
+        .delete(format!("{}/v1/webhooks/1", first.url));
     assert_eq!(removed.send().await.expect("a response").status(), 204);
     let other = Receiver::start().await;
     assert_eq!(
