@@ -47,7 +47,7 @@ pub async fn run(command: &ScenarioCommand) -> Result<CommandOutput, Failure> {
     let text = text_file::read(&args.file)?;
     let scenario = Scenario::parse(&text)
         .map_err(|error| Failure::new(Exit::Usage, "bad-scenario", format!("{name}: {error}")))?;
-    let (results, warnings) = run::run(&scenario, !args.json).await?;
+    let results = run::run(&scenario, !args.json).await?;
     if let Some(path) = &args.junit {
         let title = scenario.name.clone().unwrap_or_else(|| name.to_string());
         fs::write(path, junit::report(&title, &results)).map_err(|error| {
@@ -55,7 +55,7 @@ pub async fn run(command: &ScenarioCommand) -> Result<CommandOutput, Failure> {
             Failure::new(Exit::Internal, "unwritable", message)
         })?;
     }
-    let output = to_output(&results).warn(warnings);
+    let output = to_output(&results);
     match results
         .iter()
         .find_map(|it| it.fault.as_ref().map(|fault| (it, fault)))

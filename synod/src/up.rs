@@ -138,7 +138,6 @@ fn open_network(args: &mut UpArgs, data: &DataDir) -> Result<Network> {
     shared_port::check_clock(args, &network)?;
     screen::warn_of_older_rules(&network.spec, args);
     screen::warn_of_nothing_to_name(args);
-    screen::warn_of_units(args);
     Ok(network)
 }
 

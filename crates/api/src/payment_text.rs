@@ -1,7 +1,7 @@
 //! Parses amounts, recipients and BIP21 links, for services that must not depend on the wallet.
 
 pub use synod_payment_text::Ticker;
-use synod_payment_text::{AmountError, Payment, PaymentError, format_btc, parse_btc, parse_sat};
+use synod_payment_text::{AmountError, Payment, PaymentError, parse_btc, parse_sat};
 
 use crate::AmountSat;
 
@@ -11,7 +11,7 @@ pub enum PaymentTextError {
     /// Not a number with a known unit.
     #[error("'{0}' is not an amount: write 0.1{unit} or 10000sat", unit = Ticker::typed_unit())]
     Amount(String),
-    /// A number with a point where a unit is needed: the text, and the satoshis that it is as bitcoin.
+    /// A number where a unit is needed: the text, and the satoshis that it may mean.
     #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = Ticker::typed_unit())]
     NoUnit(String, u64),
     /// A link with two amounts, or with an unknown required parameter.
@@ -24,7 +24,7 @@ pub enum PaymentTextError {
 pub enum BareNumber {
     /// Bitcoin, as in the faucet.
     Bitcoin,
-    /// Satoshis, as in `ADDRESS:AMOUNT`; a number with a point is refused then.
+    /// Satoshis, as in `ADDRESS:AMOUNT`; a number with a point is refused then, and under a [`Ticker`] any number.
     Satoshis,
 }
 
@@ -42,17 +42,6 @@ pub fn parse_amount(text: &str, bare: BareNumber) -> Result<AmountSat, PaymentTe
     to_amount(parsed?)
 }
 
-/// Returns the warning for a whole number without a unit, which is read as satoshis. There is none without a current [`Ticker`].
-#[must_use]
-pub fn unit_warning(text: &str) -> Option<String> {
-    let (ticker, unit) = (Ticker::current()?, Ticker::typed_unit());
-    let number = text.trim().parse::<u64>().ok().filter(|it| *it > 0)?;
-    Some(format!(
-        "'{number}' has no unit, so it means {} ({number} sat), not {number} {ticker}; write {number}{unit} for that, or else {number}sat",
-        format_btc(number)
-    ))
-}
-
 fn to_amount(sat: u64) -> Result<AmountSat, PaymentTextError> {
     AmountSat::new(sat).map_err(|_| PaymentTextError::Amount(sat.to_string()))
 }
@@ -60,10 +49,12 @@ fn to_amount(sat: u64) -> Result<AmountSat, PaymentTextError> {
 fn amount_error(error: AmountError) -> PaymentTextError {
     match error {
         AmountError::NoUnit(text, sat) => PaymentTextError::NoUnit(text, sat),
+        AmountError::BareNumber(number) => PaymentTextError::NoUnit(number.to_string(), number),
         AmountError::Malformed(text)
         | AmountError::TooPrecise(text)
         | AmountError::RateTooPrecise(text)
         | AmountError::RateMalformed(text)
+        | AmountError::RateTooHigh(text)
         | AmountError::RateZero(text)
         | AmountError::OutOfRange(text) => PaymentTextError::Amount(text.trim().to_owned()),
     }

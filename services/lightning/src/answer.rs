@@ -5,7 +5,6 @@
 use std::fmt;
 use std::io::{self, ErrorKind, Write as _};
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -81,16 +80,6 @@ impl Answer {
             text: text.into(),
         })
     }
-}
-
-/// The warnings that the JSON document repeats.
-static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
-
-/// Prints a warning at once.
-pub(crate) fn warn(warning: String) {
-    let _ = writeln!(io::stderr(), "warning: {warning}");
-    let mut warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
-    warnings.push(warning);
 }
 
 /// Prints how a command ended and returns its exit code.

@@ -7,7 +7,7 @@ pub(crate) mod payments;
 use std::io::{ErrorKind, IsTerminal as _};
 use std::path::Path;
 
-use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount, unit_warning};
+use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount};
 use synod_api::{AmountSat, LightningClient};
 use synod_service::Token;
 
@@ -78,11 +78,8 @@ fn typed_amount(text: &str) -> Result<String, PaymentTextError> {
     }
 }
 
-/// Reads an amount; a number without a unit is in satoshis, as in the wallet.
+/// Reads an amount; as in the wallet, a number without a unit is in satoshis, or refused under a ticker.
 fn amount(text: &str) -> Result<AmountSat, Failure> {
-    if let Some(warning) = unit_warning(text) {
-        crate::answer::warn(warning);
-    }
     let parsed = parse_amount(text, BareNumber::Satoshis);
     parsed.map_err(|error| Failure::new(Exit::Usage, "usage", error))
 }

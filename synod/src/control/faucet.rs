@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::condition::Condition;
 use super::network::RunningNetwork;
+use super::read::Via;
 use super::{NetworkArgs, quorum, resolve, step};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
@@ -119,6 +120,12 @@ pub async fn run(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
             let found = RunningNetwork::find(&args.network).await;
             found.map_err(|failure| failure.with_exit(Exit::Internal))?;
         }
+    }
+    if let Some(root) = &args.explorer
+        && (args.amount().is_err() || args.address.contains(':'))
+    {
+        // The amount may depend on the ticker. An explorer that does not respond is reported by the payment.
+        drop(super::explorer::select_ticker(root.trim_end_matches('/'), Via::Proxy).await);
     }
     // A malformed amount keeps the exit code of a usage error.
     args.amount()?;

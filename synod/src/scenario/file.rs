@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use synod_api::AmountSat;
 use synod_api::control::ScenarioStep;
-use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
+use synod_api::payment_text::{BareNumber, Ticker, parse_amount};
 
 /// Steps, and the network that they are for.
 #[derive(Debug, Deserialize)]
@@ -40,37 +40,34 @@ impl Scenario {
         let scenario: Self =
             toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
         check_steps(&scenario.steps)?;
-        scenario.funds()?;
+        for (name, amount) in &scenario.wallets {
+            // The unit may be the ticker, which is known once the network runs.
+            let unit = amount
+                .trim()
+                .trim_start_matches(|it: char| !it.is_alphabetic());
+            first_coins(name, amount, unit.parse().ok())?;
+        }
         Ok(scenario)
     }
 
-    /// Returns a warning for each amount without a unit, on a network with this ticker.
-    pub(super) fn unit_warnings(&self, ticker: Option<Ticker>) -> Vec<String> {
-        let warnings = self.wallets.iter().filter_map(|(name, amount)| {
-            let (warning, unit) = (unit_warning(amount)?, Ticker::typed_unit());
-            Some(format!(
-                "the wallet {name}: {warning}; a scenario file has btc in place of {unit}"
-            ))
-        });
-        Ticker::with(ticker, || warnings.collect())
-    }
-
-    /// Returns each wallet with its satoshis.
+    /// Returns each wallet with its satoshis, on a network with this ticker.
     ///
     /// # Errors
-    /// An amount has no unit, or is invalid.
-    pub(super) fn funds(&self) -> Result<Vec<(&str, u64)>, String> {
-        let read = |(name, amount): (&'_ String, &String)| {
-            let sat = parse_amount(amount, BareNumber::Satoshis);
-            sat.map(AmountSat::to_sat)
-                .map_err(|error| format!("the wallet {name}: {error}"))
-        };
-        let names = self.wallets.keys().map(String::as_str);
-        names
-            .zip(self.wallets.iter().map(read))
-            .map(|(name, sat)| Ok((name, sat?)))
+    /// An amount lacks a unit that it needs, or is invalid.
+    pub(super) fn funds(&self, ticker: Option<Ticker>) -> Result<Vec<(&str, u64)>, String> {
+        self.wallets
+            .iter()
+            .map(|(name, amount)| Ok((name.as_str(), first_coins(name, amount, ticker)?)))
             .collect()
     }
+}
+
+fn first_coins(wallet: &str, amount: &str, ticker: Option<Ticker>) -> Result<u64, String> {
+    Ticker::with(ticker, || {
+        parse_amount(amount, BareNumber::Satoshis)
+            .map(AmountSat::to_sat)
+            .map_err(|error| format!("the wallet {wallet}: {error}"))
+    })
 }
 
 /// Checks that there are steps, and that each is a command line.
@@ -100,7 +97,7 @@ mod tests {
     fn scenario_files_are_parsed_and_errors_name_the_cause() {
         let scenario = Scenario::parse("[wallets]\nshop = \"0.1btc\"\n[[step]]\nrun = \"mine 2\"");
         let scenario = scenario.expect("a scenario");
-        assert_eq!(scenario.funds(), Ok(vec![("shop", 10_000_000)]));
+        assert_eq!(scenario.funds(None), Ok(vec![("shop", 10_000_000)]));
         assert_eq!(scenario.steps[0].run, "mine 2");
         for (text, fault) in [
             ("", "missing field `step`"),

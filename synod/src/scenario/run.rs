@@ -21,21 +21,25 @@ const CONTROL_COMMANDS: [&str; 14] = [
 /// Their options that select another network.
 const OTHER_NETWORK_OPTIONS: [&str; 3] = ["--data", "--explorer", "--remote"];
 
-/// Starts the network, and runs the steps until one fails. Returns their results, and warnings about the file.
+/// Starts the network, and runs the steps until one fails.
 ///
 /// # Errors
-/// The network does not start, or does not stop cleanly.
-pub(super) async fn run(
-    scenario: &Scenario,
-    is_told: bool,
-) -> Result<(Vec<StepReport>, Vec<String>), Failure> {
+/// The network does not start or does not stop cleanly, or an amount is invalid there.
+pub(super) async fn run(scenario: &Scenario, is_told: bool) -> Result<Vec<StepReport>, Failure> {
     let program = std::env::current_exe().map_err(anyhow::Error::from)?;
     let options = words(&scenario.network.options).unwrap_or_default();
     let builder = Network::builder().program(&program);
     let builder = builder.options(options.iter().map(String::as_str));
     let network = builder.start().await.map_err(of_network)?;
+    let funds = match scenario.funds(synod_wallet::network::ticker_of(&network.data_directory())) {
+        Ok(funds) => funds,
+        Err(fault) => {
+            network.stop().await.map_err(of_network)?;
+            return Err(Failure::new(Exit::Usage, "bad-scenario", fault));
+        }
+    };
     let mut known = Map::new();
-    for (name, sat) in scenario.funds().map_err(anyhow::Error::msg)? {
+    for (name, sat) in funds {
         let wallet = network.funded_wallet(name, sat).await.map_err(of_network)?;
         known.insert(name.to_owned(), Value::String(wallet.address));
     }
@@ -46,9 +50,8 @@ pub(super) async fn run(
         is_confined: false,
     };
     let results = runner.steps(&scenario.steps, known).await;
-    let warnings = scenario.unit_warnings(synod_wallet::network::ticker_of(&runner.data));
     network.stop().await.map_err(of_network)?;
-    Ok((results, warnings))
+    Ok(results)
 }
 
 /// Runs steps on a running network, and on nothing else.

@@ -78,8 +78,7 @@ pub(super) fn save_endpoints(
 /// Reports that the network is ready; in the background this is the last output on the terminal.
 pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs) -> Result<()> {
     let text = if args.json {
-        let output =
-            CommandOutput::new(serde_json::to_value(endpoints)?, "").warn(args.unit_warnings());
+        let output = CommandOutput::new(serde_json::to_value(endpoints)?, "");
         format!("{}\n", output::document(Some(&output), None))
     } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)

@@ -30,13 +30,6 @@ pub(super) fn warn_of_nothing_to_name(args: &UpArgs) {
     }
 }
 
-/// Warns of amounts without a unit.
-pub(super) fn warn_of_units(args: &UpArgs) {
-    for warning in args.unit_warnings() {
-        let _ = writeln!(std::io::stderr(), "warning: {warning}");
-    }
-}
-
 /// Returns where the network is and what to do next. `link` authorizes a browser to operate the network.
 pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let (ends, flag) = (&all.services, data_flag(args));

@@ -37,7 +37,6 @@ use std::{
     time::Duration,
 };
 
-use synod_api::payment_text::unit_warning;
 use synod_wallet_core::{
     amount::{Ticker, parse_amount},
     bitcoin::{Amount, FeeRate},
@@ -236,14 +235,7 @@ impl HotSession {
                 drop(Box::pin(self.wallet()).await);
             }
         }
-        self.parse_amount(text)
-    }
-
-    /// Parses an amount once the ticker is known, and warns if it has no unit.
-    pub(crate) fn parse_amount(&self, text: &str) -> Result<Amount, Failure> {
-        let amount = parse_amount(text)?;
-        self.warn_all(unit_warning(text));
-        Ok(amount)
+        Ok(parse_amount(text)?)
     }
 
     /// Returns the given fee rate, or else the network's.

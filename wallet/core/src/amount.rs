@@ -50,7 +50,7 @@ pub fn in_coins(sentence: &str) -> String {
 /// are read in any letter case, with or without a space before them.
 ///
 /// # Errors
-/// See [`AmountError`]; zero is refused, and so is a number with a point and no unit.
+/// See [`AmountError`]; zero is refused, and so is a number without a unit if it has a point or there is a ticker.
 pub fn parse_amount(text: &str) -> Result<Amount, AmountError> {
     parse_sat(text).map(Amount::from_sat)
 }
@@ -63,13 +63,14 @@ pub fn parse_fee_rate(text: &str) -> Result<FeeRate, AmountError> {
     let sat_per_kvb = parse_decimal(text.trim(), 3, text).map_err(|error| match error {
         AmountError::TooPrecise(text) => AmountError::RateTooPrecise(text),
         AmountError::Malformed(text) => AmountError::RateMalformed(text),
+        AmountError::OutOfRange(text) => AmountError::RateTooHigh(text),
         error => error,
     })?;
     if sat_per_kvb == 0 {
         return Err(AmountError::RateZero(text.to_owned()));
     }
     if sat_per_kvb > SAT_PER_BTC * 1000 {
-        return Err(AmountError::OutOfRange(text.to_owned()));
+        return Err(AmountError::RateTooHigh(text.to_owned()));
     }
     Ok(FeeRate::from_sat_per_kwu(sat_per_kvb.div_ceil(4)))
 }
@@ -97,6 +98,22 @@ mod tests {
         for text in ["sats", "mBTC", "bits", "X", "ABCDEFGHI", "A1", "<b>", "ÄÖ"] {
             assert!(text.parse::<Ticker>().is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_number_needs_a_unit_under_a_ticker() {
+        Ticker::with("EUR".parse().ok(), || {
+            for text in ["1250", " 1250 ", "01250"] {
+                let error = parse_amount(text).expect_err(text);
+                assert_eq!(error.code(), "amount-malformed");
+                assert_eq!(
+                    error.to_string(),
+                    "'1250' has no unit: write 1250eur for 1250 EUR, or 1250sat for 0.00001250 EUR"
+                );
+            }
+            assert_eq!(parse_sat("1250sat"), Ok(1250));
+        });
+        assert_eq!(parse_sat("1250"), Ok(1250));
     }
 
     #[test]
@@ -149,7 +166,10 @@ mod tests {
         for (text, wanted) in [
             ("0.1", "'0.1' has no unit: write 0.1btc or 10000000sat"),
             ("1.0", "'1.0' has no unit: write 1.0btc or 100000000sat"),
-            ("0.0", "'0.0' is out of range"),
+            (
+                "0.0",
+                "'0.0' is out of range: an amount is from 1sat to 21000000btc",
+            ),
         ] {
             let error = parse_amount(text).expect_err("no unit");
             assert_eq!(error.to_string(), wanted);

@@ -53,6 +53,14 @@ pub(super) fn has_unit(cell: &str) -> bool {
     split(cell).1.is_some()
 }
 
+/// Describes a cell that needs a unit.
+pub(super) fn no_unit(cell: &str) -> String {
+    let coin = Ticker::typed_unit();
+    format!(
+        "'{cell}' has no unit: add {coin} or sat, or name the column amount_{coin} or amount_sat"
+    )
+}
+
 /// Rewrites a number with these decimal and group separators as digits and a point.
 fn normalize(number: &str, decimal: char, group: char) -> Option<String> {
     let (whole, fraction) = number.split_once(decimal).unwrap_or((number, "0"));
@@ -176,11 +184,7 @@ impl Notation {
                     "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005{coin}"
                 ));
             }
-            _ if unit.is_none() && has_separator => {
-                return Err(format!(
-                    "'{cell}' has no unit: add {coin} or sat, or name the column amount_{coin} or amount_sat"
-                ));
-            }
+            _ if unit.is_none() && has_separator => return Err(no_unit(cell)),
             (Some(number), None) | (None, Some(number)) => number,
             (Some(number), Some(_)) if !has_separator => number,
             // One separator before three digits: only whole satoshis and decimal bitcoin in the file's notation are accepted.

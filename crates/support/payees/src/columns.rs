@@ -236,13 +236,13 @@ impl Columns {
             self.check_default_unit(row)?;
         }
         if sat < dust {
-            let cure = Ticker::current().filter(|_| !has_unit).map(|ticker| {
-                let unit = Ticker::typed_unit();
-                format!(": write {sat}{unit} for {sat} {ticker}, or name the column amount_{unit}")
-            });
             return Err(format!(
-                "{sat} sat is below the dust limit of {dust} sat; a number without a unit is in satoshis{}",
-                cure.unwrap_or_default()
+                "{sat} sat is below the dust limit of {dust} sat{}",
+                if has_unit {
+                    ""
+                } else {
+                    "; a number without a unit is in satoshis"
+                }
             ));
         }
         Ok(Payee {
@@ -290,7 +290,7 @@ impl Columns {
         is_number(cell) && (self.sign(row).is_some() || !cell.contains(vocabulary::is_ticker_sign))
     }
 
-    /// Refuses to read a number without a unit as satoshis if the file suggests another unit.
+    /// Refuses to read a number without a unit as satoshis if the file suggests another unit, or the network has a ticker.
     fn check_default_unit(&self, row: &Row) -> Result<(), String> {
         let number = row.cell(self.amount);
         if self.currency.is_some() {
@@ -308,6 +308,7 @@ impl Columns {
                 "'{unit}' may be the unit of '{number}'; write the amount with sat or {} after it, converted if necessary, or name its column amount_sat",
                 Ticker::typed_unit()
             )),
+            None if Ticker::current().is_some() => Err(amount::no_unit(number)),
             None => Ok(()),
         }
     }

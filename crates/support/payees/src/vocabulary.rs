@@ -69,7 +69,7 @@ pub(super) fn words(title: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns whether a lowercase word names the network's coin. Security: a column `value` stays in satoshis, whatever the ticker.
+/// Returns whether a lowercase word names the network's coin. Security: the title `value` names no unit, whatever the ticker.
 pub(super) fn is_ticker(word: &str) -> bool {
     let is_title = [AMOUNTS, PAYMENTS, FILLERS]
         .iter()

@@ -17,11 +17,22 @@ pub enum AmountError {
     /// A number with a point and no unit: the text, and the satoshis that it is as bitcoin.
     #[error("'{0}' has no unit: write {0}{unit} or {1}sat", unit = Ticker::typed_unit())]
     NoUnit(String, u64),
+    /// A whole number without a unit, on a network with a ticker.
+    #[error(
+        "'{0}' has no unit: write {0}{unit} for {0} {ticker}, or {0}sat for {coins}",
+        unit = Ticker::typed_unit(),
+        ticker = Ticker::unit(),
+        coins = format_btc(*.0)
+    )]
+    BareNumber(u64),
     /// More digits after the point than the unit has.
-    #[error("'{0}' has too many decimal places for its unit")]
+    #[error(
+        "'{0}' has too many decimal places for its unit: write whole satoshis or up to eight decimals, such as 50000sat or 0.0005{unit}",
+        unit = Ticker::typed_unit()
+    )]
     TooPrecise(String),
     /// Zero, or more than 21 million bitcoin.
-    #[error("'{0}' is out of range")]
+    #[error("'{0}' is out of range: an amount is from 1sat to 21000000{unit}", unit = Ticker::typed_unit())]
     OutOfRange(String),
     /// A fee rate with more than three digits after the point, which is usually one in Bitcoin Core's unit.
     #[error(
@@ -31,6 +42,9 @@ pub enum AmountError {
     /// A fee rate that is not a plain number.
     #[error("'{0}' is not a fee rate: write the sat/vB without a unit, such as 2 or 1.5")]
     RateMalformed(String),
+    /// A fee rate above one coin per virtual byte.
+    #[error("'{0}' is out of range for a fee rate: write the sat/vB, such as 2 or 1.5")]
+    RateTooHigh(String),
     /// A fee rate of zero.
     #[error(
         "'{0}' is too low for a fee rate: leave it out to pay the network's rate, which is 0 on a network without fees"
@@ -42,11 +56,11 @@ impl AmountError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Malformed(_) | Self::RateMalformed(_) => "amount-malformed",
+            Self::Malformed(_) | Self::BareNumber(_) | Self::RateMalformed(_) => "amount-malformed",
             Self::NoUnit(..) | Self::TooPrecise(_) | Self::RateTooPrecise(_) => {
                 "amount-too-precise"
             }
-            Self::OutOfRange(_) | Self::RateZero(_) => "amount-out-of-range",
+            Self::OutOfRange(_) | Self::RateTooHigh(_) | Self::RateZero(_) => "amount-out-of-range",
         }
     }
 }
@@ -64,7 +78,7 @@ pub fn format_btc(sat: u64) -> String {
 /// Parses `50000`, `50000 sat` or `0.0005btc` into satoshis. Units are case-insensitive, and the current [`Ticker`] equals `btc`.
 ///
 /// # Errors
-/// See [`AmountError`]; zero is refused, and so is a number with a point and no unit.
+/// See [`AmountError`]; zero is refused, and so is a number without a unit if it has a point or there is a ticker.
 pub fn parse_sat(text: &str) -> Result<u64, AmountError> {
     let lower = text.trim().to_ascii_lowercase();
     let number = lower.trim_end_matches(|c: char| c.is_ascii_alphabetic());
@@ -83,6 +97,9 @@ pub fn parse_sat(text: &str) -> Result<u64, AmountError> {
     };
     if sat == 0 || sat > MAX_MONEY_SAT {
         return Err(AmountError::OutOfRange(text.to_owned()));
+    }
+    if unit.is_empty() && Ticker::current().is_some() {
+        return Err(AmountError::BareNumber(sat));
     }
     Ok(sat)
 }

@@ -8,7 +8,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use synod_api::AmountSat;
 use synod_api::miner::MiningPolicy;
-use synod_api::payment_text::{BareNumber, Ticker, parse_amount, unit_warning};
+use synod_api::payment_text::{BareNumber, Ticker, parse_amount};
 use synod_chainspec::{ChainSpec, EngineKind};
 use synod_miner::MiningSettings;
 use synod_service::TrustedProxy;
@@ -234,18 +234,6 @@ impl UpArgs {
         let wallets = self.typed_wallets.iter().map(|it| parse_wallet(it));
         self.wallet = Ticker::with(ticker, || wallets.collect::<Result<_, _>>())?;
         Ok(self)
-    }
-
-    /// Returns a warning for each amount of `--wallet` that has no unit, on a network with a ticker.
-    pub(in crate::up) fn unit_warnings(&self) -> Vec<String> {
-        let typed = self
-            .typed_wallets
-            .iter()
-            .filter_map(|it| it.split_once('='));
-        let warnings = typed.filter_map(|(name, amount)| {
-            Some(format!("--wallet {name}: {}", unit_warning(amount)?))
-        });
-        Ticker::with(self.coin, || warnings.collect())
     }
 
     /// Sets the options that `--test` implies and that are not given.

@@ -5,7 +5,6 @@ mod properties;
 #[cfg(test)]
 mod signs;
 
-use synod_api::payment_text::{Ticker, unit_warning};
 use synod_payees::{Content, Doubts, LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
     bitcoin::Amount,
@@ -83,17 +82,7 @@ fn parse_file(
         let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
         return Err((payee.line, reason));
     }
-    let bare = payees.iter().filter(|it| !it.has_unit).filter_map(|payee| {
-        let (warning, unit) = (
-            unit_warning(&payee.amount_sat.to_string())?,
-            Ticker::typed_unit(),
-        );
-        Some(format!(
-            "line {}: {warning}; or name the column amount_{unit} or amount_sat",
-            payee.line
-        ))
-    });
-    let warnings = describe(doubts).chain(bare).collect();
+    let warnings = describe(doubts).collect();
     let payments = payees.into_iter().map(|payee| {
         let reference =
             (!payee.named_cell.is_empty()).then(|| payee.named_cell.parse::<Reference>());
@@ -135,7 +124,25 @@ mod tests {
         }
         assert!(with("GOLD", "@,2 EUR").is_err());
         assert!(with("GOLD", "Amounts in GOLD\n@,5000").is_err());
-        assert_eq!(with("VALUE", "address,value\n@,5000"), Ok(vec![5000]));
+        assert!(with("VALUE", "address,value\n@,5000").is_err());
+    }
+
+    #[test]
+    fn a_number_needs_a_unit_under_a_ticker() {
+        let in_euros =
+            |text| synod_wallet_core::amount::Ticker::with("EUR".parse().ok(), || amounts(text));
+        for (text, line) in [
+            ("@,1250", 1),
+            ("@,12", 1),
+            ("@,1250,Rent\n@,5eur,Flour", 1),
+            ("address,amount\n@,5eur\n@,1 250", 3),
+        ] {
+            let (at, message) = in_euros(text).expect_err(text);
+            assert!(at == line && message.contains("amount_eur"), "{message}");
+        }
+        for text in ["@,1250sat", "@,1250,sat", "address,amount_sat\n@,1250"] {
+            assert_eq!(in_euros(text), Ok(vec![1250]), "{text}");
+        }
     }
 
     #[test]

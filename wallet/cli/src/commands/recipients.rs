@@ -1,9 +1,8 @@
 //! The ways to write recipients and amounts on the command line.
 
 use clap::Args;
-use synod_api::payment_text::unit_warning;
 use synod_wallet_core::{
-    amount::{Ticker, parse_amount},
+    amount::{AmountError, Ticker, parse_amount},
     bitcoin::Amount,
     payment_text::PaymentText,
 };
@@ -21,7 +20,7 @@ pub(super) struct RecipientArgs {
     /// The amount with its unit: 0.1btc or 50000sat
     #[arg(conflicts_with = "to")]
     amount: Option<String>,
-    /// Recipient as ADDRESS:AMOUNT (50000, 50000sat or 0.0005btc), WALLET:AMOUNT or payment URI; can be repeated
+    /// Recipient as ADDRESS:AMOUNT (50000sat or 0.0005btc), WALLET:AMOUNT or payment URI; can be repeated
     #[arg(long, value_name = "ADDRESS:AMOUNT")]
     to: Vec<String>,
     /// The same as AMOUNT
@@ -55,12 +54,14 @@ impl RecipientArgs {
             _ => return Err(malformed("a separate amount needs exactly one recipient")),
         };
         let mut payee =
-            parse_silently(hot, recipient).await.map_err(|failure| {
-                match parse_amount(recipient) {
-                    Ok(_) => failure.hint("write the recipient first, then the amount"),
+            parse(hot, recipient)
+                .await
+                .map_err(|failure| match parse_amount(recipient) {
+                    Ok(_) | Err(AmountError::BareNumber(_)) => {
+                        failure.hint("write the recipient first, then the amount")
+                    }
                     Err(_) => failure,
-                }
-            })?;
+                })?;
         if let Some(amount) = amount {
             if payee.amount.is_some() {
                 return Err(malformed("the recipient has two amounts"));
@@ -87,14 +88,8 @@ pub(super) fn link_note(text: &str) -> Option<String> {
     })
 }
 
-/// Reads a recipient, in which a wallet's name can take the place of the address. Warns of an amount without a unit.
+/// Reads a recipient, in which a wallet's name can take the place of the address.
 pub(super) async fn parse(hot: &HotSession, text: &str) -> Result<PaymentText, Failure> {
-    let payee = parse_silently(hot, text).await?;
-    hot.warn_all(split(text).and_then(|(_, amount)| unit_warning(amount)));
-    Ok(payee)
-}
-
-async fn parse_silently(hot: &HotSession, text: &str) -> Result<PaymentText, Failure> {
     let (name, amount) = split(text).map_or((text, None), |(name, amount)| (name, Some(amount)));
     if !is_name(name) {
         return Ok(PaymentText::parse(text)?);

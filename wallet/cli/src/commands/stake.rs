@@ -6,7 +6,7 @@ mod withdraw_all;
 
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
-    amount::parse_fee_rate,
+    amount::{parse_amount, parse_fee_rate},
     bitcoin::OutPoint,
     stake::{Delegate, Registration},
 };
@@ -256,21 +256,17 @@ async fn request(
         StakeCommand::Bond(args) => (
             StakeRequest::Bond(
                 args.key.registration(args.proof.as_deref())?,
-                hot.parse_amount(&args.amount)?,
+                parse_amount(&args.amount)?,
             ),
             args.transaction,
         ),
         StakeCommand::Delegate(args) => {
             let to = find_delegate(hot, &args.delegate).await?;
-            let amount = hot.parse_amount(&args.amount)?;
+            let amount = parse_amount(&args.amount)?;
             (StakeRequest::Delegate(to, amount), args.transaction)
         }
         StakeCommand::Unbond(args) => {
-            let amount = args
-                .amount
-                .as_deref()
-                .map(|it| hot.parse_amount(it))
-                .transpose()?;
+            let amount = args.amount.as_deref().map(parse_amount).transpose()?;
             let stake = selection(hot, args.outputs, args.delegate.as_deref()).await?;
             (StakeRequest::Unbond(stake, amount), args.transaction)
         }

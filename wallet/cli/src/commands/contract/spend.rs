@@ -45,7 +45,7 @@ pub(crate) struct SpendArgs {
     /// Address that gets the coins, less the fee and any --pay
     #[arg(long, value_name = "ADDRESS")]
     to: String,
-    /// Pay this amount (50000, 50000sat or 0.0005btc) to another address; can be repeated
+    /// Pay this amount (50000sat or 0.0005btc) to another address; can be repeated
     #[arg(long, value_name = "ADDRESS:AMOUNT")]
     pay: Vec<String>,
     /// Name of the branch [default: the one that this wallet can spend]
