@@ -92,6 +92,8 @@ pub(super) struct Notation {
     delimiter: u8,
     /// The decimal separator, if it is known.
     decimal: Option<char>,
+    /// An amount shows that separator; otherwise it is assumed from the delimiter.
+    is_shown: bool,
 }
 
 impl Notation {
@@ -113,7 +115,25 @@ impl Notation {
             [only] => Some(only),
             _ => None,
         };
-        Self { delimiter, decimal }
+        Self {
+            delimiter,
+            decimal,
+            is_shown: separators.len() == 1,
+        }
+    }
+
+    /// Returns the decimal separator with which to read a number such as `1.250` or `1,250`; `None` if it is ambiguous.
+    fn decimal_of(self, number: &str, is_coins: bool, sign: Option<char>) -> Option<char> {
+        let decimal = self.decimal?;
+        let is_fraction = number.contains(decimal);
+        let is_certain = if is_coins && Ticker::current().is_some() {
+            // Such coins are paid in thousands as well as in thousandths. Currencies whose sign comes first group with commas.
+            self.is_shown || (!is_fraction && sign.is_some_and(|it| it != '€'))
+        } else {
+            // Satoshis are whole, and nobody pays thousands of bitcoin.
+            is_fraction == is_coins
+        };
+        is_certain.then_some(decimal)
     }
 
     /// Refuses the amount in `cells[at]` if it may be one part of a number with an unquoted comma.
@@ -187,27 +207,20 @@ impl Notation {
             _ if unit.is_none() && has_separator => return Err(no_unit(cell)),
             (Some(number), None) | (None, Some(number)) => number,
             (Some(number), Some(_)) if !has_separator => number,
-            // One separator before three digits: only whole satoshis and decimal bitcoin in the file's notation are accepted.
-            (Some(point), Some(comma)) => match self.decimal {
-                // No currency with a sign has three decimals, and those whose sign comes first group thousands with commas.
-                Some('.') if sign.is_some_and(|it| it != '€') && number.contains(',') => point,
-                Some(decimal)
-                    if sign.is_none() && number.contains(decimal) == (unit == Some(Unit::Btc)) =>
-                {
-                    if decimal == '.' {
-                        point
-                    } else {
-                        comma
+            // One separator before three digits.
+            (Some(point), Some(comma)) => {
+                match self.decimal_of(number, unit == Some(Unit::Btc), sign) {
+                    Some('.') => point,
+                    Some(_) => comma,
+                    None => {
+                        return Err(format!(
+                            "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write {} for a whole number, or {} with four decimals, as in {number}0",
+                            number.replace(['.', ','], ""),
+                            Ticker::unit()
+                        ));
                     }
                 }
-                _ => {
-                    return Err(format!(
-                        "'{cell}' is ambiguous, as its separator may be decimal or group thousands: write {} for a whole number, or {} with four or more decimals",
-                        number.replace(['.', ','], ""),
-                        Ticker::unit()
-                    ));
-                }
-            },
+            }
         };
         let suffix = if unit == Some(Unit::Btc) {
             coin.as_str()

@@ -60,6 +60,39 @@ fn a_sign_makes_no_doubtful_amount_payable() {
 }
 
 #[test]
+fn three_digits_after_a_separator_need_another_row_however_the_unit_is_named() {
+    let layouts = [
+        ("address,amount_eur\n", ""),
+        ("address,amount_btc\n", ""),
+        ("address,Amount (€)\n", ""),
+        ("", " EUR\""),
+        ("", " €\""),
+        ("address,amount,currency\n", "\",EUR"),
+    ];
+    for ((header, unit), delimiter) in layouts.into_iter().flat_map(|it| [(it, ","), (it, ";")]) {
+        let header = header.replace(',', delimiter);
+        let end = if unit.is_empty() { "\"" } else { unit }.replace(',', delimiter);
+        let row = |number| format!("{ADDRESS}{delimiter}\"{number}{end}\n");
+        for (first, other, expected) in [
+            ("1.250", "480", None),
+            ("1,250", "480", None),
+            ("1.250", "2.500", None),
+            ("1.250", "480,50", Some(125_000)),
+            ("1.250", "1.000.000", Some(125_000)),
+            ("1,250", "480.50", Some(125_000)),
+            ("1.250", "0.125", Some(125)),
+            ("1,250", "480,50", Some(125)),
+            ("1.2500", "480", Some(125)),
+        ] {
+            let file = format!("{header}{}{}", row(first), row(other));
+            assert_eq!(cents("EUR", file.as_bytes()), expected, "{file}");
+        }
+    }
+    let bitcoin = format!("address,amount_btc\n{ADDRESS},1.250");
+    assert_eq!(cents("", bitcoin.as_bytes()), Some(125));
+}
+
+#[test]
 fn a_column_with_a_sign_stays_ignored_beside_one_with_a_unit() {
     let file = format!("address,amount_eur,Value (€)\n{ADDRESS},12.50,14.20");
     assert_eq!(cents("EUR", file.as_bytes()), Some(1250));
