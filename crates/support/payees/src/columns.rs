@@ -250,7 +250,7 @@ impl Columns {
             address,
             amount_sat: sat,
             has_unit,
-            label: self.label.map_or("", |at| row.cell(at)).to_owned(),
+            label: verbatim::label(self.label.and_then(|at| row.record.get(at)).unwrap_or("")),
             named_cell: match self.named {
                 Some((at, encoding)) => verbatim::read(row.record.get(at).unwrap_or(""), encoding)?,
                 None => String::new(),

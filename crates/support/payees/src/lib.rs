@@ -4,6 +4,7 @@
 
 mod amount;
 mod columns;
+mod quotes;
 mod units;
 mod verbatim;
 mod vocabulary;
@@ -187,6 +188,7 @@ fn table<'r>(
 
 /// Splits a text into rows, without empty rows and empty cells at the end of a row.
 fn rows<A>(text: &str, delimiter: u8, parse_address: ParseAddress<A>) -> Vec<Row> {
+    let text = quotes::standardize(text, delimiter.into());
     let mut builder = csv::ReaderBuilder::new();
     builder
         .delimiter(delimiter)
@@ -273,6 +275,7 @@ impl Row {
                     .to_owned(),
             );
         }
+        quotes::check_unsplit(&self.record)?;
         match self.comment_mark() {
             Some(mark) => Err(format!(
                 "the row may be commented out; delete it, or remove the '{mark}' to pay it"

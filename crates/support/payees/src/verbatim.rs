@@ -17,13 +17,24 @@ pub(super) fn read(cell: &str, encoding: Encoding) -> Result<String, String> {
     Err(format!("'{}' {damage}", text.escape_debug()))
 }
 
-/// Removes what marks a whole cell as text: `="007"`, `"007"`, `'007'` or `'007`. The quotes in `Order "Blue"` stay.
+/// Returns the words of a label on one line. An apostrophe before a letter belongs to a name, as in `'t Hooft`.
+pub(super) fn label(cell: &str) -> String {
+    let cell = cell.trim();
+    let is_name = cell
+        .strip_prefix('\'')
+        .is_some_and(|it| it.starts_with(char::is_alphabetic) && !it.ends_with('\''));
+    let text = if is_name { cell } else { unmarked(cell) };
+    text.replace(|c: char| c.is_control() && c.is_whitespace(), " ")
+}
+
+/// Removes what marks a whole cell as text: `="007"`, `'007'` or `'007`. The quotes in `Order "Blue"` stay.
 fn unmarked(cell: &str) -> &str {
-    let quoted = cell.strip_prefix('=').unwrap_or(cell);
-    let inner = ['"', '\''].into_iter().find_map(|quote| {
-        let inner = quoted.strip_prefix(quote)?.strip_suffix(quote)?;
-        (!inner.contains(quote)).then_some(inner)
-    });
+    let inner = [("=\"", '"'), ("'", '\'')]
+        .into_iter()
+        .find_map(|(opening, quote)| {
+            let inner = cell.strip_prefix(opening)?.strip_suffix(quote)?;
+            (!inner.contains(quote)).then_some(inner)
+        });
     inner.or(cell.strip_prefix('\'')).unwrap_or(cell)
 }
 

@@ -331,6 +331,44 @@ mod tests {
     }
 
     #[test]
+    fn a_cell_keeps_its_words_however_it_is_quoted_or_spaced() {
+        for (cell, expected) in [
+            (r#""Miller, Ann""#, Some("Miller, Ann")),
+            (r#"="Miller, Ann""#, Some("Miller, Ann")),
+            (r#""Miller, Ann" (rent)"#, Some(r#""Miller, Ann" (rent)"#)),
+            (r#""Order ""Blue""""#, Some(r#"Order "Blue""#)),
+            (r#""""Blue""""#, Some(r#""Blue""#)),
+            (r#"Order "Blue""#, Some(r#"Order "Blue""#)),
+            ("Jones'", Some("Jones'")),
+            ("'Ann'", Some("Ann")),
+            ("=5", Some("=5")),
+            ("'Miller, Ann'", None),
+            ("“Miller, Ann”", None),
+            ("„Miller, Ann“", None),
+        ] {
+            for space in ["", " ", "  ", "\t", "\u{a0}"] {
+                let cells = [A, "5000", cell, cell].join(&format!("{space},{space}"));
+                let file = format!("address,amount_sat,label,no,,\n{cells}{space}\n");
+                let read = parse_file(file.as_bytes(), Some("no"))
+                    .ok()
+                    .map(|(rows, _)| {
+                        let payee = &rows[0].1;
+                        (
+                            payee.label.clone(),
+                            payee.reference.as_ref().map(ToString::to_string),
+                        )
+                    });
+                let text = expected.map(str::to_owned);
+                assert_eq!(read, expected.map(|_| (text.clone(), text)), "{file}");
+            }
+        }
+        for (cell, expected) in [("'t Hooft", "'t Hooft"), ("\"Ann\nMiller\"", "Ann Miller")] {
+            let payees = parse(format!("{A},5000,{cell}").as_bytes()).expect(cell);
+            assert_eq!(payees[0].label.as_deref(), Some(expected));
+        }
+    }
+
+    #[test]
     fn only_the_named_column_gives_references() {
         let references = |rows: &str, column| {
             let text = format!("address,amount_sat,Invoice,reference,memo,memo\n{rows}");
