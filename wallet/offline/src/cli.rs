@@ -119,7 +119,7 @@ fn is_rare(command: &str, option: &str) -> bool {
         "amount" | "from" | "to" => command == "send",
         "offline" | "explorer-timeout" | "max-inputs" | "recovery-path" | "no-retry"
         | "restored" | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open"
-        | "reference-column" => true,
+        | "reference-column" | "no-references" => true,
         _ => {
             ["allow-", "password-", "bip39-"]
                 .iter()

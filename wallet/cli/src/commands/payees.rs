@@ -5,6 +5,7 @@ mod properties;
 #[cfg(test)]
 mod signs;
 
+use clap::Args;
 use synod_payees::{Content, Doubts, LineError, MAX_FILE_BYTES};
 use synod_wallet_core::{
     bitcoin::Amount,
@@ -25,46 +26,60 @@ use crate::resolve::is_name;
 /// A payee with its line number.
 pub(crate) type Row = (u64, PaymentText);
 
+/// Which column of a payee file is published.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ReferenceArgs {
+    /// Publish this column of the payee file as the recipients' references
+    #[arg(long, value_name = "TITLE", requires = "payees")]
+    reference_column: Option<String>,
+    /// Publish no column of the payee file, although it has one named reference
+    #[arg(long, requires = "payees", conflicts_with = "reference_column")]
+    no_references: bool,
+}
+
 /// Reads the payees of a file, or of standard input for `-`. Only the column that the user names is published as references.
 pub(crate) fn read(
     hot: &HotSession,
     file: &str,
-    reference_column: Option<&str>,
+    args: &ReferenceArgs,
 ) -> Result<Vec<Row>, Failure> {
+    let reference_column = args.reference_column.as_deref();
     let bytes = read_input(file, MAX_FILE_BYTES)?;
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    let (payees, warnings) = parse_file(&bytes, reference_column).map_err(|(line, reason)| {
+    let (payees, doubts) = parse_file(&bytes, reference_column).map_err(|(line, reason)| {
         let message = format!("{file}, line {line}: {reason}");
         Failure::new(Exit::InvalidData, "payees-invalid", message)
     })?;
-    hot.warn_all(
-        warnings
-            .iter()
-            .map(|it| format!("{}: {it}", displayable(file))),
-    );
+    let is_decided = args.no_references || reference_column.is_some();
+    if let Some(title) = doubts.references.filter(|_| !is_decided) {
+        return Err(undecided(file, &displayable(&title)));
+    }
+    hot.warn_all(doubts.unit.map(|word| format!(
+        "{}: the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
+        displayable(file),
+        displayable(&word)
+    )));
     Ok(payees)
 }
 
-fn describe(doubts: Doubts) -> impl Iterator<Item = String> {
-    let unit = doubts.unit.map(|word| format!(
-        "the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
-        displayable(&word)
-    ));
-    let references = doubts.references.as_deref().map(displayable).map(|title| format!(
-        "the column '{title}' is not published, so the payees will not see it; --reference-column {} publishes it",
-        quote(&title)
-    ));
-    unit.into_iter().chain(references)
+/// A reference is public for ever, and cannot be added to a payment later, so neither choice is a safe default.
+fn undecided(file: &str, title: &str) -> Failure {
+    let message =
+        format!("{file} has the column '{title}', and no option says whether to publish it");
+    Failure::new(Exit::Usage, "references-undecided", message).hint(format!(
+        "--reference-column {} shows it to the payees and everyone else; --no-references pays without it",
+        quote(title)
+    ))
 }
 
-/// Returns the payees, and the warnings about them.
+/// Returns the payees, and what is doubtful about them.
 fn parse_file(
     bytes: &[u8],
     reference_column: Option<&str>,
-) -> Result<(Vec<Row>, Vec<String>), LineError> {
+) -> Result<(Vec<Row>, Doubts), LineError> {
     let (payees, doubts) = synod_payees::parse_with_column(
         bytes,
         Content::Payments,
@@ -82,7 +97,6 @@ fn parse_file(
         let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
         return Err((payee.line, reason));
     }
-    let warnings = describe(doubts).collect();
     let payments = payees.into_iter().map(|payee| {
         let reference =
             (!payee.named_cell.is_empty()).then(|| payee.named_cell.parse::<Reference>());
@@ -96,7 +110,7 @@ fn parse_file(
         };
         Ok((payee.line, payment))
     });
-    Ok((payments.collect::<Result<_, LineError>>()?, warnings))
+    Ok((payments.collect::<Result<_, LineError>>()?, doubts))
 }
 
 #[cfg(test)]
@@ -325,8 +339,7 @@ mod tests {
             ("@,4500sat,Rent", None),
         ] {
             let (_, found) = parse_file(text.replace('@', A).as_bytes(), None).expect(text);
-            let words = Vec::from_iter(found.iter().filter_map(|it| it.split('\'').nth(1)));
-            assert_eq!(words, Vec::from_iter(word), "{text}");
+            assert_eq!(found.unit.as_deref(), word, "{text}");
         }
     }
 

@@ -40,9 +40,8 @@ pub(crate) struct PaymentArgs {
     /// Public text for the payee, such as an invoice number; up to 35 bytes, one for each --to
     #[arg(long, value_name = "TEXT")]
     reference: Vec<Reference>,
-    /// Publish this column of the payee file as the recipients' references
-    #[arg(long, value_name = "TITLE", requires = "payees")]
-    reference_column: Option<String>,
+    #[command(flatten)]
+    published: payees::ReferenceArgs,
     /// Label of the transaction [default: the labels of the recipients]
     #[arg(long, value_name = "TEXT", value_parser = parse_label)]
     label: Option<String>,
@@ -127,7 +126,7 @@ impl PaymentArgs {
                 .filter(|_| self.reference.is_empty()),
         );
         if let Some(file) = &self.payees {
-            let rows = payees::read(hot, file, self.reference_column.as_deref())?;
+            let rows = payees::read(hot, file, &self.published)?;
             payees.extend(rows.into_iter().map(|(_, payee)| payee));
         }
         let recipients = payees.iter().map(|payee| recipient(payee, self.max));

@@ -31,15 +31,15 @@ pub(crate) struct AddArgs {
     #[arg(
         long,
         value_name = "ADDRESS:AMOUNT",
-        required_unless_present = "payees"
+        required_unless_present = "payees",
+        conflicts_with_all = ["reference_column", "no_references"]
     )]
     to: Option<String>,
     /// Queue each row of a CSV file, as for `send`; an address can have several. Needs --request-id
     #[arg(long, value_name = "FILE", requires = "request_id", conflicts_with_all = ["to", "reference"])]
     payees: Option<String>,
-    /// Publish this column of the payee file as the payouts' references
-    #[arg(long, value_name = "TITLE", requires = "payees", conflicts_with = "to")]
-    reference_column: Option<String>,
+    #[command(flatten)]
+    published: payees::ReferenceArgs,
     /// Label of the payout [default: that of the payment URI or row]
     #[arg(long, value_name = "TEXT")]
     label: Option<String>,
@@ -105,7 +105,7 @@ async fn add_file(
             "the request id is empty; name the file's payments, as in --request-id 2027-01";
         return Err(Failure::new(Exit::Usage, "usage", message));
     }
-    let rows = payees::read(hot, file, args.reference_column.as_deref())?;
+    let rows = payees::read(hot, file, &args.published)?;
     let (lines, rows): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
     let rows = rows.into_iter().map(|payee| args.payout(payee));
     let rows = rows.collect::<Result<_, _>>()?;
