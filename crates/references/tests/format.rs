@@ -157,3 +157,17 @@ fn data_has_no_reference() {
     let data = encode(&BTreeMap::from([(ScriptHash::of(&other), reference)]));
     assert_eq!(shown(&[other, data]), []);
 }
+
+#[test]
+fn only_references_that_a_spreadsheet_would_change_are_marked() {
+    let marking = synod_references::spreadsheet::Marking::Converted;
+    let changed = "0001002|00|123456789012|12E3|1.10|1,5|1 000|2026-05-01|2026/0042|1/2|12:30|9 PM|2026-05-01T12:00:00|\
+        MAR-1|1-Jan|May 2026|3. Okt|2026年5月|5%|$5|(5)|５|true|WAHR|#N/A|#REF!|=1|-1|'007";
+    for text in changed.split('|') {
+        assert_eq!(marking.apply(text), format!("'{text}"));
+    }
+    let kept = "|0|1002|12345678901|INV-1|E123|A-1|2026-INV-7|RF18 5390 0754 7034|#12|May|Rent May 2026|12_3|007\n008";
+    for text in kept.split('|') {
+        assert_eq!(marking.apply(text), text);
+    }
+}

@@ -265,7 +265,7 @@ impl PaymentsPage {
     fn csv_with_references(&self) -> Option<String> {
         let separator = if self.csv.contains('?') { '&' } else { '?' };
         let has_reference = self.rows.iter().any(|row| row.reference.is_some());
-        has_reference.then(|| format!("{}{separator}references_as_text=true", self.csv))
+        has_reference.then(|| format!("{}{separator}references=true", self.csv))
     }
 }
 

@@ -67,7 +67,7 @@ pub(crate) struct HistoryArgs {
     /// Add the references of the outputs, in CSV as a last column [default on a terminal, except with --csv]
     #[arg(long)]
     references: bool,
-    /// Add that column with an apostrophe before each reference, so that spreadsheets keep 0001002 as text
+    /// Add that column with an apostrophe before every reference, not only before those that a spreadsheet would change
     #[arg(long, requires = "csv")]
     references_as_text: bool,
     /// Write the CSV to this file instead of standard output
@@ -98,18 +98,6 @@ pub(crate) fn shown_reference(text: &str) -> String {
     format!("reference \"{text}\"")
 }
 
-/// Returns the text of a CSV file, and warns if a spreadsheet would change one of its references.
-fn csv_text(hot: &HotSession, table: csv::Table) -> String {
-    warn_of_number(hot, table.numeric_reference.as_deref());
-    table.text
-}
-
-fn warn_of_number(hot: &HotSession, reference: Option<&str>) {
-    hot.warn_all(reference.map(|it| {
-        format!("a spreadsheet may read a reference such as {it:?} as a number, and change it; --references-as-text keeps it text")
-    }));
-}
-
 pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, Failure> {
     let wallet = hot.fresh_wallet().await?;
     let selection = Selection {
@@ -128,7 +116,6 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
             .export(&selection, format, hot.network())
             .await
             .map_err(failure)?;
-        warn_of_number(hot, export.numeric_reference.as_deref());
         let transactions = export.count;
         return match &args.output {
             Some(path) => write(path, export, transactions, args.force),
@@ -167,7 +154,6 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
         labels,
         final_height,
         references: args.references(),
-        hot,
     };
     let text = if by_recipient {
         wallet
@@ -199,7 +185,6 @@ struct Listing<'a> {
     labels: Labels,
     final_height: Option<u32>,
     references: Option<Marking>,
-    hot: &'a HotSession,
 }
 
 impl Listing<'_> {
@@ -209,10 +194,7 @@ impl Listing<'_> {
         });
         let rows = Vec::from_iter(rows.flatten());
         if as_csv {
-            return csv_text(
-                self.hot,
-                csv::by_recipient(&rows, &self.labels, self.references),
-            );
+            return csv::by_recipient(&rows, &self.labels, self.references);
         }
         table::text(
             &rows,
@@ -228,7 +210,7 @@ impl Listing<'_> {
             HistoryReferences::from_iter(payments.map(|(txid, it)| (*txid, it.references.clone())));
         if as_csv {
             let marked = self.references.map(|marking| (&references, marking));
-            return csv_text(self.hot, csv::text(self.entries, &self.labels, marked));
+            return csv::text(self.entries, &self.labels, marked);
         }
         let lines = self.entries.iter().map(|entry| {
             let mut fields = vec![line(entry, &self.labels, entry.height <= self.final_height)];

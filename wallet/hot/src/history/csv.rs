@@ -7,7 +7,7 @@
 use serde_json::json;
 use synod_wallet_core::{
     dates::utc,
-    references::spreadsheet::{Marking, is_formula, is_numeric},
+    references::spreadsheet::{Marking, is_formula},
     wallet::HistoryEntry,
 };
 
@@ -22,21 +22,12 @@ const STATEMENT_HEADER: &str =
 /// Begins a file that is not ASCII. Spreadsheets read UTF-8 only after it.
 pub(crate) const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-/// The text of a CSV file.
-#[derive(Debug)]
-pub struct Table {
-    /// Its lines.
-    pub text: String,
-    /// The first reference in it that a spreadsheet may read as a number.
-    pub numeric_reference: Option<String>,
-}
-
 /// Formats transactions as CSV. With `references`, their column has a line for each reference of a transaction.
 pub fn text(
     entries: &[HistoryEntry],
     labels: &Labels,
     references: Option<(&HistoryReferences, Marking)>,
-) -> Table {
+) -> String {
     let rows = entries.iter().map(|entry| {
         let cells = [
             entry.time.map(utc),
@@ -60,7 +51,7 @@ pub fn by_recipient(
     rows: &[StatementRow<'_>],
     labels: &Labels,
     references: Option<Marking>,
-) -> Table {
+) -> String {
     let rows = rows.iter().map(|row| {
         let entry = row.entry;
         let cells = [
@@ -82,7 +73,7 @@ pub fn by_recipient(
 }
 
 /// Formats the rows of a statement as CSV.
-pub fn statement(statement: &Statement, references: Option<Marking>) -> Table {
+pub fn statement(statement: &Statement, references: Option<Marking>) -> String {
     let rows = statement.rows.iter().map(|row| {
         let cells = [
             Some(row.date.clone()),
@@ -108,21 +99,15 @@ fn table<const N: usize>(
     header: &str,
     rows: impl Iterator<Item = ([Option<String>; N], String)>,
     references: Option<Marking>,
-) -> Table {
+) -> String {
     let title = references.map_or("", |_| ",reference");
-    let (mut text, mut numeric_reference) = (format!("{header}{title}\r\n"), None);
+    let mut text = format!("{header}{title}\r\n");
     for (cells, reference) in rows {
         let mut cells = Vec::from(cells.map(Option::unwrap_or_default));
         cells.extend(references.map(|marking| marked_cell(&reference, marking)));
         text += &(cells.join(",") + "\r\n");
-        if references == Some(Marking::Formulas) && is_numeric(&reference) {
-            numeric_reference.get_or_insert(reference);
-        }
     }
-    Table {
-        text,
-        numeric_reference,
-    }
+    text
 }
 
 /// Returns the contents of a CSV file.
@@ -190,7 +175,7 @@ mod tests {
             state: synod_wallet_core::wallet::TransactionState::Pending,
         };
         let row = format!(",{},pending,,0,-5,,\r\n", entry.txid);
-        let written = text(&[entry], &Labels::default(), None).text;
+        let written = text(&[entry], &Labels::default(), None);
         assert_eq!(written, format!("{HEADER}\r\n{row}"));
         assert!(!file(&written).starts_with(b"\xef\xbb\xbf"));
         assert!(file("é").starts_with(b"\xef\xbb\xbf"));

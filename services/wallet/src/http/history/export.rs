@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use axum::{
     extract::State,
-    http::header::{CONTENT_DISPOSITION, WARNING},
+    http::header::CONTENT_DISPOSITION,
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
@@ -23,9 +23,6 @@ use crate::{
     problems::{HistoryProblem, WalletProblem},
 };
 
-/// The header `Warning` of a file with a reference that looks like a number.
-const NUMERIC_REFERENCE: &str = "299 - \"A spreadsheet may read a reference as a number; references_as_text=true keeps it text\"";
-
 /// Which transactions the table has.
 #[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -40,10 +37,9 @@ pub(crate) struct ExportQuery {
     until: Option<String>,
     /// Exports the rows of `GET /v1/wallets/{name}/history/statement` instead.
     statement: Option<bool>,
-    /// Adds the column `reference`.
+    /// Adds the column `reference`. A reference that a spreadsheet would change, such as `0001002`, has an apostrophe before it.
     references: Option<bool>,
-    /// Adds that column with an apostrophe before each reference, so that spreadsheets keep `0001002` as text. Without it, the header
-    /// `Warning` reports such a reference.
+    /// Adds that column with an apostrophe before every reference.
     references_as_text: Option<bool>,
 }
 
@@ -90,13 +86,8 @@ pub(crate) async fn export(
         .await
         .map_err(of_hot)?;
     let file = format!("attachment; filename=\"{}.csv\"", hot.name());
-    let warning = export
-        .numeric_reference
-        .as_ref()
-        .map(|_| [(WARNING, NUMERIC_REFERENCE)]);
     Ok((
         [(CONTENT_DISPOSITION, file)],
-        warning,
         download(export, "text/csv; charset=utf-8"),
     )
         .into_response())

@@ -15,7 +15,7 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HistoryArgs, HotSession, csv_text, failure, shown_reference,
+    HistoryArgs, HotSession, failure, shown_reference,
     table::{SHORT_TXID_CHARS, shown_labels},
 };
 use crate::commands::attempts::to_txid;
@@ -31,7 +31,7 @@ pub(super) async fn output(
     args: &HistoryArgs,
 ) -> Result<Output, Failure> {
     let text = if args.csv {
-        csv_text(hot, csv::statement(statement, args.references()))
+        csv::statement(statement, args.references())
     } else {
         let mut txids = Vec::from_iter(statement.rows.iter().map(|it| it.txid.to_string()));
         txids.dedup();

@@ -51,8 +51,6 @@ pub struct Export {
     pub length: u64,
     /// The number of its transactions or labels.
     pub count: usize,
-    /// The first reference in it that a spreadsheet may read as a number.
-    pub numeric_reference: Option<String>,
 }
 
 impl Read for Export {
@@ -65,7 +63,6 @@ impl Read for Export {
 struct Spool {
     file: File,
     is_ascii: bool,
-    numeric_reference: Option<String>,
 }
 
 impl Spool {
@@ -75,9 +72,8 @@ impl Spool {
     }
 
     /// Appends a CSV table without its header.
-    fn write_rows(&mut self, table: csv::Table) -> Result<(), HotError> {
-        self.numeric_reference = self.numeric_reference.take().or(table.numeric_reference);
-        self.write(table.text.split_once("\r\n").map_or("", |(_, rows)| rows))
+    fn write_rows(&mut self, table: &str) -> Result<(), HotError> {
+        self.write(table.split_once("\r\n").map_or("", |(_, rows)| rows))
     }
 
     fn finish_csv(self, header: &str, count: usize) -> Result<Export, HotError> {
@@ -97,7 +93,6 @@ impl Spool {
             bytes,
             length,
             count,
-            numeric_reference: self.numeric_reference,
         })
     }
 }
@@ -216,12 +211,12 @@ impl HotWallet {
             if references.is_some() {
                 found = Some(self.references_for(part).await?);
             }
-            spool.write_rows(csv::text(part, &labels, found.as_ref().zip(references)))?;
+            spool.write_rows(&csv::text(part, &labels, found.as_ref().zip(references)))?;
             progress::report("exporting the history", step, count);
         }
         let none = HistoryReferences::default();
         let header = csv::text(&[], &Labels::default(), references.map(|it| (&none, it)));
-        spool.finish_csv(&header.text, count)
+        spool.finish_csv(&header, count)
     }
 
     async fn export_statement(
@@ -239,10 +234,10 @@ impl HotWallet {
                 rows,
                 ..Statement::default()
             };
-            spool.write_rows(csv::statement(&part, references))?;
+            spool.write_rows(&csv::statement(&part, references))?;
         }
         let header = csv::statement(&Statement::default(), references);
-        spool.finish_csv(&header.text, reader.count_transactions())
+        spool.finish_csv(&header, reader.count_transactions())
     }
 
     async fn export_statement_json(
@@ -278,7 +273,6 @@ impl HotWallet {
         Ok(Spool {
             file,
             is_ascii: true,
-            numeric_reference: None,
         })
     }
 }
