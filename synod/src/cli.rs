@@ -117,8 +117,7 @@ fn parse(words: &[OsString]) -> Result<Cli, clap::Error> {
         first if first == name => help::tip(name),
         first => help::value_tip(first, name),
     };
-    let matches = command
-        .try_get_matches_from(help::with_defaults(words))
+    let matches = synod_cli_output::help::try_matches(command, &help::with_defaults(words))
         .map_err(|error| suggest(error, words, tip))?;
     Cli::from_arg_matches(&matches)
 }

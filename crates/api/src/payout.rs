@@ -61,7 +61,8 @@ impl FromStr for LaterPayout {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let bad = || format!("invalid payout {text:?} (expected HEIGHT=ADDRESS)");
+        let bad =
+            || format!("invalid payout {text:?} (expected HEIGHT=ADDRESS, such as 1000=bcrt1q...)");
         let (height, address) = text.split_once('=').ok_or_else(bad)?;
         let height = height.parse().map_err(|_| bad())?;
         if address.is_empty() {

@@ -233,7 +233,7 @@ pub struct Arguments {
     threads: Option<u16>,
     /// The CPU share of each thread; exceeded for POST /v1/mine, and to keep the block time where the
     /// difficulty is capped [default: 100]
-    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(1..=100))]
+    #[arg(long, value_name = "PERCENT", value_parser = synod_service::help::percent_in(1..=100_u8))]
     cpu_share: Option<u8>,
     /// The base URL of a node or explorer that should have a block before POST /v1/mine responds; may
     /// be repeated

@@ -75,8 +75,7 @@ pub fn parse<C: FromArgMatches>(
     } else {
         command
     };
-    command
-        .try_get_matches_from(words)
+    help::try_matches(command, words)
         .map_err(|error| help::suggest(error, words, |word| tip(&name, word).map(str::to_owned)))
         .and_then(|matches| C::from_arg_matches(&matches))
         .map(|cli| (cli, as_json))
@@ -100,6 +99,14 @@ pub fn parse<C: FromArgMatches>(
                 Exit::Usage.number()
             })
         })
+}
+
+/// Parses the fingerprint of a master key.
+pub(crate) fn parse_fingerprint(
+    text: &str,
+) -> Result<synod_wallet_core::bitcoin::bip32::Fingerprint, &'static str> {
+    text.parse()
+        .map_err(|_| "expected the 8 hex digits of a key's fingerprint, such as 73c5da0a")
 }
 
 /// Returns whether `-h` omits an option of a command, because it is rarely needed or has no effect there.

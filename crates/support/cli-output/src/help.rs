@@ -12,6 +12,7 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 
+pub use crate::values::{percent_in, try_matches};
 use crate::{redact_passwords, wrap};
 
 /// The deepest indentation of a wrapped description.
@@ -74,7 +75,7 @@ pub fn parse<C: FromArgMatches>(command: Command, shorten: fn(Command) -> Comman
         }
         _ => None,
     };
-    let matches = command.try_get_matches_from(&words);
+    let matches = try_matches(command, &words);
     matches
         .and_then(|it| C::from_arg_matches(&it))
         .unwrap_or_else(|error| {
@@ -158,7 +159,7 @@ fn address_tip(error: &Error, argument: &str) -> Option<String> {
     let port = port.filter(|it| it.parse::<u16>().is_ok());
     Some(format!(
         "write an IP address and a port, as in {option} 127.0.0.1:{}",
-        port.unwrap_or("PORT")
+        port.unwrap_or("8080")
     ))
 }
 

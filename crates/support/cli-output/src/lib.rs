@@ -5,6 +5,7 @@
 mod exit;
 pub mod help;
 mod redact;
+mod values;
 mod wrap;
 
 use std::{

@@ -18,7 +18,7 @@ pub struct Ticker([u8; MAX_LETTERS]);
 
 /// A text that cannot be a ticker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{}", Self::RULE)]
+#[error("{}; an example is EUR", Self::RULE)]
 #[non_exhaustive]
 pub struct TickerError;
 

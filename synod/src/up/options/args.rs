@@ -344,7 +344,7 @@ fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
         Some((name, file)) if !name.is_empty() && !file.is_empty() => {
             Ok((name.to_owned(), PathBuf::from(file)))
         }
-        _ => Err("expected NAME=FILE".to_owned()),
+        _ => Err("expected NAME=FILE, such as shop=password.txt".to_owned()),
     }
 }
 

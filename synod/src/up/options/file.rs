@@ -81,7 +81,7 @@ pub(in crate::up) fn command() -> Command {
 
 /// Parses options of `synod up`.
 pub(in crate::up) fn parse(words: &[OsString]) -> Result<ArgMatches, String> {
-    let matches = command().try_get_matches_from(words);
+    let matches = synod_cli_output::help::try_matches(command(), words);
     matches.map_err(|error| first_paragraph(&error))
 }
 
@@ -187,7 +187,7 @@ mod tests {
         for (text, fault) in [
             ("nodes = ", "line 1"),
             ("knots = 3", "there is no option knots"),
-            ("nodes = 33", "1..=32"),
+            ("nodes = 33", "from 1 to 32"),
             ("nodes = [1]", "nodes: expected a string or a number"),
             ("engine = \"pbft\"", "possible values: pow"),
             ("full-speed = \"yes\"", "true or false"),

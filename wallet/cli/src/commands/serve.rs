@@ -64,7 +64,9 @@ impl ServeArgs {
 }
 
 fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
-    let (name, file) = text.split_once('=').ok_or("expected NAME=FILE")?;
+    let (name, file) = text
+        .split_once('=')
+        .ok_or("expected NAME=FILE, such as shop=password.txt")?;
     Ok((name.to_owned(), PathBuf::from(file)))
 }
 

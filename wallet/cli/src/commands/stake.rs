@@ -5,6 +5,7 @@ mod status;
 mod withdraw_all;
 
 use clap::{Args, Subcommand};
+use synod_service::help::percent_in;
 use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
     bitcoin::OutPoint,
@@ -60,7 +61,7 @@ pub(crate) struct KeyArgs {
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// The percentage of its delegators' rewards that the validator keeps, 0 to 100; requires stake rules version 2
-    #[arg(long, value_name = "PERCENT", default_value_t = 0)]
+    #[arg(long, value_name = "PERCENT", default_value_t = 0, value_parser = percent_in(0..=100_u8))]
     commission: u8,
 }
 
@@ -172,7 +173,7 @@ pub(crate) struct RenewArgs {
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// New commission; under the stake amendment an increase applies after the unbonding period [default: the registered one]
-    #[arg(long, value_name = "PERCENT")]
+    #[arg(long, value_name = "PERCENT", value_parser = percent_in(0..=100_u8))]
     commission: Option<u8>,
     /// The proof that the key accepts this wallet as its owner, from `synod-validator key prove`
     #[arg(long, value_name = "HEX")]

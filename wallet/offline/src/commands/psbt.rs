@@ -91,7 +91,7 @@ pub struct SignArgs {
     #[command(flatten)]
     pub output: OutputArgs,
     /// Sign with the hardware signer that has this master key fingerprint (requires HWI)
-    #[arg(long, value_name = "FINGERPRINT")]
+    #[arg(long, value_name = "FINGERPRINT", value_parser = crate::cli::parse_fingerprint)]
     pub signer: Option<Fingerprint>,
     /// What is allowed.
     #[command(flatten)]

@@ -34,7 +34,7 @@ pub enum SignerCommand {
 #[derive(Debug, Clone, Args)]
 pub struct DeviceArgs {
     /// The device's master key fingerprint
-    #[arg(value_name = "FINGERPRINT")]
+    #[arg(value_name = "FINGERPRINT", value_parser = crate::cli::parse_fingerprint)]
     pub signer: Fingerprint,
     /// Address type
     #[arg(long = "type", value_name = "TYPE", default_value = "wpkh", value_parser = PossibleValuesParser::new(["wpkh", "tr", "sh-wpkh", "pkh"]))]
@@ -53,7 +53,7 @@ pub struct ShowArgs {
     /// An address of this wallet
     pub address: String,
     /// The device's master key fingerprint [default: that of this wallet's keys]
-    #[arg(long, value_name = "FINGERPRINT")]
+    #[arg(long, value_name = "FINGERPRINT", value_parser = crate::cli::parse_fingerprint)]
     pub signer: Option<Fingerprint>,
     /// Number of indices to search for the address in each keychain
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_DERIVED)))]

@@ -213,8 +213,9 @@ impl HttpArguments {
 
 /// Unknown names are found when the configuration is loaded.
 fn parse_limit(text: &str) -> Result<(String, u32), String> {
-    let (name, number) = text.split_once('=').ok_or("NAME=NUMBER is expected")?;
-    let number = number.parse().map_err(|error| format!("{error}"))?;
+    let form = "expected NAME=NUMBER with a whole number, such as connections=500";
+    let (name, number) = text.split_once('=').ok_or(form)?;
+    let number = number.parse().map_err(|_| form)?;
     Ok((name.to_owned(), number))
 }
 

@@ -100,7 +100,12 @@ impl Expectations {
 }
 
 fn parse_option(text: &str) -> Result<(Address, u64)> {
-    let (address, amount) = text.split_once('=').context("expected ADDRESS=AMOUNT")?;
+    let (address, amount) = text.split_once('=').with_context(|| {
+        format!(
+            "expected ADDRESS=AMOUNT, such as bcrt1q...=0.5{}",
+            Ticker::typed_unit()
+        )
+    })?;
     Ok((
         Address::parse(address.trim(), Network::Regtest)?,
         parse_sat(amount)?,

@@ -166,7 +166,12 @@ fn amount(text: &str) -> Result<u64> {
 }
 
 fn balance(text: &str) -> Result<(String, u64)> {
-    let (address, typed) = text.split_once('=').context("expected ADDRESS=AMOUNT")?;
+    let (address, typed) = text.split_once('=').with_context(|| {
+        format!(
+            "expected ADDRESS=AMOUNT, such as bcrt1q...=0.5{}",
+            Ticker::typed_unit()
+        )
+    })?;
     Address::parse(address, Network::Regtest)?;
     let sat = amount(typed)?;
     ensure!(

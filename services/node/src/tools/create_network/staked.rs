@@ -31,7 +31,7 @@ pub(super) struct StakeArgs {
     #[arg(long, value_name = "TIME", default_value = "14d", requires = "founder", value_parser = seconds_in(1..=u32::MAX))]
     unbonding: u32,
     /// The percentage of its stake that an equivocating validator loses, and under pos its delegators too.
-    #[arg(long, value_name = "PERCENT", default_value_t = 5, requires = "founder", value_parser = clap::value_parser!(u32).range(1..=100))]
+    #[arg(long, value_name = "PERCENT", default_value_t = 5, requires = "founder", value_parser = synod_service::help::percent_in(1..=100_u32))]
     slash_percent: u32,
     /// The most validators at a time [default: 128 under pos, the number of founders under dpos]
     #[arg(long, value_name = "N", requires = "founder")]

@@ -55,7 +55,9 @@ pub(crate) struct AddArgs {
 }
 
 fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    let (key, value) = text
+        .split_once('=')
+        .ok_or("expected KEY=VALUE, such as order=1042")?;
     Ok((key.to_owned(), value.to_owned()))
 }
 
