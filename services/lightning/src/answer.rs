@@ -110,7 +110,6 @@ pub(crate) fn print(outcome: &Result<Option<Answer>, Failure>, as_json: bool) ->
 
 fn print_json(data: Option<&Value>, failure: Option<&Failure>) -> io::Result<()> {
     let error = failure.map(|it| json!({"code": it.code, "message": it.message, "hint": it.hint}));
-    let warnings = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
-    let document = synod_cli_output::envelope(data, &warnings, error.as_ref());
+    let document = synod_cli_output::envelope(data, &[], error.as_ref());
     writeln!(io::stdout(), "{document}")
 }
