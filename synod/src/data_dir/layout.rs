@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Result;
 pub(crate) use synod_wallet::network::{
     CLOCK_FILE, DEFAULT_DATA, ENDPOINTS_FILE, EPHEMERAL_FOLDER, INSTANCE_FILE, SEED_FILE,
-    SEEDED_FOLDER, SOCKET_FILE, files_of,
+    SEEDED_FOLDER, SOCKET_FILE, copies::CHAIN_MARKER, files_of,
 };
 
 /// The file of the chain spec in the data directory.

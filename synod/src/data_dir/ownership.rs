@@ -14,8 +14,8 @@ use clap::ValueEnum as _;
 use synod_service::atomic_file::{self, Mode};
 
 use super::layout::{
-    CLOCK_FILE, CONTROL_TOKEN_FILE, ENDPOINTS_FILE, INSTANCE_FILE, LOG_FILE, NODES, OLD_LOG_FILE,
-    OPTIONS_FILE, PASSPHRASE_FILE, SEED_FILE, SOCKET_FILE, SPEC_FILE, count_folders,
+    CHAIN_MARKER, CLOCK_FILE, CONTROL_TOKEN_FILE, ENDPOINTS_FILE, INSTANCE_FILE, LOG_FILE, NODES,
+    OLD_LOG_FILE, OPTIONS_FILE, PASSPHRASE_FILE, SEED_FILE, SOCKET_FILE, SPEC_FILE, count_folders,
     holds_service_data,
 };
 use super::log_file::LoggedService;
@@ -25,7 +25,13 @@ use super::snapshots::{COMPLETE, FOLDERS, INCOMPLETE, SNAPSHOTS};
 /// The paths that the user provided before the network was created, each ended by a NUL.
 pub(super) const USERS_FILES: &str = "preexisting";
 /// The files that a network overwrites.
-pub(super) const WRITTEN: [&str; 4] = [OPTIONS_FILE, ENDPOINTS_FILE, CLOCK_FILE, INSTANCE_FILE];
+pub(super) const WRITTEN: [&str; 5] = [
+    OPTIONS_FILE,
+    ENDPOINTS_FILE,
+    CLOCK_FILE,
+    INSTANCE_FILE,
+    CHAIN_MARKER,
+];
 /// The files that a network creates only if the user has not provided them.
 pub(super) const INPUTS: [&str; 2] = [SPEC_FILE, CONTROL_TOKEN_FILE];
 /// The logs of a detached network.

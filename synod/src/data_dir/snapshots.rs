@@ -17,7 +17,8 @@ use synod_api::control::{MAX_SNAPSHOT_NAME, NetworkSnapshot, NetworkSnapshots};
 
 pub(crate) use self::producers::SavedProducers;
 use super::layout::{
-    CLOCK_FILE, EXPLORER, FIRST_MINER, LIGHTNING, NODES, OTHER_MINERS, VALIDATORS, WALLET,
+    CHAIN_MARKER, CLOCK_FILE, EXPLORER, FIRST_MINER, LIGHTNING, NODES, OTHER_MINERS, VALIDATORS,
+    WALLET,
 };
 use super::ownership::remove;
 use super::secrets::write_private;
@@ -197,6 +198,8 @@ pub(crate) fn finish_revert(data: &Path) -> Result<()> {
     if !copy.exists() {
         return Ok(());
     }
+    // The wallets go back with their chain, so they are no copies.
+    remove(&data.join(CHAIN_MARKER))?;
     for folder in FOLDERS {
         if is_replaced(&copy, folder) {
             for entry in service_entries(data, folder)? {

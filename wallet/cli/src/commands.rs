@@ -58,7 +58,7 @@ use synod_wallet_offline::{
 
 use crate::{
     failure::{explorer_failure, failure},
-    network::{CLOCK_FILE, Network, min_fee_of, ticker_of},
+    network::{CLOCK_FILE, Network, copies::follow_chain, min_fee_of, ticker_of},
 };
 
 /// What a hot command runs in.
@@ -188,6 +188,7 @@ impl HotSession {
         if !has_database {
             self.session.home.check_user()?;
         }
+        follow_chain(directory).map_err(|error| self.session.home.broken(&error))?;
         let source = NetworkSource {
             explorer: &self.explorer,
             is_offline: self.offline,

@@ -1,5 +1,6 @@
 //! Finds the network that a command uses. The commands of `synod` share the search.
 
+pub mod copies;
 mod given;
 mod service;
 mod socket;

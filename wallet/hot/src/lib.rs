@@ -67,7 +67,7 @@
 //! # Files and dependencies
 //!
 //! Files in the wallet directory: `NAME.wallet` (keystore) or `NAME.watch.json`, `NAME.sqlite`
-//! (coins, history, payments and unencrypted webhook secrets; no private keys), and lock files beside them.
+//! (coins, history, payments and unencrypted webhook secrets; no private keys), its [marker], and lock files beside them.
 //!
 //! Imports point one way: `store`, `request`, `history` and `explorer` use nothing of `hot`, and `request` nothing of `store`.
 //!
@@ -84,6 +84,7 @@ pub mod holdings;
 pub mod hot;
 pub mod inputs;
 pub mod manage;
+pub mod marker;
 mod progress;
 pub mod records;
 pub mod recovery;

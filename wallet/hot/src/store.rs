@@ -14,6 +14,7 @@ mod conflicts;
 mod connect;
 mod consolidation;
 mod contracts;
+mod copies;
 mod delivery;
 mod excerpt;
 mod first_address;
@@ -207,6 +208,7 @@ pub struct Store {
     checked_at: Arc<AtomicU64>,
     /// `None` in the main database.
     link: Option<Arc<networks::Link>>,
+    marker: Arc<copies::OpenMarker>,
     pub(crate) clock: Clock,
 }
 
@@ -216,7 +218,7 @@ impl Store {
         directory.join(format!("{name}.sqlite"))
     }
 
-    /// Opens the database, makes it where there is none, and checks that it is this wallet's.
+    /// Opens the database, makes it where there is none, and checks that it is this wallet's. A copy begins a restore.
     ///
     /// # Errors
     /// When it belongs to other descriptors, or SQLite fails.
@@ -231,9 +233,11 @@ impl Store {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),
             link: None,
+            marker: copies::OpenMarker::of(path),
             clock,
         };
         store.claim(descriptors, birthday).await?;
+        Box::pin(store.notice_copy()).await?;
         Ok(store)
     }
 
@@ -434,9 +438,12 @@ impl Store {
         let written = self.write_unversioned(async |connection| {
             let mut batch: Batch = work(connection).await?.into();
             batch.add("UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision");
-            Ok(batch.fetch_number(connection).await?)
+            let revision = batch.fetch_number(connection).await?;
+            self.marker.postpone();
+            Ok(revision)
         });
         let revision = written.await?;
+        self.marker.record(revision);
         // The commit is durable, so this must not fail the operation. The next write tries again.
         if let Err(error) = self.update_main().await {
             tracing::warn!(%error, "the wallet's main database was not updated");

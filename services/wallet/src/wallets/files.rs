@@ -7,10 +7,11 @@ use synod_wallet_offline::home::{
 
 use super::{journal, summaries, test_wallets};
 
-const ENDINGS: [&str; 9] = [
+const ENDINGS: [&str; 10] = [
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
     DATABASE_ENDING,
+    ".sqlite-mark",
     CONTRACTS_ENDING,
     UNPUBLISHED_ENDING,
     TOKENS_ENDING,

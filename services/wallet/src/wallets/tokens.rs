@@ -15,7 +15,7 @@ use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
-use synod_wallet_hot::request::Caller;
+use synod_wallet_hot::{marker::Marker, request::Caller, store::Store};
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
@@ -263,7 +263,10 @@ impl Wallets {
     /// Correctness: this blocks. On another thread the write could outlast a dropped request's lock, and undo a revocation.
     fn write_tokens(&self, name: &str, file: &TokenFile) -> Result<(), ApiError> {
         let bytes = serde_json::to_vec_pretty(file).map_err(ApiError::internal)?;
-        replace_private_file(&self.tokens_path(name), &bytes).map_err(ApiError::internal)
+        replace_private_file(&self.tokens_path(name), &bytes).map_err(ApiError::internal)?;
+        // An earlier copy of the directory would bring a revoked token back.
+        Marker::of(&Store::path(self.home.dir(), name)).renew();
+        Ok(())
     }
 
     fn tokens_path(&self, name: &str) -> PathBuf {

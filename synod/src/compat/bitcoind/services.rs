@@ -142,6 +142,8 @@ impl Services {
         let mut config = wallet_service::Config::new(data.join("wallets"), data.to_owned());
         config.explorer = format!("{}/api", explorer.root());
         let token = Token::load_or_create(&data.join(wallet_service::TOKEN_FILE))?;
+        // Bitcoin Core takes any copy of a wallet as it is, and its calls could not end a restore.
+        synod_wallet::network::copies::accept_databases(&data.join("wallets"))?;
         let wallets = wallet_service::open_wallets(&config).await?;
         load_wallets(options, &wallets).await?;
         let explorer = explorer.clone();

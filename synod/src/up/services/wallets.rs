@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use synod_api::Payout;
 use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
+use synod_wallet::network::copies;
 use synod_wallet_core::keys::ScriptKind;
 use synod_wallet_service::{self as service, Clock, Config, Wallets};
 use tokio::net::TcpListener;
@@ -14,7 +15,7 @@ use tokio::net::TcpListener;
 use super::group::Group;
 use super::seeded_wallets;
 use crate::data_dir::layout::{WALLET, WALLETS};
-use crate::data_dir::{clock, token};
+use crate::data_dir::{clock, instance, token};
 use crate::defaults::FAUCET_WALLET;
 use crate::up::network::Network;
 use crate::up::network::memory::Start;
@@ -42,6 +43,9 @@ impl WalletService {
         esplora_url: &str,
     ) -> Result<Self> {
         let folder = data.join(WALLET);
+        // The instance's file stands for the chain.
+        instance::load(data.path())?;
+        copies::follow_chain(&folder.join(WALLETS)).context("marking the wallets")?;
         let mut config = Config::new(folder.join(WALLETS), folder);
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
@@ -99,9 +103,13 @@ impl WalletService {
         let token = token::of_service(data.path(), &folder.join(service::TOKEN_FILE))?;
         let url = url(&listener)?;
         let stop = group.stop.clone();
-        group.spawn(
-            async move { Ok(service::run(&self.config, self.wallets, listener, stop).await?) },
-        );
+        let files = data.path().to_owned();
+        copies::renew_chain(&files);
+        group.spawn(async move {
+            let ended = service::run(&self.config, self.wallets, listener, stop).await;
+            copies::renew_chain(&files);
+            Ok(ended?)
+        });
         Ok(TokenEndpoint {
             url,
             token: token.reveal().to_owned(),

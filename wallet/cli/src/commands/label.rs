@@ -173,6 +173,7 @@ async fn take(
         return Ok(0);
     };
     let directory = session.home.dir();
+    crate::network::copies::follow_chain(directory).map_err(HotError::Lock)?;
     let wallet = HotWallet::open(
         directory,
         name.as_str(),

@@ -21,7 +21,7 @@ use synod_wallet_offline::{
 use crate::{
     commands::HotSession,
     failure::failure,
-    network::{SEED_FILE, SEEDED_FOLDER, SERVICE_WALLETS, is_running},
+    network::{SEED_FILE, SEEDED_FOLDER, SERVICE_WALLETS, copies::follow_chain, is_running},
 };
 
 /// How many wallets of each directory are searched for a transaction when none is selected.
@@ -89,6 +89,7 @@ impl HotSession {
         let address = public.descriptors.address_at(KeychainKind::External, 0)?;
         let warnings = Vec::from_iter(self.name_clash(name));
         if Store::path(directory, name).exists() {
+            follow_chain(directory).map_err(|error| session.home.broken(&error))?;
             let wallet = HotWallet::open(
                 directory,
                 name,

@@ -195,5 +195,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "finality",
             include_str!("../../../../migrations/wallet/0038_finality.sql"),
         ),
+        (
+            40,
+            "marker",
+            include_str!("../../../../migrations/wallet/0040_marker.sql"),
+        ),
     ],
 );

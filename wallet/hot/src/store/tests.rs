@@ -1,3 +1,4 @@
+mod copies;
 mod intake;
 
 use synod_wallet_core::{

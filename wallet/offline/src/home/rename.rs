@@ -21,7 +21,7 @@ use super::{
 use crate::exit::{Exit, Failure};
 
 /// What the names of a wallet's files end in.
-const ENDINGS: [&str; 8] = [
+const ENDINGS: [&str; 10] = [
     TOKENS_ENDING,
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
@@ -30,6 +30,8 @@ const ENDINGS: [&str; 8] = [
     ".sqlite-wal",
     ".sqlite-shm",
     ".sqlite-journal",
+    ".sqlite-mark",
+    ".sqlite-mark.new",
 ];
 /// Files by which programs keep off each other.
 const LOCKS: [&str; 4] = [
@@ -126,10 +128,12 @@ impl Home {
         let mut endings = Vec::from(ENDINGS.map(str::to_owned));
         for entry in fs::read_dir(&self.dir).map_err(|error| self.broken(&error))? {
             let file = entry.map_err(|error| self.broken(&error))?.file_name();
-            if let [wallet, key, extension] = Vec::from_iter(file.to_string_lossy().split('.'))[..]
+            if let [wallet, key, extension] =
+                Vec::from_iter(file.to_string_lossy().splitn(3, '.'))[..]
                 && wallet == name.as_str()
                 && is_network_key(key)
-                && ["sqlite", "sqlite-wal", "sqlite-shm", "sqlite-journal"].contains(&extension)
+                && extension.starts_with("sqlite")
+                && ENDINGS.contains(&format!(".{extension}").as_str())
             {
                 endings.push(format!(".{key}.{extension}"));
             }
