@@ -12,6 +12,7 @@ mod payouts;
 mod preview;
 mod psbts;
 pub mod raw;
+mod reconciliation;
 mod records;
 mod references;
 mod requests;
@@ -56,6 +57,9 @@ pub use self::preview::{PreviewOutput, SpendPreview};
 pub use self::psbts::{
     CombinePsbts, CombinedPsbt, FinalizePsbt, FinalizedPsbt, MAX_COPIES, MultisigBody, SignPsbt,
     SignedPsbt, SignerKeyBody,
+};
+pub use self::reconciliation::{
+    Reconcile, Reconciliation, RestoreStep, RestoreStepKind, StepRequest,
 };
 pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,

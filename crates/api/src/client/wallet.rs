@@ -8,6 +8,7 @@ mod payments;
 mod payouts;
 mod psbts;
 mod raw;
+mod reconciliation;
 mod records;
 mod signers;
 mod stake;

@@ -117,7 +117,7 @@ impl WalletClient {
         self.mark_queue(name, ("restored", "true")).await
     }
 
-    /// Confirms that all requests since the backup were repeated (`reconciled=true`); the queue then pays again.
+    /// Ends a restore (`reconciled=true`), which is refused while [`Self::reconciliation`] lists another step.
     pub async fn finish_reconciliation(&self, name: &str) -> Result<PayoutQueue, ClientError> {
         self.mark_queue(name, ("reconciled", "true")).await
     }
