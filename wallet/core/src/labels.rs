@@ -105,7 +105,7 @@ pub struct Label {
 /// What was read of a file of labels.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LabelFile {
-    /// The labels, each thing once: the last line counts.
+    /// The labels, each thing once: the last line counts, and the last `spendable`.
     pub labels: Vec<Label>,
     /// The numbers of lines that are no labels, from 1.
     pub broken_lines: Vec<usize>,
@@ -115,7 +115,7 @@ pub struct LabelFile {
     pub shortened: usize,
 }
 
-/// A file has no labels, or too many.
+/// Why nothing of a file is imported.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LabelFileError {
     /// Not one line is a label.
@@ -124,6 +124,12 @@ pub enum LabelFileError {
     /// More than [`MAX_FILE_LABELS`].
     #[error("the file has more than {MAX_FILE_LABELS} lines; split it, and import each part")]
     TooMany,
+    /// The line with this number may be meant to freeze a coin, but would not.
+    #[error(
+        "line {0} may be meant to freeze a coin, but would not; that takes valid JSON with the `type` \"output\", \
+         a `ref` and `\"spendable\": false`"
+    )]
+    LostFreeze(usize),
 }
 
 impl LabelFileError {
@@ -132,6 +138,7 @@ impl LabelFileError {
         match self {
             Self::NoLabels => "labels-unreadable",
             Self::TooMany => "labels-too-many",
+            Self::LostFreeze(_) => "labels-freeze",
         }
     }
 }
@@ -141,19 +148,27 @@ impl LabelFile {
     /// and named.
     ///
     /// # Errors
-    /// When a text that is not empty has no labels, or it has too many lines.
+    /// When a text that is not empty has no labels, it has too many lines, or leaving one out could leave a coin unfrozen.
     pub fn read(text: &str) -> Result<Self, LabelFileError> {
         let (mut file, mut found) = (Self::default(), BTreeMap::new());
         let rows = rows(text);
         if rows.len() > MAX_FILE_LABELS {
             return Err(LabelFileError::TooMany);
         }
+        let mut lost_freeze = None;
         for (number, row) in &rows {
-            match row.as_ref().and_then(read_row) {
-                Some(Row::Label(label, is_shortened)) => {
+            let read = row.as_ref().ok().and_then(read_row);
+            let freezes = matches!(&read, Some(Row::Label(it, _)) if it.spendable == Some(false));
+            if !freezes && may_freeze(row) {
+                lost_freeze.get_or_insert(*number);
+            }
+            match read {
+                Some(Row::Label(mut label, is_shortened)) => {
                     file.shortened += usize::from(is_shortened);
-                    let origin = label.origin.clone();
-                    found.insert((label.kind, label.reference.clone(), origin), label);
+                    let key = (label.kind, label.reference.clone(), label.origin.clone());
+                    let earlier: Option<&Label> = found.get(&key);
+                    label.spendable = label.spendable.or(earlier.and_then(|it| it.spendable));
+                    found.insert(key, label);
                 }
                 Some(Row::UnknownKind) => file.unknown_kinds += 1,
                 None => file.broken_lines.push(*number),
@@ -161,6 +176,9 @@ impl LabelFile {
         }
         if found.is_empty() && !file.broken_lines.is_empty() {
             return Err(LabelFileError::NoLabels);
+        }
+        if let Some(line) = lost_freeze {
+            return Err(LabelFileError::LostFreeze(line));
         }
         file.labels = found.into_values().collect();
         Ok(file)
@@ -234,8 +252,11 @@ pub fn origin(descriptor: &str) -> Option<String> {
     Some(format!("{kind}{path}{close}"))
 }
 
+/// The JSON value of a line, or its text if it has none.
+type Line<'a> = Result<Value, &'a str>;
+
 /// Splits a text into its JSON values with their line numbers.
-fn rows(text: &str) -> Vec<(usize, Option<Value>)> {
+fn rows(text: &str) -> Vec<(usize, Line<'_>)> {
     let whole = match serde_json::from_str(text) {
         Ok(Value::Array(list)) => Some(list),
         // What `--json` prints.
@@ -246,7 +267,7 @@ fn rows(text: &str) -> Vec<(usize, Option<Value>)> {
         _ => None,
     };
     if let Some(list) = whole {
-        return (1..).zip(list.into_iter().map(Some)).collect();
+        return (1..).zip(list.into_iter().map(Ok)).collect();
     }
     let lines = (1..).zip(text.lines().map(str::trim));
     let lines = lines.filter(|(_, line)| !line.is_empty());
@@ -255,10 +276,28 @@ fn rows(text: &str) -> Vec<(usize, Option<Value>)> {
         .map(|(number, line)| {
             (
                 number,
-                serde_json::from_str(line.trim_end_matches(',')).ok(),
+                serde_json::from_str(line.trim_end_matches(',')).map_err(|_| line),
             )
         })
         .collect()
+}
+
+/// Returns whether a line has a `spendable` that is neither true nor null, in any letter case.
+fn may_freeze(line: &Line<'_>) -> bool {
+    let is_harmless = |value: &str| {
+        let value = value.trim_start_matches(['"', '\'', ':', ' ']);
+        value.starts_with("true") || value.starts_with("null")
+    };
+    match line {
+        Ok(row) => row.as_object().into_iter().flatten().any(|(name, value)| {
+            name.trim().eq_ignore_ascii_case("spendable")
+                && !is_harmless(&value.to_string().to_ascii_lowercase())
+        }),
+        Err(text) => {
+            let text = text.to_ascii_lowercase();
+            !text.split("spendable").skip(1).all(is_harmless)
+        }
+    }
 }
 
 enum Row {
@@ -274,6 +313,9 @@ fn read_row(row: &Value) -> Option<Row> {
     };
     let reference = normal_reference(kind, reference);
     if reference.is_empty() || reference.chars().count() > MAX_LABEL_CHARS {
+        return None;
+    }
+    if text("label").is_none() && !row["label"].is_null() {
         return None;
     }
     let (label, is_shortened) = text("label").map(clean).unwrap_or_default();

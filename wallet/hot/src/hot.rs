@@ -155,6 +155,11 @@ pub enum HotError {
         "payment {0} is signed, and may have been stored despite an error ({1}); if so, the next sync sends it"
     )]
     MaybeStored(Txid, StoreError),
+    /// A file of labels freezes this coin, whose transaction the wallet lacks.
+    #[error(
+        "the file freezes the coin {0}, which this wallet has not seen, so nothing was imported; rescan the wallet, or remove the line if the coin is not its own"
+    )]
+    UnseenFreeze(String),
     /// What the caller has named does not exist.
     #[error("{0} not found")]
     NotFound(String),
@@ -188,6 +193,7 @@ impl HotError {
             Self::MaybeStored(..) => "payment-uncertain",
             Self::NotFound(_) | Self::NotPayer(..) => "not-found",
             Self::AlreadySent(_) => "payment-sent",
+            Self::UnseenFreeze(_) => "labels-freeze",
         }
     }
 
@@ -212,7 +218,7 @@ impl HotError {
             Self::MaybePaid(_) => ErrorKind::MaybePaid,
             Self::MaybeStored(..) => ErrorKind::Unsent,
             Self::NotFound(_) | Self::NotPayer(..) => ErrorKind::NotFound,
-            Self::AlreadySent(_) | Self::Retired(..) => ErrorKind::Refused,
+            Self::AlreadySent(_) | Self::Retired(..) | Self::UnseenFreeze(_) => ErrorKind::Refused,
         }
     }
 }

@@ -104,8 +104,11 @@ pub struct ImportedLabels {
     pub frozen: u64,
     /// Coins that were unfrozen.
     pub thawed: u64,
-    /// Lines about things that are not this wallet's; they are left out.
+    /// Lines about things that this wallet does not know, or with the `origin` of another; they are left out.
     pub foreign: u64,
+    /// Lines of types that BIP329 does not have; they are left out.
+    #[serde(default)]
+    pub unknown_types: u64,
     /// The numbers of lines that are no labels, from 1; they are left out.
     pub broken_lines: Vec<u64>,
 }

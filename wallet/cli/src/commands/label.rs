@@ -120,7 +120,7 @@ async fn import(hot: &HotSession, args: &ImportArgs) -> Result<Output, Failure> 
         (done.thawed, "Coins unfrozen"),
         (
             done.foreign,
-            "Skipped because they belong to another wallet",
+            "Skipped because this wallet does not know what they name, or their origin is another wallet",
         ),
     ] {
         if count > 0 {

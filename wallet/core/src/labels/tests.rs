@@ -104,3 +104,43 @@ fn a_taproot_address_is_no_transaction_though_it_is_as_long() {
     assert_eq!(LabelKind::of(TXID), LabelKind::Tx);
     assert_eq!(LabelKind::of(&format!("{TXID}:0")), LabelKind::Output);
 }
+
+#[test]
+fn a_line_that_would_fail_to_freeze_a_coin_refuses_the_file() {
+    let read = |fields: &str| {
+        let good = format!(r#"{{"type":"tx","ref":"{TXID}","label":"not spendable"}}"#);
+        LabelFile::read(&format!("{good}\n{{\"ref\":\"{TXID}:0\",{fields}"))
+    };
+    for fields in [
+        r#""type":"output","spendable":false"#,
+        r#""type":"output","spendable":fa"#,
+        r#""type":"output","spendable":0}"#,
+        r#""type":"output","spendable":"no"}"#,
+        r#""type":"output","Spendable":false}"#,
+        r#""type":"output","label":7,"spendable":false}"#,
+        r#""type":"utxo","spendable":false}"#,
+        r#""type":"addr","spendable":false}"#,
+        r#""spendable":false}"#,
+    ] {
+        assert_eq!(read(fields), Err(LabelFileError::LostFreeze(2)), "{fields}");
+    }
+    for fields in [
+        r#""type":"output","spendable":false}"#,
+        r#""type":"output","spendable":null}"#,
+        r#""type":"output","spendable": true"#,
+        r#""type":"utxo","spendable":true}"#,
+    ] {
+        assert!(read(fields).is_ok(), "{fields}");
+    }
+}
+
+#[test]
+fn a_later_label_of_a_coin_keeps_it_frozen() {
+    let coin = format!(r#""type":"output","ref":"{TXID}:0""#);
+    let text = format!("{{{coin},\"spendable\":false}}\n{{{coin},\"label\":\"a\"}}");
+    let label = &LabelFile::read(&text).expect("a label").labels[0];
+    assert_eq!(
+        (label.spendable, label.label.as_deref()),
+        (Some(false), Some("a"))
+    );
+}

@@ -174,7 +174,14 @@ fn import(session: &Session, args: &ImportArgs) -> Result<Output, Failure> {
         json!({"imported": imported}),
         format!("Labels imported: {imported}"),
     );
-    Ok(output.warn_all(file.remarks()).warn_all(warning))
+    let freezes = file.labels.iter().any(|it| it.spendable == Some(false));
+    let unfrozen = freezes.then(|| {
+        "skipped `spendable`: a cold wallet selects no coins; import the file into its watch-only wallet to freeze them".to_owned()
+    });
+    Ok(output
+        .warn_all(file.remarks())
+        .warn_all(unfrozen)
+        .warn_all(warning))
 }
 
 /// Writes labels that are about to be replaced to a new file beside the wallet, and returns the warning that names it.

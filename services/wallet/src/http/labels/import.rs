@@ -13,7 +13,7 @@ use crate::{
 
 /// Import labels
 ///
-/// A BIP329 file, one JSON object per line. Entries that do not belong to this wallet are skipped and counted; `spendable`
+/// A BIP329 file, one JSON object per line. Entries that this wallet does not know are skipped and counted; `spendable`
 /// freezes and unfreezes coins. Syncs with the explorer first. Replaced entries are saved in the wallet directory as
 /// `NAME.replaced-N.jsonl`.
 #[utoipa::path(

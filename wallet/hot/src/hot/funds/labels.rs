@@ -119,7 +119,7 @@ impl HotWallet {
     /// Atomically imports the labels of a file that belong to this wallet, and applies their `spendable` flags.
     ///
     /// # Errors
-    /// When the database fails.
+    /// When the database fails, or the file freezes a coin that may be the wallet's but is not known yet.
     pub async fn import_labels(&self, file: &LabelFile) -> Result<ImportedLabels, HotError> {
         let (ours, foreign) = self.split_by_owner(&file.labels).await?;
         let coins = |spendable| {
@@ -148,6 +148,7 @@ impl HotWallet {
             frozen: frozen.iter().filter(|coin| !known.contains(coin)).count() as u64,
             thawed: thawed.iter().filter(|coin| known.contains(coin)).count() as u64,
             foreign: foreign as u64,
+            unknown_types: file.unknown_kinds as u64,
             broken_lines: file.broken_lines.iter().map(|line| *line as u64).collect(),
         })
     }
@@ -199,11 +200,17 @@ impl HotWallet {
         for part in labels.chunks(LOOKUP) {
             let txids = Vec::from_iter(part.iter().filter_map(|it| txid_in(&it.reference)));
             let locked = self.lock_about(&txids).await?;
+            let wallet = locked.wallet();
+            let has_transaction = |it: Txid| wallet.has_reference(LabelKind::Tx, &it.to_string());
             for label in part {
-                if !is_of_another(label)
-                    && locked.wallet().has_reference(label.kind, &label.reference)
-                {
+                if is_of_another(label) {
+                    others.push(label);
+                } else if wallet.has_reference(label.kind, &label.reference) {
                     ours.push(label.clone());
+                } else if label.spendable == Some(false)
+                    && !txid_in(&label.reference).is_some_and(has_transaction)
+                {
+                    return Err(HotError::UnseenFreeze(label.reference.clone()));
                 } else {
                     others.push(label);
                 }
