@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_chainspec::EngineKind;
-use synod_ledger::{StakeRules, report_transaction};
-use synod_primitives::{Amount, Block, OutPoint, Transaction};
+use synod_ledger::{LiableStake, StakeRules, report_transaction};
+use synod_primitives::{Amount, Block, Transaction};
 use synod_seal::{Evidence, SealKey, SealedHeader, StakeProgram, Statement, find_seal};
 use synod_testkit::{Payer, member_key};
 
@@ -196,7 +196,14 @@ fn report(
     evidence: &Evidence,
     rules: &StakeRules,
 ) -> Option<Transaction> {
-    let free = report_transaction(&bonds(network, key), evidence, Payer::new().script(), rules)?;
+    let height = network.node(0)?.view().height.next();
+    let free = report_transaction(
+        &bonds(network, key),
+        evidence,
+        Payer::new().script(),
+        height,
+        rules,
+    )?;
     let mut outputs = free.outputs().to_vec();
     let reward = &mut outputs.last_mut()?.value;
     *reward = Amount::from_sat(reward.sat() - REPORT_FEE_SAT);
@@ -209,17 +216,22 @@ fn report(
 }
 
 /// Returns a key's bonds on the chain of the first honest node.
-fn bonds(network: &Network, key: &SealKey) -> Vec<(OutPoint, StakeProgram, Amount)> {
+fn bonds(network: &Network, key: &SealKey) -> Vec<LiableStake> {
     let engine = network.node(0).expect("no node is killed").chain().engine();
     let bonds = engine.bonds_of(&key.delegate_hash()).into_iter();
     bonds
-        .map(|(outpoint, it)| (outpoint, it.program, it.amount))
+        .map(|(outpoint, it)| LiableStake {
+            outpoint,
+            program: it.program,
+            amount: it.amount,
+            created: it.height,
+        })
         .collect()
 }
 
 fn bonded_sat(network: &Network, key: &SealKey) -> u64 {
     let bonds = bonds(network, key).into_iter();
-    bonds.map(|(.., amount)| amount.to_sat_unsigned()).sum()
+    bonds.map(|it| it.amount.to_sat_unsigned()).sum()
 }
 
 /// Returns the stake that a slashing transaction leaves to its owner.

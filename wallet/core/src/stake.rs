@@ -79,6 +79,18 @@ impl Delegate {
     /// Rewards and the remainders of slashed stake have no delegate.
     pub const NOBODY: Self = Self([0; 20]);
 
+    /// Returns the first block that can withdraw the remainder of a slashed unbonding, which has that height in place of
+    /// a delegate (ADR 49).
+    pub fn release_height(&self) -> Option<u32> {
+        let height = self.0.strip_prefix(b"synod/release/1/")?;
+        Some(u32::from_be_bytes(height.try_into().ok()?))
+    }
+
+    /// Returns whether it can name a validator, which those of rewards and remainders do not.
+    pub fn is_key(&self) -> bool {
+        *self != Self::NOBODY && self.release_height().is_none()
+    }
+
     fn of_key(x_only: &[u8]) -> Self {
         Self(hash160::Hash::hash(&[&[2], x_only].concat()).to_byte_array())
     }
@@ -86,7 +98,7 @@ impl Delegate {
     /// Reads 40 hex digits as the hash, or 64 as the X-only sealing key itself.
     ///
     /// # Errors
-    /// [`StakeError::Delegate`] for anything else, and for all zeros.
+    /// [`StakeError::Delegate`] for anything else, and for what names no key.
     pub fn parse(text: &str) -> Result<Self, StakeError> {
         let text = text.trim();
         let found = if let Ok(key) = <[u8; 32]>::from_hex(text) {
@@ -94,7 +106,7 @@ impl Delegate {
         } else {
             Self(<[u8; 20]>::from_hex(text).map_err(|_| StakeError::Delegate)?)
         };
-        if found == Self::NOBODY {
+        if !found.is_key() {
             return Err(StakeError::Delegate);
         }
         Ok(found)

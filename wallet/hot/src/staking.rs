@@ -128,7 +128,8 @@ impl<'a> Staking<'a> {
     fn free_height(&self, entry: &StakeEntry) -> Option<u32> {
         let is_unbonding = entry.coin.program.kind == StakeKind::Unbonding;
         let height = entry.height.filter(|_| is_unbonding)?;
-        Some(height.saturating_add(self.terms.unbonding_blocks))
+        let kept = entry.coin.program.delegate.release_height();
+        Some(kept.unwrap_or(height.saturating_add(self.terms.unbonding_blocks)))
     }
 
     fn is_free(&self, stake: &Stake, entry: &StakeEntry) -> bool {

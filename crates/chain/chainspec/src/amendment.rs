@@ -36,6 +36,8 @@ pub enum Term {
     OrderlyTurnover,
     /// The rules of ADR 44, by which the voters of `dpos` change only to a set that can vote.
     HandoverNeedsVotes,
+    /// The rules of ADR 49, by which a slashing leaves redelegated stake bonded and an unbonding its date.
+    SlashingInPlace,
 }
 
 impl fmt::Display for Term {
@@ -50,6 +52,7 @@ impl fmt::Display for Term {
             Self::JailOutliersOnly => write!(f, "jail_outliers_only=true"),
             Self::OrderlyTurnover => write!(f, "orderly_turnover=true"),
             Self::HandoverNeedsVotes => write!(f, "handover_needs_votes=true"),
+            Self::SlashingInPlace => write!(f, "slashing_in_place=true"),
         }
     }
 }
@@ -85,9 +88,11 @@ impl FromStr for Term {
             "jail_outliers_only" => switch(Self::JailOutliersOnly),
             "orderly_turnover" => switch(Self::OrderlyTurnover),
             "handover_needs_votes" => switch(Self::HandoverNeedsVotes),
+            "slashing_in_place" => switch(Self::SlashingInPlace),
             _ => Err(refusal(
                 "this term cannot be amended; those that can are seats, reward_interval_blocks, misses_use_age, \
-                 jail_outliers_only, orderly_turnover, handover_needs_votes, stake_history, half_life_s and max_gap_s",
+                 jail_outliers_only, orderly_turnover, handover_needs_votes, slashing_in_place, stake_history, \
+                 half_life_s and max_gap_s",
             )),
         }
     }
@@ -219,6 +224,10 @@ impl ChainSpec {
                     || earlier.iter().any(|it| it.term == Term::StakeHistory),
                 "the network has this term already",
             ),
+            Term::SlashingInPlace => refuse(
+                !self.terms().latest().has_stake_history,
+                "this term needs rules version 3 or the term stake_history",
+            ),
             Term::Seats(_) => refuse(
                 !founding.has_handover,
                 "rules version 1 has no handover, so its seats cannot change safely",
@@ -264,6 +273,9 @@ pub(crate) struct AmendmentFile {
     /// Under `dpos` with rules version 2 or later: the voters change only while a quorum votes, and only to a set that needs
     /// no restored key. It includes `orderly_turnover`.
     handover_needs_votes: Option<bool>,
+    /// Under `pos` and `dpos` with rules version 3 or `stake_history`: after a slashing, stake that had moved to another
+    /// validator stays there, and an unbonding keeps its date.
+    slashing_in_place: Option<bool>,
     /// Under `pow`: the new half-life, at least 60, and 10 to 1,000 times `pow.spacing_s`.
     half_life_s: Option<u32>,
     /// Under `pow`: the most seconds between two blocks that lower the difficulty; at least 60, and 6 times `pow.spacing_s`.
@@ -281,9 +293,10 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
                 file.jail_outliers_only,
                 file.orderly_turnover,
                 file.handover_needs_votes,
+                file.slashing_in_place,
             ]
             .contains(&Some(false)),
-            "handover_needs_votes, orderly_turnover, jail_outliers_only, stake_history and misses_use_age can only be set to true",
+            "slashing_in_place, handover_needs_votes, orderly_turnover, jail_outliers_only, stake_history and misses_use_age can only be set to true",
         )?;
         let terms = [
             file.stake_history.and(Some(Term::StakeHistory)),
@@ -296,6 +309,7 @@ pub(crate) fn read(files: &[AmendmentFile]) -> Result<Vec<Amendment>, SpecError>
             file.orderly_turnover.and(Some(Term::OrderlyTurnover)),
             file.handover_needs_votes
                 .and(Some(Term::HandoverNeedsVotes)),
+            file.slashing_in_place.and(Some(Term::SlashingInPlace)),
         ];
         refuse(
             terms.iter().all(Option::is_none),
@@ -329,6 +343,7 @@ pub(crate) fn files(amendments: &[Amendment]) -> Vec<AmendmentFile> {
                 Term::JailOutliersOnly => file.jail_outliers_only = Some(true),
                 Term::OrderlyTurnover => file.orderly_turnover = Some(true),
                 Term::HandoverNeedsVotes => file.handover_needs_votes = Some(true),
+                Term::SlashingInPlace => file.slashing_in_place = Some(true),
             }
         }
         file

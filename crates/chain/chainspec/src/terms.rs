@@ -35,6 +35,8 @@ pub struct Terms {
     pub orderly_turnover: bool,
     /// The rules of ADR 44, by which the voters of `dpos` change only to a set that can vote. They build on `orderly_turnover`.
     pub handover_needs_votes: bool,
+    /// A slashing leaves redelegated stake bonded, and an unbonding its date (ADR 49). It needs `has_stake_history`.
+    pub slashing_in_place: bool,
     /// The half-life of ASERT in seconds.
     pub half_life_s: Option<u32>,
     /// The most seconds between two blocks that count toward the difficulty.
@@ -67,6 +69,7 @@ impl Terms {
                 self.orderly_turnover = true;
                 self.handover_needs_votes = true;
             }
+            Term::SlashingInPlace => self.slashing_in_place = true,
         }
         if has_elections {
             self.cycle_slots = self.cycle_slots.max(self.seats);

@@ -64,11 +64,12 @@ pub use scripts::{
 };
 pub use sip::HashKey;
 pub use stake::{
-    MAX_SLASHED_INPUTS, MAX_STAKE_WITNESS_ITEM, Offense, PROOF_INDEX, REGISTRATION_INDEX,
-    SealRuleError, StakeError, StakeRules, StakeTag, StakeView, check_key_owner, check_liability,
-    check_owner_proof, check_reward_pool, check_stake_amounts, check_stake_history,
-    check_stake_inputs, check_stake_outputs, has_owner_proof, is_stake_script, needs_stake_history,
-    proven_offenders, report_transaction, stake_change, stake_lock, stake_sigop_cost,
+    LiableStake, MAX_SLASHED_INPUTS, MAX_STAKE_WITNESS_ITEM, Offense, PROOF_INDEX,
+    REGISTRATION_INDEX, SealRuleError, StakeError, StakeRules, StakeTag, StakeView,
+    check_key_owner, check_liability, check_owner_proof, check_reward_pool, check_stake_amounts,
+    check_stake_history, check_stake_inputs, check_stake_outputs, has_owner_proof, is_stake_script,
+    needs_stake_history, proven_offenders, report_transaction, stake_change, stake_lock,
+    stake_sigop_cost,
 };
 pub use undo::BlockUndo;
 pub use witness_commitment::{

@@ -22,7 +22,8 @@
 //! cannot be slashed. So the outpoint alone determines the kind of a coin.
 //!
 //! Values are conserved with checked arithmetic: what is slashed equals burned, reward, fee and
-//! rest together. The remainder of a slashed bond has no delegate, so one offense is punished once.
+//! rest together. One offense is punished once: the remainder of slashed stake has no delegate, or under ADR 49 stays
+//! with another validator and loses its history with the offender.
 
 mod change;
 mod coinbase;
@@ -49,6 +50,7 @@ pub use ownership::{PROOF_INDEX, check_key_owner, check_owner_proof, has_owner_p
 pub use pool::check_reward_pool;
 pub use report::{MAX_SLASHED_INPUTS, proven_offenders, report_transaction};
 pub use rules::{REGISTRATION_INDEX, StakeRules};
+pub use slash::LiableStake;
 pub use spend::{
     MAX_STAKE_WITNESS_ITEM, StakeTag, check_stake_amounts, check_stake_inputs, is_stake_script,
     stake_lock, stake_sigop_cost,

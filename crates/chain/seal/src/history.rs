@@ -36,7 +36,7 @@ impl Backing {
     }
 }
 
-/// An output of an unbonding, a renewal or a redelegation.
+/// An output of an unbonding, a renewal or a redelegation, or what stays bonded after a slashing.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MovedStake {
     /// Its owner and present delegate.
@@ -62,6 +62,8 @@ pub struct StakeMove {
     pub sources: Vec<(OutPoint, Backing)>,
     /// The input that all its coins come from, if that has the same program.
     pub continues: Option<OutPoint>,
+    /// The offender, if a slashing has left this output. It is not liable for that key again.
+    pub slashed_for: Option<DelegateHash>,
 }
 
 /// How a block under the amendment changes the history.
@@ -141,6 +143,7 @@ impl History {
             }
         }
         inherited.retain(|backing| !backing.has_expired(change.height, change.unbonding_blocks));
+        inherited.retain(|backing| Some(backing.delegate) != step.slashed_for);
         let mut present = (step.program.kind == StakeKind::Bonded).then_some(Backing {
             delegate: step.program.delegate,
             from: change.height,

@@ -29,7 +29,7 @@ pub struct StakeProgram {
     pub kind: StakeKind,
     /// Who may move it.
     pub owner: OwnerHash,
-    /// Its delegate; zero for rewards and the remainder of slashed stake.
+    /// Its delegate; zero for rewards, and zero or a release height for the remainder of slashed stake.
     pub delegate: DelegateHash,
 }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ripemd::{Digest, Ripemd160};
-use synod_primitives::{hex, sha256};
+use synod_primitives::{Height, hex, sha256};
 
 /// A span of time in which at most one block may be sealed; counted from 1, which is the
 /// first after the bootstrap.
@@ -80,6 +80,33 @@ hash20! {
 hash20! {
     /// HASH160 of a compressed public key: who may unbond and withdraw a stake output.
     OwnerHash
+}
+
+/// What precedes the height in the delegate of a dated remainder. Finding a key with such a hash takes 2^128 tries.
+const RELEASE_PREFIX: &[u8; 16] = b"synod/release/1/";
+
+impl DelegateHash {
+    /// Returns what a slashed unbonding has in place of a delegate: the first block that can withdraw it (ADR 49).
+    #[must_use]
+    pub fn of_release(height: Height) -> Self {
+        let mut bytes = [0; 20];
+        bytes[..16].copy_from_slice(RELEASE_PREFIX);
+        bytes[16..].copy_from_slice(&height.0.to_be_bytes());
+        Self(bytes)
+    }
+
+    /// Reverses [`DelegateHash::of_release`]; `None` for any other hash.
+    #[must_use]
+    pub fn release(&self) -> Option<Height> {
+        let height = self.0.strip_prefix(RELEASE_PREFIX)?.try_into().ok()?;
+        Some(Height(u32::from_be_bytes(height)))
+    }
+
+    /// Returns whether it can name a validator, which those of rewards and remainders do not.
+    #[must_use]
+    pub fn is_key(&self) -> bool {
+        *self != Self::ZERO && self.release().is_none()
+    }
 }
 
 impl OwnerHash {

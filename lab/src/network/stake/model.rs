@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use synod_ledger::StakeRules;
-use synod_primitives::{Block, Height, OutPoint, TxOut};
+use synod_primitives::{Block, Height, OutPoint, TxIn, TxOut};
 use synod_seal::{DelegateHash, Evidence, StakeKind, StakeProgram, Statement};
 
 /// A stake output of the chain, spent or not.
@@ -19,6 +19,8 @@ pub(super) struct Holding {
     slot: u64,
     /// The simulator's transactions spend at most one stake output, as their first input.
     parent: OutPoint,
+    /// The offender, if it is what a slashing has left.
+    slashed_for: Option<DelegateHash>,
 }
 
 /// All stake outputs of one chain.
@@ -46,12 +48,13 @@ impl<'a> StakeModel<'a> {
         let (height, slot) = (self.next_height, self.slot_at(block.header().time));
         for transaction in block.transactions() {
             let parent = transaction.inputs()[0].prevout;
+            let slashed_for = accused(&transaction.inputs()[0]);
             if let Some(spent) = self.holdings.get_mut(&parent) {
                 spent.is_spent = true;
             }
             for (vout, output) in (0..).zip(transaction.outputs()) {
                 if let Some(program) = StakeProgram::of_script(output.script_pubkey.as_bytes())
-                    && program.delegate != DelegateHash::ZERO
+                    && program.delegate.is_key()
                     // Less than the minimum backs no key. It can only be the fee allowance of a complete unbonding.
                     && (program.kind == StakeKind::Unbonding || output.value >= self.rules.min_delegation)
                 {
@@ -62,6 +65,7 @@ impl<'a> StakeModel<'a> {
                         program,
                         slot,
                         parent,
+                        slashed_for,
                     };
                     self.holdings.insert(transaction.outpoint(vout), holding);
                 }
@@ -86,6 +90,9 @@ impl<'a> StakeModel<'a> {
         // The output with which the coins left the offender.
         let mut exit: Option<&Holding> = None;
         while let Some(holding) = self.holdings.get(&outpoint) {
+            if holding.slashed_for == Some(offender) {
+                return false;
+            }
             let is_bond = outpoint.vout == 1;
             if holding.program.kind == StakeKind::Unbonding || holding.program.delegate != offender
             {
@@ -121,4 +128,11 @@ impl<'a> StakeModel<'a> {
     fn slot_at(&self, time: u32) -> u64 {
         (time.saturating_sub(self.rules.start_time) / self.rules.slot_s).into()
     }
+}
+
+/// Returns the key against which an input shows evidence.
+fn accused(input: &TxIn) -> Option<DelegateHash> {
+    let mut items = input.witness.iter();
+    let evidence = Evidence::decode(items.next()?, items.next()?).ok()?;
+    Some(evidence.accused()?.delegate_hash())
 }

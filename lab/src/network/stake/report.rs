@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_ledger::{Coin, StakeRules, check_stake_history, report_transaction};
+use synod_ledger::{Coin, LiableStake, StakeRules, check_stake_history, report_transaction};
 use synod_primitives::{Amount, Block, Script, Transaction};
 use synod_seal::{DelegateHash, Evidence, StakeProgram};
 
@@ -48,9 +48,15 @@ impl Network {
             for (outpoint, coin) in &targets {
                 let program = StakeProgram::of_script(coin.script_pubkey.as_bytes())?;
                 let free = report_transaction(
-                    &[(*outpoint, program, coin.value)],
+                    &[LiableStake {
+                        outpoint: *outpoint,
+                        program,
+                        amount: coin.value,
+                        created: coin.height,
+                    }],
                     &evidence,
                     Script::default(),
+                    height,
                     rules,
                 )?;
                 let is_liable = model.is_liable(*outpoint, offender, &evidence);
@@ -70,9 +76,10 @@ impl Network {
                 rest.value = Amount::from_sat(change.value.sat() - 3 * FEE_SAT);
                 let inputs = vec![free.inputs()[0].clone(), input.clone()];
                 let report =
-                    Transaction::new(2, inputs, [std::slice::from_ref(&rest), kept].concat(), 0);
+                    Transaction::new(2, inputs, [kept, std::slice::from_ref(&rest)].concat(), 0);
                 if self.send_transaction(at, &report) {
-                    (input.prevout, change) = (report.outpoint(0), rest);
+                    (input.prevout, change) =
+                        (report.outpoint(u32::try_from(kept.len()).ok()?), rest);
                     if !is_liable {
                         self.record_violation(Violation::InnocentSlashed { by: at });
                     }

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use synod_api::node::evidence::MAX_EVIDENCE;
-use synod_ledger::{Offense, StakeTag, report_transaction};
+use synod_ledger::{LiableStake, Offense, StakeTag, report_transaction};
 use synod_node_core::Node;
-use synod_primitives::{Amount, Block, BlockHash, Height, OutPoint, Script, Transaction, Txid};
-use synod_seal::{Backing, DelegateHash, Evidence, SealKey, StakeKind, StakeProgram};
+use synod_primitives::{Block, BlockHash, Height, OutPoint, Script, Transaction, Txid};
+use synod_seal::{Backing, DelegateHash, Evidence, MovedStake, SealKey, StakeKind};
 
 use super::unbonding::UnbondingStake;
 
@@ -104,25 +104,21 @@ impl EvidencePool {
     /// Builds slashing transactions against the keys that still have liable stake, oldest evidence first.
     pub(super) fn slashing_transactions(&self, node: &Node, reward: &Script) -> Vec<Transaction> {
         let rules = node.chain().rules().stake.as_ref();
+        let height = node.view().height.next();
         // Redelegated stake can be liable for two keys, but is spent once.
         let mut taken = BTreeSet::new();
         let reports = self.newest_first().into_iter().rev().filter_map(|piece| {
             let mut stake = self.liable_stake(node, &piece.key, &piece.evidence);
-            stake.retain(|(outpoint, ..)| taken.insert(*outpoint));
+            stake.retain(|it| taken.insert(it.outpoint));
             // Security: a report has few inputs, so many small outputs must not delay a large one until it is free.
-            stake.sort_by_key(|(.., amount)| std::cmp::Reverse(*amount));
-            report_transaction(&stake, &piece.evidence, reward.clone(), rules?)
+            stake.sort_by_key(|it| std::cmp::Reverse(it.amount));
+            report_transaction(&stake, &piece.evidence, reward.clone(), height, rules?)
         });
         reports.take(MAX_REPORTS_PER_BLOCK).collect()
     }
 
     /// Returns the outputs that backed an offense and that the next block can slash.
-    fn liable_stake(
-        &self,
-        node: &Node,
-        key: &SealKey,
-        evidence: &Evidence,
-    ) -> Vec<(OutPoint, StakeProgram, Amount)> {
+    fn liable_stake(&self, node: &Node, key: &SealKey, evidence: &Evidence) -> Vec<LiableStake> {
         let (chain, delegate) = (node.chain(), key.delegate_hash());
         let Some(rules) = &chain.rules().stake else {
             return Vec::new();
@@ -172,11 +168,13 @@ impl EvidencePool {
                     && (origin.has_registration || !rules.has_liquid_votes)
                     && offense.is_backed_by(StakeKind::Bonded, origin.bonded)
             });
-        bonded
-            .map(|(outpoint, coin)| (outpoint, coin.program, coin.amount))
-            .chain(moved.map(|(outpoint, stake)| (*outpoint, stake.program, stake.amount)))
-            .chain(unbonding)
-            .collect()
+        let bonded = bonded.map(|(outpoint, coin)| LiableStake {
+            outpoint,
+            program: coin.program,
+            amount: coin.amount,
+            created: coin.height,
+        });
+        bonded.chain(moved.map(of_moved)).chain(unbonding).collect()
     }
 
     /// Finds the evidence in a connected block.
@@ -258,6 +256,17 @@ impl Inner {
         let done = self.by_key.values().filter(|it| it.included.is_some());
         let oldest = done.min_by_key(|it| it.order).map(|it| it.key);
         oldest.is_some_and(|key| self.by_key.remove(&key).is_some())
+    }
+}
+
+/// Describes a moved output. An unbonding one was created by the block that ended its last backing.
+fn of_moved((outpoint, stake): (&OutPoint, &MovedStake)) -> LiableStake {
+    let left = stake.backings.iter().filter_map(|backing| backing.left);
+    LiableStake {
+        outpoint: *outpoint,
+        program: stake.program,
+        amount: stake.amount,
+        created: left.max().unwrap_or(Height::GENESIS),
     }
 }
 

@@ -4,7 +4,7 @@ mod record;
 
 use std::collections::BTreeMap;
 
-use synod_ledger::{REGISTRATION_INDEX, StakeTag};
+use synod_ledger::{LiableStake, REGISTRATION_INDEX, StakeTag};
 use synod_primitives::{Amount, Block, Height, OutPoint, Transaction};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
@@ -114,7 +114,7 @@ impl UnbondingStake {
     }
 
     /// Returns the unspent outputs of a delegate.
-    pub(super) fn of(&self, delegate: &DelegateHash) -> Vec<(OutPoint, StakeProgram, Amount)> {
+    pub(super) fn of(&self, delegate: &DelegateHash) -> Vec<LiableStake> {
         self.matching(delegate, |_, _| true)
     }
 
@@ -123,13 +123,18 @@ impl UnbondingStake {
         &self,
         delegate: &DelegateHash,
         is_match: impl Fn(Height, Origin) -> bool,
-    ) -> Vec<(OutPoint, StakeProgram, Amount)> {
+    ) -> Vec<LiableStake> {
         let theirs = self.outputs.iter();
         let theirs =
             theirs.filter(|(_, it)| it.program.delegate == *delegate && it.spent.is_none());
         theirs
             .filter(|(_, output)| is_match(output.created, output.origin))
-            .map(|(outpoint, it)| (*outpoint, it.program, it.amount))
+            .map(|(outpoint, it)| LiableStake {
+                outpoint: *outpoint,
+                program: it.program,
+                amount: it.amount,
+                created: it.created,
+            })
             .collect()
     }
 }
@@ -207,7 +212,13 @@ pub(super) mod tests {
         unbonding.connect(&made, Height(5));
         let outpoint = made.transactions()[0].outpoint(0);
         let found = unbonding.of(&DelegateHash([2; 20]));
-        assert_eq!(found, [(outpoint, program(2), Amount::from_sat(5))]);
+        let expected = LiableStake {
+            outpoint,
+            program: program(2),
+            amount: Amount::from_sat(5),
+            created: Height(5),
+        };
+        assert_eq!(found, [expected]);
         assert!(unbonding.of(&DelegateHash([3; 20])).is_empty());
         // The rest of a slashed bond belongs to no delegate.
         let rest = block(outpoint, program(2).slashed().script());

@@ -50,10 +50,7 @@ impl Staking<'_> {
             let delegate = entry.coin.program.delegate;
             if entry.coin.program.kind == StakeKind::Bonded {
                 bonded.insert(delegate);
-            } else if !self.terms.is_amended
-                && delegate != Delegate::NOBODY
-                && self.is_free(stake, entry)
-            {
+            } else if !self.terms.is_amended && delegate.is_key() && self.is_free(stake, entry) {
                 let message = format!(
                     "withdraw {} now: without the stake amendment it can still be slashed",
                     entry.coin.outpoint()
@@ -166,7 +163,7 @@ fn notice(code: &'static str, delegate: Delegate, text: &str) -> StakeNotice {
 fn unbonded_keys(stake: &Stake) -> BTreeSet<Delegate> {
     let programs = stake.entries.iter().map(|it| &it.coin.program);
     programs
-        .filter(|it| it.kind != StakeKind::Bonded && it.delegate != Delegate::NOBODY)
+        .filter(|it| it.kind != StakeKind::Bonded && it.delegate.is_key())
         .map(|it| it.delegate)
         .filter(|it| registration(stake, it.0).is_none())
         .collect()

@@ -89,18 +89,19 @@ impl Staking<'_> {
     fn output(&self, stake: &Stake, entry: &StakeEntry) -> Result<WalletStakeOutput, OutOfRange> {
         let program = entry.coin.program;
         let kind = match program.kind {
-            StakeKind::Unbonding if program.delegate == Delegate::NOBODY => "remainder",
+            StakeKind::Unbonding if !program.delegate.is_key() => "remainder",
             StakeKind::Unbonding => "unbonding",
             StakeKind::Bonded if entry.coin.is_registration() => "bond",
             StakeKind::Bonded if self.terms.has_liquid_votes() => "vote",
             StakeKind::Bonded => "delegation",
         };
+        let delegate = Some(program.delegate).filter(Delegate::is_key);
         let name = entry.registration.as_ref().and_then(|it| it.name());
         Ok(WalletStakeOutput {
             outpoint: entry.coin.outpoint().to_string(),
             kind: kind.to_owned(),
             amount_sat: amount(entry.coin.amount_sat)?,
-            delegate: program.delegate.to_string(),
+            delegate: delegate.unwrap_or(Delegate::NOBODY).to_string(),
             address: program.address().to_string(),
             name: name.map(str::to_owned),
             height: entry.height,

@@ -12,6 +12,7 @@ use super::create::{find_anchor, find_commission};
 use super::moves::Moves;
 use super::ownership::proven;
 use super::rules::{REGISTRATION_INDEX, StakeRules};
+use super::slash::Slashing;
 use super::spend::{StakeTag, program_of, read_witness, stake_inputs};
 use crate::coin::Coin;
 use crate::undo::BlockUndo;
@@ -83,6 +84,10 @@ fn history_change(
         change.spent.extend(delegated.map(|input| input.outpoint));
         if let Some(moves) = Moves::new(transaction, &inputs, rules) {
             change.moves.extend(moves.successors());
+        }
+        if rules.slashes_in_place(height) && inputs.iter().any(|it| it.tag == StakeTag::Slash) {
+            let slashing = Slashing::check(transaction, &inputs, height, rules).ok()?;
+            change.moves.extend(slashing.successors);
         }
         if let Some(bond) = proven(transaction, rules) {
             change

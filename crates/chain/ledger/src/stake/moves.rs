@@ -156,6 +156,7 @@ impl Flow<'_> {
                 is_registration: program.kind == StakeKind::Bonded && is_registration(&outpoint),
                 sources,
                 continues,
+                slashed_for: None,
             });
         }
         moves

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use synod_primitives::{Amount, Block, OutPoint, Script, Transaction, TxIn, TxOut, Witness};
-use synod_seal::{DelegateHash, Evidence, StakeProgram};
+use synod_primitives::{Amount, Block, Height, Script, Transaction, TxIn, TxOut, Witness};
+use synod_seal::{DelegateHash, Evidence, StakeKind, StakeProgram};
 
 use super::rules::StakeRules;
-use super::slash::{OP_RETURN, shares};
+use super::slash::{LiableStake, OP_RETURN, shares};
 use super::spend::{StakeTag, read_witness};
 
 /// The most stake outputs that one report slashes: each carries the evidence once more.
@@ -36,15 +36,16 @@ pub fn proven_offenders(block: &Block, rules: &StakeRules) -> Vec<DelegateHash> 
     offenders
 }
 
-/// Makes the transaction that slashes stake outputs of a guilty delegate and pays the reward to
+/// Makes the transaction that slashes stake outputs in the block at `height` and pays the reward to
 /// `reward`; it pays no fee. Of more than [`MAX_SLASHED_INPUTS`] outputs the first are slashed.
 ///
 /// `None` where nothing is to be slashed, or the sum is past the money range.
 #[must_use]
 pub fn report_transaction(
-    stake: &[(OutPoint, StakeProgram, Amount)],
+    stake: &[LiableStake],
     evidence: &Evidence,
     reward: Script,
+    height: Height,
     rules: &StakeRules,
 ) -> Option<Transaction> {
     let stake = &stake[..stake.len().min(MAX_SLASHED_INPUTS)];
@@ -55,13 +56,19 @@ pub fn report_transaction(
     let mut inputs = Vec::new();
     let (mut burned, mut paid) = (0_i128, 0_i128);
     let mut rest: BTreeMap<StakeProgram, i128> = BTreeMap::new();
-    for (outpoint, program, amount) in stake {
-        let shares = shares(*amount, rules);
+    let mut outputs = Vec::new();
+    let offender = evidence.accused().map(|key| key.delegate_hash());
+    for liable in stake {
+        let shares = shares(liable.amount, rules);
         burned += shares.burned;
         paid += shares.reward;
-        *rest.entry(program.slashed()).or_default() += shares.rest;
+        let remainder = liable.remainder(offender, height, rules);
+        match remainder.kind {
+            StakeKind::Bonded => outputs.push((remainder.script(), shares.rest)),
+            StakeKind::Unbonding => *rest.entry(remainder).or_default() += shares.rest,
+        }
         inputs.push(TxIn {
-            prevout: *outpoint,
+            prevout: liable.outpoint,
             script_sig: Script::default(),
             sequence: u32::MAX,
             witness: witness.clone(),
@@ -72,7 +79,10 @@ pub fn report_transaction(
     }
     let rest = rest.into_iter();
     let rest = rest.map(|(program, amount)| (program.script(), amount));
-    let outputs = std::iter::once((Script::new(vec![OP_RETURN]), burned))
+    // A bonded output at index 1 would be a registration, so the burn, which is never zero, takes that place.
+    outputs.insert(outputs.len().min(1), (Script::new(vec![OP_RETURN]), burned));
+    let outputs = outputs
+        .into_iter()
         .chain(rest)
         .chain(std::iter::once((reward, paid)));
     let outputs = outputs.filter(|(_, amount)| *amount > 0);

@@ -85,6 +85,22 @@ impl StakeRules {
         self.terms.at(height).has_stake_history
     }
 
+    /// Returns whether the block at `height` has the rules of ADR 49.
+    #[must_use]
+    pub fn slashes_in_place(&self, height: Height) -> bool {
+        self.has_history(height) && self.terms.at(height).slashing_in_place
+    }
+
+    /// Returns the first block that can withdraw an unbonding output which the block at `created` made.
+    #[must_use]
+    pub fn release(&self, program: StakeProgram, created: Height) -> Height {
+        program
+            .delegate
+            .release()
+            .filter(|_| self.slashes_in_place(created))
+            .unwrap_or(Height(created.0.saturating_add(self.unbonding_blocks)))
+    }
+
     /// Returns whether a stake output can be slashed: liquid votes cannot.
     #[must_use]
     pub fn is_slashable(&self, outpoint: &OutPoint) -> bool {

@@ -139,7 +139,7 @@ fn check_amounts(
     match first.tag {
         StakeTag::Unbond => check_unbond(transaction, inputs, rules),
         StakeTag::Redelegate => check_redelegate(transaction, inputs, rules),
-        StakeTag::Slash => check_slash(transaction, inputs, rules),
+        StakeTag::Slash => Slashing::check(transaction, inputs, height, rules).map(drop),
         StakeTag::Withdraw => Ok(()),
         StakeTag::Renew => check_renew(transaction, inputs, rules),
     }
@@ -156,7 +156,7 @@ pub fn stake_lock(transaction: &Transaction, spent: &[Coin], rules: &StakeRules)
         let program = program_of(coin)?;
         let tag = input.witness.last().and_then(StakeTag::of_item);
         let is_locked = tag == Some(StakeTag::Withdraw) && program.kind == StakeKind::Unbonding;
-        let opens = u64::from(coin.height.0) + u64::from(rules.unbonding_blocks);
+        let opens = u64::from(rules.release(program, coin.height).0);
         is_locked.then(|| opens.saturating_sub(1))
     });
     locks.max()
@@ -231,7 +231,11 @@ fn check_spend_path(
     let has_history = rules.has_history(height);
     let is_delegation = is_bonded && !is_registration(&input.outpoint);
     let is_vote = is_delegation && rules.has_liquid_votes;
+    // Security: the unbonding output would have the same delegate, and so a release height of its owner's choice.
+    let would_be_dated =
+        rules.slashes_in_place(height) && input.program.delegate.release().is_some();
     let is_allowed = match input.tag {
+        StakeTag::Unbond if would_be_dated => false,
         // An unbonding output can be slashed, so a vote is withdrawn instead.
         StakeTag::Unbond => is_bonded && (!is_vote || !rules.terms.at(height).limits_liability),
         StakeTag::Redelegate => is_vote || (is_delegation && has_history),
@@ -251,7 +255,7 @@ fn check_spend_path(
         }
     }
     if input.tag == StakeTag::Withdraw && !is_vote {
-        let opens = input.height.0.saturating_add(rules.unbonding_blocks);
+        let opens = rules.release(input.program, input.height).0;
         let left = opens.saturating_sub(height.0);
         if left > 0 {
             return Err(StakeError::Locked { left });
@@ -342,18 +346,6 @@ fn check_renew(
         Some((program, output.value))
     });
     check_returned(&given, &sum_by(made.into_iter())?, rules.fee_cap)
-}
-
-fn check_slash(
-    transaction: &Transaction,
-    inputs: &[StakeInput<'_>],
-    rules: &StakeRules,
-) -> Result<(), StakeError> {
-    let mut slashing = Slashing::default();
-    for input in inputs {
-        slashing.add(input.program, input.amount, rules)?;
-    }
-    slashing.check_outputs(transaction)
 }
 
 /// Verifies the evidence of an input; returns the offender. Under the amendment that may be a former delegate, which

@@ -101,6 +101,7 @@ impl BondedOutput {
             is_registration: self.vout == REGISTRATION,
             sources: spent.iter().filter_map(source).collect(),
             continues: None,
+            slashed_for: None,
         }
     }
 }

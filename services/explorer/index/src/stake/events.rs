@@ -126,7 +126,10 @@ pub(crate) fn operations(transaction: &Transaction, inputs: &[StakeInput<'_>]) -
         _ => Operations::new(),
     };
     let mut add = |kind, stake: StakeProgram, sat: i64| {
-        *sums.entry((kind, stake.owner, stake.delegate)).or_default() += sat;
+        let delegate = Some(stake.delegate).filter(DelegateHash::is_key);
+        *sums
+            .entry((kind, stake.owner, delegate.unwrap_or_default()))
+            .or_default() += sat;
     };
     // What goes back to the same validator has not moved.
     let mut returnable: BTreeMap<StakeProgram, i64> = BTreeMap::new();
@@ -137,6 +140,7 @@ pub(crate) fn operations(transaction: &Transaction, inputs: &[StakeInput<'_>]) -
         let kind = match (stake.kind, path) {
             (StakeKind::Unbonding, Some(tag::UNBOND)) => StakeEventKind::Unbond,
             (StakeKind::Unbonding, _) => continue,
+            (_, Some(tag::SLASH)) if stays_bonded(stake, inputs) => continue,
             (_, Some(tag::RENEW)) if vout == REGISTRATION => StakeEventKind::Renew,
             _ if vout == REGISTRATION => StakeEventKind::Bond,
             (_, Some(tag::REDELEGATE)) => StakeEventKind::RedelegateIn,
@@ -162,6 +166,14 @@ pub(crate) fn operations(transaction: &Transaction, inputs: &[StakeInput<'_>]) -
     sums
 }
 
+/// Returns whether an output of a slashing is the rest of stake that had moved away from the offender.
+fn stays_bonded(stake: StakeProgram, inputs: &[StakeInput<'_>]) -> bool {
+    stake.kind == StakeKind::Bonded
+        && inputs
+            .iter()
+            .any(|input| input.program == stake && accused(input.witness) != Some(stake.delegate))
+}
+
 /// Returns what each owner lost. Redelegated stake is slashed for a key that its script no longer names.
 fn losses(transaction: &Transaction, inputs: &[StakeInput<'_>]) -> Operations {
     let mut losses = Operations::new();
@@ -176,10 +188,13 @@ fn losses(transaction: &Transaction, inputs: &[StakeInput<'_>]) -> Operations {
     }
     for ((_, owner, _), sat) in &mut losses {
         let remainder: i128 = stake_outputs(transaction)
-            .filter(|(_, stake, _)| *stake == StakeProgram::reward(*owner))
+            .filter(|(_, stake, _)| {
+                let is_rest = !stake.delegate.is_key() || stays_bonded(*stake, inputs);
+                stake.owner == *owner && is_rest
+            })
             .map(|(.., kept)| i128::from(kept))
             .sum();
-        // An owner has one remainder, even for several offenders.
+        // An owner's remainders are added up, even for several offenders.
         let kept = remainder * i128::from(*sat) / i128::from(given[owner].max(1));
         *sat -= i64::try_from(kept).unwrap_or(i64::MAX).min(*sat);
     }

@@ -26,6 +26,8 @@ fn owned(row: &Row, range: &SealedRange, terms: StakeTerms) -> Result<OwnedStake
         _ if terms.has_liquid_votes == Some(true) => OwnedStakeKind::Vote,
         _ => OwnedStakeKind::Delegation,
     };
+    let dated = DelegateHash(key_hash(row, "delegate")?.to_bytes()).release();
+    let release = dated.map_or(height.saturating_add(terms.unbonding_blocks), |it| it.0);
     Ok(OwnedStake {
         kind,
         txid: hash(row, "txid")?,
@@ -33,7 +35,7 @@ fn owned(row: &Row, range: &SealedRange, terms: StakeTerms) -> Result<OwnedStake
         height,
         delegate,
         amount_sat: number(row, "amount_sat")?,
-        release: (!is_bonded).then(|| range.release(height.saturating_add(terms.unbonding_blocks))),
+        release: (!is_bonded).then(|| range.release(release)),
     })
 }
 

@@ -37,7 +37,9 @@ pub(super) fn hash(row: &Row, column: &'static str) -> Result<HashHex, StoreErro
 
 pub(super) fn optional_delegate(row: &Row) -> Result<Option<KeyHashHex>, StoreError> {
     let delegate = key_hash(row, "delegate")?;
-    Ok((delegate.to_bytes() != [0; 20]).then_some(delegate))
+    Ok(synod_seal::DelegateHash(delegate.to_bytes())
+        .is_key()
+        .then_some(delegate))
 }
 
 fn time(row: &Row) -> Result<i64, StoreError> {

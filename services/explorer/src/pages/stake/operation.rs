@@ -62,7 +62,7 @@ pub(crate) fn name_output(
         .filter(|network| network.has_validators())?;
     let pattern = match stake.kind {
         StakeKind::Bonded => t.staking.bonded_output,
-        _ if stake.delegate != DelegateHash::ZERO => t.staking.unbonding_output,
+        _ if stake.delegate.is_key() => t.staking.unbonding_output,
         _ if is_coinbase == Some(true) => t.staking.reward_output,
         _ if is_coinbase == Some(false) => t.staking.remainder_output,
         StakeKind::Unbonding => t.staking.locked_output,

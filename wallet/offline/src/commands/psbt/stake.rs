@@ -5,7 +5,7 @@ use std::fmt::Write;
 use synod_wallet_core::{
     amount::format_btc,
     psbt::{Review, Role, StakeView},
-    stake::{Delegate, StakeKind, StakeTag, StakeTerms},
+    stake::{StakeKind, StakeTag, StakeTerms},
 };
 
 /// Renders the part of a review that is about this wallet's stake; empty where there is none.
@@ -68,10 +68,10 @@ fn meaning(tag: StakeTag) -> &'static str {
 }
 
 fn standing(stake: &StakeView) -> String {
-    let whom = if stake.delegate == Delegate::NOBODY {
-        "nobody".to_owned()
-    } else {
+    let whom = if stake.delegate.is_key() {
         stake.delegate.to_string()
+    } else {
+        "nobody".to_owned()
     };
     match (stake.kind, stake.is_registration) {
         (StakeKind::Bonded, true) => format!("bonded, registers {whom}"),

@@ -3,7 +3,7 @@
 
 use synod_fixtures::BlockBuilder;
 use synod_ledger::{
-    REGISTRATION_INDEX, StakeError, check_stake_inputs, report_transaction,
+    LiableStake, REGISTRATION_INDEX, StakeError, check_stake_inputs, report_transaction,
     witness_commitment_script,
 };
 use synod_primitives::{Amount, BlockHash, Height, TxOut};
@@ -263,9 +263,20 @@ fn report_transactions_are_valid_at_every_amount_and_pay_the_reporter() {
             .map(|(n, it)| coin(n, &stake(bonded(), it)))
             .collect();
         let given = coins.iter();
-        let given = given.map(|(outpoint, it)| (*outpoint, bonded(), it.value));
+        let given = given.map(|(outpoint, it)| LiableStake {
+            outpoint: *outpoint,
+            program: bonded(),
+            amount: it.value,
+            created: it.height,
+        });
         let given: Vec<_> = given.collect();
-        let report = report_transaction(&given, &evidence, reward.clone(), &rules("pos"));
+        let report = report_transaction(
+            &given,
+            &evidence,
+            reward.clone(),
+            Height(100),
+            &rules("pos"),
+        );
         let report = report.expect("there is something to slash");
         let spent: Vec<_> = coins.into_iter().map(|(_, it)| it).collect();
         let guilty = check_stake_inputs(&report, &spent, Height(100), &rules("pos"));
@@ -280,5 +291,5 @@ fn report_transactions_are_valid_at_every_amount_and_pay_the_reporter() {
         let rewarded: i64 = rewarded.map(|it| it.value.sat()).sum();
         assert_eq!(rewarded, 2 * (amount - burned - rest));
     }
-    assert!(report_transaction(&[], &evidence, reward, &rules("pos")).is_none());
+    assert!(report_transaction(&[], &evidence, reward, Height(100), &rules("pos")).is_none());
 }

@@ -2,6 +2,7 @@
 
 mod accrual;
 mod amended;
+mod in_place;
 mod liability;
 mod liveness;
 mod ownership;

@@ -169,7 +169,9 @@ async fn look_up(
     for (transaction, _) in found.values() {
         stake.earned_sat = stake
             .earned_sat
-            .saturating_sub(kept_sat(transaction, owner));
+            .saturating_sub(sum_sat(transaction, owner, |it| {
+                it.delegate == Delegate::NOBODY
+            }));
     }
     for entry in unspent(&found, owner) {
         if entry.coin.program.delegate == Delegate::NOBODY {
@@ -291,10 +293,13 @@ fn slashed(found: &Found, owner: &StakeOwner) -> Vec<SlashedStake> {
             let coin = coin.filter(|it| is_slash && it.program.owner == owner.hash());
             own.extend(coin.map(|coin| (coin, input.witness.nth(0).and_then(signer))));
         }
-        let kept = kept_sat(transaction, owner);
+        let is_rest = |program: StakeProgram| {
+            !program.delegate.is_key() || own.iter().any(|(coin, _)| coin.program == program)
+        };
+        let kept = sum_sat(transaction, owner, is_rest);
         let total: u64 = own.iter().map(|(coin, _)| coin.amount_sat).sum();
         for (coin, offender) in own {
-            // The slashing returns one sum for all of the owner's outputs. It is divided by amount, and each loss is rounded up.
+            // What the slashing leaves to the owner is divided by amount, and each loss is rounded up.
             let share = u128::from(kept) * u128::from(coin.amount_sat) / u128::from(total.max(1));
             let share = u64::try_from(share).unwrap_or(u64::MAX);
             slashed.push(SlashedStake {
@@ -326,11 +331,15 @@ fn signer(statement: &[u8]) -> Option<Delegate> {
     Delegate::parse(&rest.get(start..start + 32)?.to_lower_hex_string()).ok()
 }
 
-/// Returns what a slashing leaves to the owner: unbonding stake without a delegate.
-fn kept_sat(transaction: &Transaction, owner: &StakeOwner) -> u64 {
+/// Adds up those of the owner's stake outputs whose programs match.
+fn sum_sat(
+    transaction: &Transaction,
+    owner: &StakeOwner,
+    is_match: impl Fn(StakeProgram) -> bool,
+) -> u64 {
     let outputs = transaction.output.iter().filter(|output| {
         StakeProgram::of_script(&output.script_pubkey)
-            .is_some_and(|it| it.owner == owner.hash() && it.delegate == Delegate::NOBODY)
+            .is_some_and(|it| it.owner == owner.hash() && is_match(it))
     });
     outputs
         .map(|output| output.value.to_sat())

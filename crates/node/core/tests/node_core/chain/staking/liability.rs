@@ -1,7 +1,7 @@
 //! Which stake evidence slashes, with and without the amendment.
 
-use synod_ledger::{StakeTag, report_transaction};
-use synod_primitives::{BlockHash, Transaction};
+use synod_ledger::{LiableStake, StakeTag, report_transaction};
+use synod_primitives::{BlockHash, Height, Transaction};
 use synod_seal::{Checkpoint, Epoch, Evidence, StakeProgram, Statement, VoteLink};
 use synod_testkit::{Owner, Payer, Signer, submit};
 
@@ -16,7 +16,7 @@ fn not_liable() -> Result<(), String> {
 
 impl Chain {
     /// Key 2 votes twice in the present epoch.
-    fn offend(&self) -> Evidence {
+    pub(super) fn offend(&self) -> Evidence {
         let epoch = (self.slot - 1) / 4;
         let [first, second] = [1, 2].map(|byte| {
             let [source, target] = [epoch - 1, epoch].map(|epoch| Checkpoint {
@@ -30,13 +30,29 @@ impl Chain {
         Evidence { first, second }
     }
 
-    fn report(&self, (outpoint, stake): &Stake, evidence: &Evidence) -> Transaction {
+    fn report(&self, stake: &Stake, evidence: &Evidence) -> Transaction {
+        self.report_of(stake, Height::GENESIS, evidence)
+    }
+
+    /// Builds the report against an output that the block at `created` made.
+    pub(super) fn report_of(
+        &self,
+        (outpoint, stake): &Stake,
+        created: Height,
+        evidence: &Evidence,
+    ) -> Transaction {
         let rules = self.node.chain().rules().stake.as_ref().expect("stake");
         let program = StakeProgram::of_script(stake.script_pubkey.as_bytes()).expect("stake");
         report_transaction(
-            &[(*outpoint, program, stake.value)],
+            &[LiableStake {
+                outpoint: *outpoint,
+                program,
+                amount: stake.value,
+                created,
+            }],
             evidence,
             Payer::new().script(),
+            Height(self.height() + 1),
             rules,
         )
         .expect("a report")
