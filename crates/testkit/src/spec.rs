@@ -23,7 +23,7 @@ pub struct SealedSpec {
     pub engine: &'static str,
     /// Top-level TOML lines.
     pub rules: String,
-    /// TOML lines of the engine's table.
+    /// TOML lines of the engine's table. Without a `rules_version`, stake has version 1.
     pub settings: String,
     /// `bootstrap.time` in seconds since 1970.
     pub time: u32,
@@ -37,8 +37,14 @@ impl SealedSpec {
     /// Writes the spec file.
     #[must_use]
     pub fn text(&self) -> String {
+        let has_stake = synod_registry::staked().any(|it| it.name == self.engine);
+        let version = if has_stake && !self.settings.contains("rules_version") {
+            "rules_version = 1\n"
+        } else {
+            ""
+        };
         let mut text = format!(
-            "base = \"sealed\"\nname = \"test\"\nengine = \"{engine}\"\n{}\n[{engine}]\n{}\n\
+            "base = \"sealed\"\nname = \"test\"\nengine = \"{engine}\"\n{}\n[{engine}]\n{version}{}\n\
              [bootstrap]\ntime = {}\nblocks = {}\nkey = \"{}\"\n",
             self.rules,
             self.settings,

@@ -31,7 +31,7 @@ const INCLUSION_ONLY: u8 = 3;
 pub fn command() -> clap::Command {
     Cli::command().mut_subcommand("create-network", |command| {
         command
-            .mut_args(help::hide_if_for_serving)
+            .mut_args(help::hide_unless_for_founding)
             .mut_arg("member", |it| {
                 it.help("The key of a member that decides on blocks")
             })
@@ -179,6 +179,9 @@ async fn run_node(mut config: NodeConfig, origins: &Origins, run: &RunArgs) -> R
     if origins.of("network") == Origin::Default {
         config.stored_network = tools::network::to_run_with(&config).await?;
     }
+    if !synod_sqlite::has_database(&config.data) {
+        config.spec()?.check_rules_version()?;
+    }
     if run.reindex {
         check_user(&config.data)?;
         tools::reindex::run(&config, None).await?;
@@ -273,17 +276,21 @@ async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Re
             .error(clap::error::ErrorKind::ArgumentConflict, message)
             .exit();
     }
+    // Scripts share their options, so this one may already name the file that is being created.
+    if node
+        .network
+        .as_ref()
+        .is_some_and(|it| Path::new(it) != file)
+    {
+        bail!(help::unused_when_founding("--network"));
+    }
     let (config, origins) = if network.is_mined() {
         node.load_with_origins(no_data())?
     } else {
         node.load_with_origins(Table::new())?
     };
-    // A node's settings may already name the file that is being created.
-    if origins.of("network") != Origin::Default && Path::new(&config.network) != file {
-        eprintln!("{}", help::ignored_when_founding("--network"));
-    }
     if !config.activation.is_empty() {
-        eprintln!("{}", help::ignored_when_founding("--activation"));
+        bail!(help::unused_when_founding("--activation"));
     }
     if network.is_mined() {
         settings::prepare(&config, &origins)?;

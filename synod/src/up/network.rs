@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, Term, genesis_block};
+use synod_chainspec::{ChainSpec, EngineKind, EngineSpec, Rewards, Term, genesis_block};
 use synod_engine_pow::Pow;
 use synod_primitives::Height;
 use synod_service::DataDir;
@@ -94,7 +94,9 @@ impl Network {
                 }
                 _ => new_spec(preset.unwrap_or(Preset::Devnet), engine, start_time, args)?,
             };
-            let spec = spec.amended(Height(1), &args.terms).context("--terms")?;
+            let spec = spec
+                .founded(&args.terms, Rewards::EachBlock)
+                .context("--terms")?;
             secrets::write_private(&spec_file, &spec.format())?;
         }
         let mut spec = read_spec(&spec_file)?;
@@ -102,6 +104,10 @@ impl Network {
         check_mining(args, spec.consensus.engine.kind())?;
         update_spec(&mut spec, args, data.path())?;
         let existing = count_folders(&data.join(NODES))?;
+        if existing == 0 {
+            let name = || spec_file.display().to_string();
+            spec.check_rules_version().with_context(name)?;
+        }
         let nodes = match (args.nodes, existing) {
             (Some(nodes), _) => nodes,
             (None, 0) => members::count(&spec).unwrap_or(DEFAULT_NODES),
@@ -371,9 +377,12 @@ fn lacks_terms(spec: &ChainSpec, terms: &[String]) -> Result<bool> {
         Term::JailOutliersOnly,
         Term::OrderlyTurnover,
         Term::HandoverNeedsVotes,
+        Term::SlashingInPlace,
     ];
     let is_named = |term| terms.iter().any(|it| it.parse().ok() == Some(term));
-    let wanted = spec.clone().amended(Height(1), terms)?.amendments;
+    let asked = terms.iter().filter(|it| it.trim() != ChainSpec::NO_TERMS);
+    let asked = Vec::from_iter(asked.cloned());
+    let wanted = spec.clone().amended(Height(1), &asked)?.amendments;
     Ok(wanted.iter().any(|it| {
         !spec.amendments.contains(it) && (is_named(it.term) || !later.contains(&it.term))
     }))

@@ -45,6 +45,22 @@ pub enum SpecError {
         /// Why not.
         reason: &'static str,
     },
+    /// A stake spec without a rules version was given to a node without a chain.
+    #[error(
+        "the chain spec has no rules_version, so it has version 1 of the stake rules, under which both sides of a \
+         partition can finalize.\n\
+         To join an existing network, add `rules_version = 1` under [{engine}]. The chain id stays the same.\n\
+         For a new network, run `synod-node create-network`, or add these lines under [{engine}]:\n\n{settings}\n\
+         and these at the end of the file:\n\n[[amendments]]\nheight = 1\n{terms}"
+    )]
+    NoRulesVersion {
+        /// The name of the engine's table.
+        engine: &'static str,
+        /// The lines of that table for a new network.
+        settings: &'static str,
+        /// The lines of a new network's terms.
+        terms: &'static str,
+    },
     /// A value is outside its range, or contradicts another.
     #[error("chain spec: {0}")]
     Value(&'static str),

@@ -52,8 +52,8 @@ pub struct Dpos {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct DposFile {
-    /// The version of the stake rules: 1 when absent, 2, or 3, which `synod up` sets and every new network should have.
-    /// Under version 1, stake changes during a partition can finalize conflicting blocks.
+    /// The version of the stake rules: 3 for a new network, 1 or 2 for one that was founded with it. A spec without it has
+    /// version 1, and serves only nodes that have the chain already.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rules_version: Option<u32>,
     /// The height from which a network of version 1 or 2 has the stake amendment of version 3. It is outside the chain id.
@@ -99,6 +99,7 @@ impl From<DposFile> for Dpos {
             jail_needs_quorum: file.jail_needs_quorum,
             stake: StakeSettings {
                 rules_version: file.rules_version.unwrap_or(1),
+                is_version_stated: file.rules_version.is_some(),
                 amendment_height: file.amendment_height,
                 min_bond_sat: file.min_bond_sat,
                 unbonding_blocks: file.unbonding_blocks,
@@ -113,7 +114,7 @@ impl From<DposFile> for Dpos {
 impl From<&Dpos> for DposFile {
     fn from(dpos: &Dpos) -> Self {
         Self {
-            rules_version: dpos.stake.explicit_rules_version(),
+            rules_version: dpos.stake.stated_rules_version(),
             amendment_height: dpos.stake.amendment_height,
             slot_s: dpos.slot_s,
             seats: dpos.seats,

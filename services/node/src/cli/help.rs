@@ -4,7 +4,9 @@ use clap::{Args as _, Command};
 use synod_service::help::{hide_deployment_options, hide_options, show_only};
 
 use super::arguments::NodeArgs;
-use crate::tools::create_network::NewNetwork;
+
+/// The shared options that `create-network` uses.
+const FOR_FOUNDING: [&str; 4] = ["data", "member", "payout", "config"];
 
 /// Returns the command line with the help of `-h`.
 pub(super) fn brief(command: Command) -> Command {
@@ -36,36 +38,22 @@ fn with_node_options(command: Command, shown: &[&str]) -> Command {
     })
 }
 
-/// Hides an option that only a running node uses. It is still accepted, so that all commands can share their options.
-pub(super) fn hide_if_for_serving(arg: clap::Arg) -> clap::Arg {
-    let prefixes = [
-        "listen",
-        "peer",
-        "tls-",
-        "announce",
-        "allow",
-        "dev",
-        "trust-",
-        "limit",
-        "network",
-        "activation",
-    ];
-    let name = arg.get_long().unwrap_or_default();
-    if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
+/// Hides a shared option that `create-network` does not use.
+pub(super) fn hide_unless_for_founding(arg: clap::Arg) -> clap::Arg {
+    let shared = NodeArgs::augment_args(Command::new("shared"));
+    let is_shared = shared.get_arguments().any(|it| it.get_id() == arg.get_id());
+    let is_used = FOR_FOUNDING.contains(&arg.get_long().unwrap_or_default());
+    if is_shared && !is_used {
         arg.hide(true)
     } else {
         arg
     }
 }
 
-/// Returns the warning about a shared option that has no effect on a new chain spec.
-pub(super) fn ignored_when_founding(option: &str) -> String {
-    let own = NewNetwork::augment_args(Command::new("own"));
-    let own = own.get_arguments().filter(|it| !it.is_hide_set());
-    let taken = Vec::from_iter(own.filter_map(|it| Some(format!("--{}", it.get_long()?))));
+/// Returns the refusal of a shared option that would have no effect on a new chain spec.
+pub(super) fn unused_when_founding(option: &str) -> String {
     format!(
-        "warning: create-network ignores {option}, and a network's rules cannot be corrected once it runs. The new \
-         network takes its settings only from {}, --member and --payout",
-        taken.join(", ")
+        "create-network does not use {option}, and a network's rules cannot be corrected once it runs; remove it. \
+         `synod-node create-network --help` lists what a founder can choose"
     )
 }

@@ -177,9 +177,15 @@ pub(crate) fn unlisted_members(state: &AppState, overview: &MemberOverview) -> O
 pub(crate) fn legacy_rules(spec: &ChainSpec) -> Option<String> {
     spec.consensus.engine.settings().stake()?;
     (!spec.terms().founding().has_handover).then(|| {
-        let expiry = if spec.renews_keys() { "" } else { ". Validator keys expire until the operators run `synod-node recover --renew-keys`" };
-        "This chain has stake rules version 1, the default without rules_version: stake changes during a partition can finalize \
-         conflicting blocks. Do not change stake while finality lags; create new networks with rules_version = 3".to_owned() + expiry
+        let expiry = if spec.renews_keys() {
+            ""
+        } else {
+            ". Validator keys expire until the operators run `synod-node recover --renew-keys`"
+        };
+        "This chain has stake rules version 1: stake changes during a partition can finalize \
+         conflicting blocks. Do not change stake while finality lags"
+            .to_owned()
+            + expiry
     })
 }
 

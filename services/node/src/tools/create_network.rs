@@ -5,7 +5,7 @@
 
 mod coin;
 mod mined;
-mod omitted_terms;
+mod outlook;
 mod staked;
 
 use std::io::Write as _;
@@ -14,11 +14,11 @@ use std::path::Path;
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainSpec, Rewards};
 use synod_gossip::{MemberId, MemberKey};
 use synod_node_core::Node;
 use synod_payment_text::Ticker;
-use synod_primitives::{Height, Script};
+use synod_primitives::Script;
 use synod_script::{Address, Network};
 use synod_seal::SealKey;
 
@@ -56,8 +56,7 @@ pub struct NewNetwork {
     /// The time after which the subsidy is halved; under bft, raft and paxos it needs --emission [default: 1461d]
     #[arg(long, value_name = "TIME", value_parser = synod_service::seconds_in(1..=u32::MAX))]
     halving: Option<u32>,
-    /// Further terms, as `amend` takes them. "recommended" pays rewards daily under pos and dpos, gives offline pos
-    /// validators no extra slots, and under pow limits how far an outage lowers the difficulty.
+    /// Terms in addition to the recommended ones, or other values for them, as `amend` takes them.
     #[arg(long, value_delimiter = ',')]
     terms: Vec<String>,
     /// Under bft, raft and paxos, let any node follow the ledger, and any web page read it from nodes and explorers.
@@ -79,6 +78,16 @@ impl NewNetwork {
 
     pub(crate) fn has_halving_without_emission(&self) -> bool {
         self.halving.is_some() && self.coin.emission.is_none()
+    }
+
+    /// Returns the spec with the terms of its first block.
+    fn with_terms(&self, spec: ChainSpec) -> Result<ChainSpec> {
+        let rewards = if self.stake.no_daily_rewards {
+            Rewards::EachBlock
+        } else {
+            Rewards::Daily
+        };
+        Ok(spec.founded(&self.terms, rewards)?)
     }
 
     fn sealed_block_time_s(&self) -> u32 {
@@ -136,11 +145,12 @@ async fn create(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result
                 format!("{} members", config.member.len()),
             )
         };
-    let spec = spec.amended(Height(1), &network.terms)?;
+    let spec = network.with_terms(spec)?;
     let scripts = payouts
         .iter()
         .map(|payout| payout_script(payout))
         .collect::<Result<Vec<_>>>()?;
+    outlook::print(&spec, &payouts, config.member.len());
     let mut new_file = create_file(file)?;
     new_file.write_all(spec.format().as_bytes())?;
     let (node, reader, maintenance) = open_node(&config, &spec).await?;
@@ -152,11 +162,6 @@ async fn create(config: NodeConfig, network: &NewNetwork, file: &Path) -> Result
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
-    eprintln!("{}", coin::distribution(&spec, &payouts));
-    if let Some(terms) = staked::terms(&spec) {
-        eprintln!("{terms}");
-    }
-    omitted_terms::warn(&spec);
     Ok(format!(
         "{} has the network {} with {summary}; its first {blocks} blocks are in {} and pay {}",
         file.display(),
@@ -182,14 +187,13 @@ fn create_mined(
             && network.stake.founder.is_empty(),
         "--payout, --member and --founder are not for pow; give first coins with --balance"
     );
-    let spec = mined::new_spec(network, coin)?.amended(Height(1), &network.terms)?;
+    let spec = network.with_terms(mined::new_spec(network, coin)?)?;
+    outlook::print(&spec, &[], 0);
     let mut new_file = create_file(file)?;
     new_file.write_all(spec.format().as_bytes())?;
     new_file
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
-    eprintln!("{}", coin::distribution(&spec, &[]));
-    omitted_terms::warn(&spec);
     Ok(format!(
         "{} has the network {} with the chain id {}; start a node with it, and a miner",
         file.display(),

@@ -119,7 +119,8 @@ pub struct UpArgs {
     /// The slots of an epoch under pos; a block is final after two epochs at best [default: 8].
     #[arg(long, value_parser = clap::value_parser!(u32).range(2..=MAX_EPOCH_SLOTS))]
     pub epoch_slots: Option<u32>,
-    /// Terms of a new network, as `synod-node amend` takes them, such as "recommended": rewards then accrue and are paid daily.
+    /// Further terms of a new network, as `synod-node amend` takes them. "recommended" adds daily rewards, and "none" leaves
+    /// out all that are not named, to rehearse an amendment.
     #[arg(long, value_delimiter = ',')]
     pub terms: Vec<String>,
     /// How many Lightning nodes, in a row with a payment channel between neighbours [default: none, or as at the last start].

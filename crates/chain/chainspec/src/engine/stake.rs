@@ -16,6 +16,8 @@ const MAX_MONEY_SAT: u64 = 2_100_000_000_000_000;
 pub struct StakeSettings {
     /// The version of the stake rules, 1 to [`StakeSettings::LATEST_RULES`].
     pub rules_version: u32,
+    /// Whether the spec states that version. One that does not has version 1, and cannot begin a chain.
+    pub is_version_stated: bool,
     /// The height from which a chain of version 1 or 2 has the amendment of version 3. It is outside the chain id.
     pub amendment_height: Option<u32>,
     /// The least amount of a bond that registers a validator or candidate, in satoshis.
@@ -59,9 +61,16 @@ impl StakeSettings {
             .into_iter()
             .chain(terms.shares_rewards.then_some(daily))
             .chain(terms.has_handover.then_some(Term::OrderlyTurnover))
+            .chain([Term::SlashingInPlace])
     }
 
-    /// Returns the rules version for spec files and the chain id. Both omit version 1, which predates the setting.
+    /// Returns the rules version for spec files.
+    #[must_use]
+    pub fn stated_rules_version(&self) -> Option<u32> {
+        self.is_version_stated.then_some(self.rules_version)
+    }
+
+    /// Returns the rules version for the chain id, which omits version 1 because that predates the setting.
     #[must_use]
     pub fn explicit_rules_version(&self) -> Option<u32> {
         (self.rules_version != 1).then_some(self.rules_version)

@@ -26,18 +26,24 @@ fn recommended_terms_are_saved_and_keep_the_chain_id() {
         (POW.to_owned(), "max_gap_s=1800"),
         (
             staked("pos", 3),
-            "reward_interval_blocks=8640 misses_use_age=true orderly_turnover=true",
+            "reward_interval_blocks=8640 misses_use_age=true orderly_turnover=true slashing_in_place=true",
         ),
-        (staked("pos", 1), "stake_history=true misses_use_age=true"),
+        (
+            staked("pos", 1),
+            "stake_history=true misses_use_age=true slashing_in_place=true",
+        ),
         (
             staked("dpos", 2),
-            "stake_history=true reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true",
+            "stake_history=true reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true slashing_in_place=true",
         ),
         (
             staked("dpos", 2) + "amendment_height = 300",
-            "reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true",
+            "reward_interval_blocks=8640 jail_outliers_only=true orderly_turnover=true handover_needs_votes=true slashing_in_place=true",
         ),
-        (staked("dpos", 1), "stake_history=true"),
+        (
+            staked("dpos", 1),
+            "stake_history=true slashing_in_place=true",
+        ),
     ] {
         let (before, spec) = (
             parse_spec(&text).unwrap(),
@@ -120,11 +126,64 @@ fn terms_that_do_not_fit_are_refused_by_name() {
             "handover_needs_votes",
             "version 2 or later",
         ),
+        (&staked("pos", 2), "slashing_in_place", "stake_history"),
         (POW, "max_gap_s=359", "6 times"),
         ("base = 'devnet'", "max_gap_s=600", "with a half_life_s"),
         ("base = 'regtest'", "half_life_s=6000", "Bitcoin's rules"),
     ] {
         let error = amended(text, terms).expect_err(terms).to_string();
         assert!(error.contains(reason), "{terms}: {error}");
+    }
+}
+
+#[test]
+fn a_new_network_has_all_recommended_terms_unless_it_declines_them() {
+    use synod_chainspec::Rewards::{Daily, EachBlock};
+
+    let protections = "misses_use_age=true orderly_turnover=true slashing_in_place=true";
+    let accrued = |blocks| format!("reward_interval_blocks={blocks} {protections}");
+    for (named, rewards, expected) in [
+        ("", Daily, accrued(8640)),
+        ("", EachBlock, protections.to_owned()),
+        ("recommended", EachBlock, accrued(8640)),
+        ("reward_interval_blocks=5", Daily, accrued(5)),
+        ("reward_interval_blocks=5", EachBlock, accrued(5)),
+        ("none", Daily, String::new()),
+        ("none seats=7", Daily, "seats=7".to_owned()),
+    ] {
+        let named = Vec::from_iter(named.split_whitespace().map(str::to_owned));
+        let before = parse_spec(&staked("pos", 3)).unwrap();
+        let spec = before.clone().founded(&named, rewards).unwrap();
+        let terms = Vec::from_iter(spec.amendments.iter().map(|it| it.term.to_string()));
+        assert_eq!(terms.join(" "), expected);
+        assert_eq!(spec.chain_id(), before.chain_id());
+    }
+}
+
+#[test]
+fn the_refusal_of_a_spec_without_a_rules_version_says_how_to_join_and_how_to_found() {
+    use synod_chainspec::{Rewards, SpecError};
+
+    for engine in ["pos", "dpos"] {
+        let text = format!("base = 'sealed'\nengine = '{engine}'\n[{engine}]\n");
+        let old = parse_spec(&text).unwrap();
+        assert!(!old.format().contains("rules_version"));
+        let Err(SpecError::NoRulesVersion {
+            settings, terms, ..
+        }) = old.check_rules_version()
+        else {
+            panic!("{engine} is not refused");
+        };
+
+        let joining = parse_spec(&format!("{text}rules_version = 1")).unwrap();
+        assert_eq!(joining.network_id(), old.network_id());
+        assert_eq!(joining.terms(), old.terms());
+        let saved = parse_spec(&joining.format()).unwrap();
+        assert_eq!(saved.check_rules_version(), Ok(()));
+
+        let new = format!("{text}{settings}[[amendments]]\nheight = 1\n{terms}");
+        let new = parse_spec(&new).unwrap();
+        assert_eq!(new.check_rules_version(), Ok(()));
+        assert_eq!(new.clone().founded(&[], Rewards::EachBlock), Ok(new));
     }
 }

@@ -36,6 +36,9 @@ pub(super) struct StakeArgs {
     /// The most validators at a time [default: 128 under pos, the number of founders under dpos]
     #[arg(long, value_name = "N", requires = "founder")]
     seats: Option<u32>,
+    /// Pay rewards with each block instead of daily, which adds up to 17 small coins per block to wallets and nodes.
+    #[arg(long, requires = "founder")]
+    pub(super) no_daily_rewards: bool,
 }
 
 /// A founder's file: an entry of `[[bootstrap.bonds]]`, with an address in place of the amount.
@@ -110,10 +113,7 @@ pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
     };
     let days = f64::from(rules.unbonding_blocks) * f64::from(rules.slot_s) / 86_400.0;
     let rewards = rules.terms.latest().reward_interval_blocks.map_or_else(
-        || {
-            "paid by each block; with --terms recommended they accrue, and add far fewer coins"
-                .to_owned()
-        },
+        || "paid by each block".to_owned(),
         |blocks| format!("they accrue, and are paid every {blocks} blocks"),
     );
     let [bond, delegation] =
@@ -125,7 +125,6 @@ pub(super) fn terms(spec: &ChainSpec) -> Option<String> {
         });
     Some(format!(
         "Slashing: a key that signs conflicting blocks or votes is removed, and loses {} % of {liable}\n\
-         A slashing starts a new unbonding period for the rest, also if that was unbonding already\n\
          Unbonding, and notice of a higher commission: {} blocks ({days:.1} days)\n\
          Rewards: {rewards}\n\
          Minimum bond: {bond}; minimum delegation: {delegation}",

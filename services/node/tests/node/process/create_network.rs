@@ -16,6 +16,7 @@ async fn a_founded_network_has_minute_blocks_and_emits_half_of_its_coins_in_four
     );
     let text = std::fs::read_to_string(file).expect("a file");
     assert!(text.contains("name = \"minenet\""), "{text}");
+    assert!(text.contains("max_gap_s = 1800"), "{text}");
     let rules = Rules::from(&synod_registry::parse_spec(&text).expect("a spec"));
     assert_eq!(rules.halving_interval, 1461 * 24 * 60);
     assert_eq!(
@@ -48,6 +49,8 @@ fn a_network_that_cannot_work_is_refused_before_anything_is_written() {
         ("pow", "--half-life", "9m", "10 times"),
         ("pow", "--halving", "4h", "shorter than 256 blocks"),
         ("pow", "--payout", PAYOUT, "not for pow"),
+        ("pow", "--activation", "csv@5", "does not use --activation"),
+        ("pow", "--network", "regtest", "does not use --network"),
         ("raft", "--hash-rate", "1000", "are for pow"),
     ] {
         assert_fails(
@@ -64,5 +67,19 @@ fn a_network_that_cannot_work_is_refused_before_anything_is_written() {
     .expect("written");
     let refusal = Process::try_spawn(&mut run(&data.path(), &["--network", file])).err();
     assert!(refusal.expect("it is refused").contains("unreachable"));
+    assert!(!data.path().exists());
+}
+
+#[test]
+fn a_stake_spec_without_a_rules_version_begins_no_chain() {
+    let data = Data::new();
+    let path = data.beside("spec.toml");
+    let file = path.to_str().expect("UTF-8");
+    std::fs::write(file, "base = 'sealed'\nname = 'ours'\n").expect("written");
+    let refusal = Process::try_spawn(&mut run(&data.path(), &["--network", file])).err();
+    let refusal = refusal.expect("it is refused");
+    for advice in ["`rules_version = 1` under [pos]", "rules_version = 3"] {
+        assert!(refusal.contains(advice), "{refusal}");
+    }
     assert!(!data.path().exists());
 }
