@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainSpec, Term};
 use synod_primitives::Height;
 
 use super::new_file::create_file;
@@ -21,8 +21,8 @@ pub struct NewAmendment {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     height: u32,
     /// The terms, separated by commas: seats=N, reward_interval_blocks=N, misses_use_age, stake_history, half_life_s=N,
-    /// max_gap_s=N, jail_outliers_only, orderly_turnover, handover_needs_votes, or "recommended" for those that the network
-    /// lacks.
+    /// max_gap_s=N, jail_outliers_only, orderly_turnover, handover_needs_votes, slashing_in_place, or "recommended" for those
+    /// that the network lacks.
     #[arg(long, value_delimiter = ',', required = true)]
     #[expect(clippy::doc_markdown, reason = "the comment is the help text")]
     terms: Vec<String>,
@@ -51,18 +51,6 @@ pub fn run(amendment: &NewAmendment) -> Result<String> {
         .commit()
         .with_context(|| format!("writing {}", file.display()))?;
     list_amendments(&file.display().to_string(), &spec);
-    let [old, new] = [&before, &spec].map(|it| *it.terms().at(Height(*height)));
-    if spec.consensus.engine.kind().has_elections
-        && new.seats > old.seats
-        && !new.jail_outliers_only
-        && !new.orderly_turnover
-    {
-        eprintln!(
-            "warning: with more seats, a period in which the whole network is slow can jail most delegates, and leave \
-             finality to the rest; delete {}, add jail_outliers_only to --terms, and repeat the command",
-            file.display()
-        );
-    }
     Ok(format!(
         "{} amends the network {} from block {height}: {}; before that block, restart every node with --network {0}",
         file.display(),
@@ -74,7 +62,16 @@ pub fn run(amendment: &NewAmendment) -> Result<String> {
 /// Returns the amended spec and the terms that it has gained.
 fn amend(before: &ChainSpec, amendment: &NewAmendment) -> Result<(ChainSpec, Vec<String>)> {
     let height = Height(amendment.height);
-    let spec = before.clone().amended(height, &amendment.terms)?;
+    let mut spec = before.clone().amended(height, &amendment.terms)?;
+    let [old, new] = [before, &spec].map(|it| *it.terms().at(height));
+    // With more seats, a period in which the whole network is slow could jail most delegates.
+    if spec.consensus.engine.kind().has_elections
+        && new.seats > old.seats
+        && !new.jail_outliers_only
+        && !new.orderly_turnover
+    {
+        spec = spec.amended(height, &[Term::JailOutliersOnly.to_string()])?;
+    }
     let added = spec
         .amendments
         .iter()
