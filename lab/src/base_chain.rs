@@ -13,6 +13,7 @@ use synod_testkit::{
 };
 
 use crate::packet::SentBlock;
+use crate::rules::Rules;
 
 /// The Unix time before the first block.
 const START: u32 = 1_800_000_000;
@@ -66,19 +67,18 @@ impl BaseChain {
         Self::build(spec_with(engine, signers, &options), coins, None)
     }
 
-    /// As [`BaseChain::with_unsigned_payments`], with a version of the stake rules and bonds that the coins outweigh.
+    /// As [`BaseChain::with_unsigned_payments`], with these stake rules and bonds that the coins outweigh.
     ///
     /// `amended_after` blocks, the network adopts the recommended terms and grows from one seat per signer to almost two.
     pub(crate) fn for_stake_changes(
         engine: &'static EngineKind,
         signers: u8,
         coins: u32,
-        rules: u32,
+        rules: Rules,
         amended_after: Option<u32>,
     ) -> Self {
         let least = SMALL_BOND_SAT / 10;
-        let mut settings =
-            format!("rules_version = {rules}\nmin_bond_sat = {least}\nfee_cap_sat = {FEE_SAT}\n");
+        let mut settings = format!("min_bond_sat = {least}\nfee_cap_sat = {FEE_SAT}\n");
         settings += &if engine.has_elections {
             format!("seats = {signers}\njail_needs_quorum = true\nmin_vote_sat = {least}\n")
         } else {
@@ -92,7 +92,7 @@ impl BaseChain {
             seed,
             amount_sat: SMALL_BOND_SAT,
         });
-        let mut spec = staked_spec(engine, settings, bonds.collect());
+        let mut spec = staked_spec(engine, rules, &settings, bonds.collect());
         if let Some(blocks) = amended_after {
             let height = Height(spec.bootstrap_height().0.saturating_add(blocks));
             let seats = (2 * u32::from(signers) - 1).min(101);
@@ -282,19 +282,24 @@ pub(crate) fn spec_with(
         seed,
         amount_sat: unit_sat * options.shares.get(usize::from(seed) - 1).unwrap_or(&1),
     };
-    staked_spec(engine, settings, (1..=signers).map(bond).collect())
+    staked_spec(
+        engine,
+        Rules::Current,
+        &settings,
+        (1..=signers).map(bond).collect(),
+    )
 }
 
-fn staked_spec(engine: &EngineKind, settings: String, bonds: Vec<Bond>) -> ChainSpec {
+fn staked_spec(engine: &EngineKind, rules: Rules, settings: &str, bonds: Vec<Bond>) -> ChainSpec {
     let spec = SealedSpec {
         engine: engine.name,
         rules: "coinbase_maturity = 1".to_owned(),
-        settings,
+        settings: settings.to_owned(),
         time: START,
         blocks: bonds.len() as u32 + 3,
         bonds,
     };
-    spec.spec()
+    rules.spec(spec)
 }
 
 /// Members decide on a block as soon as a transaction waits, and otherwise after the block time.

@@ -15,6 +15,7 @@ use crate::links::Profile;
 use crate::network::Network;
 use crate::plan::{Duration, Plan, Step};
 use crate::queue::Micros;
+use crate::rules::Rules;
 use crate::setup::Setup;
 
 /// Payments of each run.
@@ -31,8 +32,8 @@ pub struct Case {
     pub nodes: u8,
     /// How many of the last keys run on a second node too. Those nodes have the numbers after all others.
     pub byzantine: u8,
-    /// Under pos and dpos, the version of the stake rules. Without it a run has version 1 and fixed stake.
-    pub rules: Option<u32>,
+    /// Under pos and dpos, the stake rules of a run in which stake changes. Without them it has the current rules and fixed stake.
+    pub rules: Option<Rules>,
     /// Under rules version 3, the blocks after which seats are added and rewards accrue. A search varies it with the seed.
     pub amend: Option<u32>,
     /// The random seed.
@@ -73,11 +74,12 @@ impl Case {
     pub(crate) fn coins(&self) -> u32 {
         let extra = self.plan.0.iter().map(|(_, step)| self.payments_of(step));
         // Under the amendment, a jailed delegate needs a coin for the fees of each registration's renewals.
-        let renewals = if self.rules > Some(2) {
-            4 * self.count()
-        } else {
-            0
-        };
+        let renewals =
+            if self.rules.unwrap_or(Rules::Current) > Rules::Version(2) && has_stake(self.engine) {
+                4 * self.count()
+            } else {
+                0
+            };
         PAYMENTS + renewals + extra.sum::<u32>()
     }
 
@@ -150,7 +152,7 @@ impl Case {
         let has_validators = engine.is_sealed() && !engine.has_members;
         let lack = match step {
             Step::Stake(..) if self.rules.is_none() => {
-                "has no stake to change; use pos or dpos with `rules=2`"
+                "has no stake to change; use pos or dpos with `rules=current`"
             }
             Step::Equivocate(_) if engine.has_members => {
                 "has no slots to seal twice; make a member Byzantine with `byzantine=1`"
@@ -261,8 +263,8 @@ impl FromStr for Case {
             match name {
                 "nodes" => case.nodes = value.parse().map_err(|_| wrong())?,
                 "liars" | "byzantine" => case.byzantine = value.parse().map_err(|_| wrong())?,
-                "rules" if has_stake(engine) && ["1", "2", "3"].contains(&value) => {
-                    case.rules = value.parse().ok();
+                "rules" if has_stake(engine) => {
+                    case.rules = Some(Rules::parse(value).map_err(|_| wrong())?);
                 }
                 "amend" => case.amend = Some(value.parse().map_err(|_| wrong())?),
                 "seed" => case.seed = value.parse().map_err(|_| wrong())?,
@@ -278,7 +280,7 @@ impl FromStr for Case {
                 "a run needs 2 to {MAX_NODES} nodes, at least one of them honest"
             )));
         }
-        if case.amend.is_some() && case.rules != Some(3) {
+        if case.amend.is_some() && case.rules != Some(Rules::Version(3)) {
             return Err(ParseCaseError::Invalid(
                 "`amend` needs pos or dpos with `rules=3`".to_owned(),
             ));
@@ -376,7 +378,7 @@ mod tests {
             let byzantine = [None, None, Some(1), Some(nodes - 1)][seed % 4];
             let run = format!("{} nodes={nodes} seed={seed}", engine.name);
             let mut case: Case = run.parse().expect("a run");
-            case.rules = super::has_stake(engine).then_some(2);
+            case.rules = super::has_stake(engine).then_some(super::Rules::Version(2));
             let drawn = crate::fault_plans::draw(&case, byzantine);
             case.byzantine = drawn.byzantine;
             case.plan.0 = [drawn.faults, drawn.healing].concat();

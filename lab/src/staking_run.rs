@@ -10,6 +10,7 @@ use synod_seal::{OwnerHash, StakeKind, StakeProgram, find_seal};
 use synod_testkit::member_key;
 
 use crate::base_chain::{BaseChain, SMALL_BOND_SAT, unlocked};
+use crate::rules::Rules;
 use crate::{Network, Setup};
 
 /// The commission of the first validator.
@@ -40,7 +41,7 @@ impl StakingRun {
     /// The engine has no stake.
     #[must_use]
     pub fn start(engine: &'static EngineKind) -> Self {
-        let mut spec = BaseChain::for_stake_changes(engine, 4, 0, 2, None).spec;
+        let mut spec = BaseChain::for_stake_changes(engine, 4, 0, Rules::Current, None).spec;
         spec.consensus.subsidy.halving_interval = 210_000;
         spec.consensus
             .bootstrap_seal

@@ -6,16 +6,18 @@ use synod_primitives::Block;
 use synod_seal::{SealKey, find_seal};
 use synod_testkit::{Author, Bond, SealedSpec, open_in_memory};
 
+use crate::rules::Rules;
+
 /// The earliest time of a bootstrap, in seconds since 1970.
 const START: u32 = 1_800_000_000;
 /// The smallest bond, and under dpos the smallest vote, in satoshis.
 const MIN_STAKE_SAT: u64 = 10_000_000;
 
-/// Returns the engine's preset with these `settings`, and a bond of each amount for the keys 1, 2 and so on.
+/// Returns the engine's preset with the rules of a new network, these `settings`, and a bond of each amount for the keys 1, 2 and so on.
 pub(super) fn spec(engine: &EngineKind, settings: &str, bonds_sat: &[u64], seed: u64) -> ChainSpec {
     let mut settings = format!("{settings}\nmin_bond_sat = {MIN_STAKE_SAT}");
     if engine.has_elections {
-        settings += &format!("\nmin_vote_sat = {MIN_STAKE_SAT}");
+        settings += &format!("\njail_needs_quorum = true\nmin_vote_sat = {MIN_STAKE_SAT}");
     }
     let bonds = bonds_sat.iter().zip(1..);
     let spec = SealedSpec {
@@ -29,7 +31,7 @@ pub(super) fn spec(engine: &EngineKind, settings: &str, bonds_sat: &[u64], seed:
             .map(|(&amount_sat, seed)| Bond { seed, amount_sat })
             .collect(),
     };
-    spec.spec()
+    Rules::Current.spec(spec)
 }
 
 /// A node, and all blocks of its chain.

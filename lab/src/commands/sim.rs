@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{CommandError, Output, check_byzantine, engine, engines, profile, profiles};
 use crate::progress::Progress;
+use crate::rules::Rules;
 use crate::{Case, Plan, literature, search};
 
 pub use replay::ReplayArgs;
@@ -54,10 +55,10 @@ pub struct SearchArgs {
     /// Network latency: one building, one region, or six continents.
     #[arg(long, value_name = "PROFILE", default_value = "wan", value_parser = profiles())]
     profile: String,
-    /// The version of the stake rules, under pos and dpos.
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=3))]
-    rules: u32,
-    /// Under pos and dpos, amend the terms during the faults: seats are added, and rewards accrue.
+    /// Under pos and dpos, the stake rules: those of a new network, or version 1, 2 or 3 without any terms.
+    #[arg(long, value_name = "RULES", default_value = "current", value_parser = Rules::parse)]
+    rules: Rules,
+    /// Under pos and dpos, begin with version 3 and amend it during the faults: all terms and more seats are added.
     #[arg(long, conflicts_with = "rules")]
     amend: bool,
     /// The first seed.
@@ -87,7 +88,12 @@ pub fn run(command: &SimCommand) -> Result<Output, CommandError> {
 fn find(args: &SearchArgs) -> Result<Output, CommandError> {
     let byzantine = args.byzantine;
     check_byzantine(byzantine.unwrap_or(0).into(), args.nodes)?;
-    let rules = crate::fault_plans::has_stake(engine(&args.engine)).then_some(args.rules);
+    let rules = if args.amend {
+        Rules::Version(3)
+    } else {
+        args.rules
+    };
+    let rules = crate::fault_plans::has_stake(engine(&args.engine)).then_some(rules);
     let start = Case {
         engine: engine(&args.engine),
         nodes: args.nodes,

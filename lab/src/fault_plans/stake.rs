@@ -9,13 +9,14 @@ use crate::case::Case;
 use crate::plan::Step;
 use crate::plan::stake::{MAX_PERCENT, StakeStep};
 use crate::queue::Micros;
+use crate::rules::Rules;
 
 /// In one run in this many, all validators unbond.
 const EXODUS_RUNS: u64 = 8;
 
 /// Returns whether all validators unbond in a run. Rules version 1 is known to halt then.
 pub(super) fn is_exodus(case: &Case) -> bool {
-    case.rules > Some(1) && case.seed.is_multiple_of(EXODUS_RUNS)
+    case.rules > Some(Rules::Version(1)) && case.seed.is_multiple_of(EXODUS_RUNS)
 }
 
 impl PlanGenerator {

@@ -199,18 +199,23 @@ fn evidence_slashes_the_earlier_stake_only_and_finality_continues_without_it() {
 
 #[test]
 fn random_faults_with_stake_changes_violate_no_invariant() {
-    search_both_engines("");
+    search_both_engines("rules=3");
+}
+
+#[test]
+fn random_faults_under_the_rules_of_a_new_network_violate_no_invariant() {
+    search_both_engines("rules=current");
 }
 
 #[test]
 fn random_faults_around_an_amendment_violate_no_invariant() {
-    search_both_engines("amend=1");
+    search_both_engines("rules=3 amend=1");
 }
 
 fn search_both_engines(options: &str) {
     let runs = synod_harness::sweep_size("SYNOD_SEARCH_RUNS", 10);
     let found = ["pos", "dpos"].map(|engine| {
-        let mut first: Case = format!("{engine} rules=3 {options} profile=wan")
+        let mut first: Case = format!("{engine} {options} profile=wan")
             .parse()
             .expect("a run");
         first.seed = synod_harness::sweep_seed(first.seed);
