@@ -261,6 +261,8 @@ impl KeyedTable {
             visit(key, self.open(key, row.blob(1)?)?)?;
             last.clear();
             last.extend_from_slice(key);
+            // sqlx reads ahead, so a slow `visit` would otherwise keep its thread from all other tasks.
+            tokio::task::coop::consume_budget().await;
         }
         Ok(())
     }

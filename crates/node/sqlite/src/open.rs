@@ -26,6 +26,9 @@ use crate::writer::Writer;
 /// How long a checkpoint that resets the log may block the writer.
 const CHECKPOINT_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// One each for the chain's thread and the thread that writes behind it.
+const STORAGE_CONNECTIONS: u32 = 2;
+
 /// An open database: one writer, readers, maintenance.
 ///
 /// The parts may move to different tasks; the data directory stays locked until the last one is
@@ -73,14 +76,17 @@ impl Store {
             options.log_limit,
             Arc::clone(&directory),
         );
-        let pool = SqlitePoolOptions::new()
-            .max_connections(options.read_connections.max(1))
-            .min_connections(0)
-            .acquire_timeout(BUSY_TIMEOUT)
-            .idle_timeout(None)
-            .max_lifetime(None)
-            .test_before_acquire(false)
-            .connect_lazy_with(reader_options(&base, options));
+        let pool = |connections| {
+            SqlitePoolOptions::new()
+                .max_connections(connections)
+                .min_connections(0)
+                .acquire_timeout(BUSY_TIMEOUT)
+                .idle_timeout(None)
+                .max_lifetime(None)
+                .test_before_acquire(false)
+                .connect_lazy_with(reader_options(&base, options))
+        };
+        let shared = pool(options.read_connections.max(1));
         Ok(Self {
             writer: Writer::new(
                 connection,
@@ -89,7 +95,12 @@ impl Store {
                 options.log_limit,
                 Arc::clone(&directory),
             ),
-            reader: Reader::new(pool, directory, options.clone()),
+            reader: Reader::new(
+                shared,
+                pool(STORAGE_CONNECTIONS),
+                directory,
+                options.clone(),
+            ),
             maintenance,
         })
     }

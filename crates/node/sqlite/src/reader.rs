@@ -60,6 +60,10 @@ pub struct ActiveHeaders {
 #[derive(Clone, Debug)]
 pub struct Reader {
     pool: SqlitePool,
+    /// The connections of [`Self::for_storage`].
+    storage_pool: SqlitePool,
+    /// Held during a scan of the coins, so that scans take one connection and one core in all.
+    scanning: Arc<tokio::sync::Mutex<()>>,
     directory: Arc<DataDirectory>,
     options: Options,
     pub(crate) recent: Arc<RecentTransactions>,
@@ -68,15 +72,28 @@ pub struct Reader {
 }
 
 impl Reader {
-    pub(crate) fn new(pool: SqlitePool, directory: Arc<DataDirectory>, options: Options) -> Self {
+    pub(crate) fn new(
+        pool: SqlitePool,
+        storage_pool: SqlitePool,
+        directory: Arc<DataDirectory>,
+        options: Options,
+    ) -> Self {
         Self {
             pool,
+            storage_pool,
+            scanning: Arc::default(),
             directory,
             options,
             recent: Arc::default(),
             syncs: Arc::default(),
             damage: Arc::default(),
         }
+    }
+
+    /// Changes to the connections that clients cannot occupy: a read of the storage that times out stops the node.
+    pub(crate) fn for_storage(mut self) -> Self {
+        self.pool = self.storage_pool.clone();
+        self
     }
 
     /// Returns the statistics of synced commits.
@@ -394,6 +411,7 @@ impl Reader {
     /// Closes the connections; calls that wait for one fail.
     pub async fn close(&self) {
         self.pool.close().await;
+        self.storage_pool.close().await;
     }
 
     pub(crate) fn snapshot(

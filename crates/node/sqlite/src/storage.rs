@@ -49,6 +49,7 @@ impl SqliteStorage {
     /// A thread cannot be started.
     pub fn new(writer: Writer, reader: Reader) -> std::io::Result<Self> {
         let runtime = shared_runtime()?;
+        let reader = reader.for_storage();
         let index = TransactionIndex::new(reader.clone());
         Ok(Self {
             header_reader: OnceCell::new(),

@@ -51,7 +51,7 @@ impl Reader {
     /// Visits a consistent snapshot of all coins in outpoint order, and returns the block that it
     /// belongs to. The count is checked against the tallies.
     ///
-    /// The write-ahead log cannot be reset while this runs.
+    /// Scans run one at a time. The write-ahead log cannot be reset during one.
     ///
     /// # Errors
     /// The database failed, coins are damaged or missing, or `visit` fails.
@@ -59,6 +59,7 @@ impl Reader {
         &self,
         mut visit: impl FnMut(OutPoint, &[u8]) -> Result<(), StoreError>,
     ) -> Result<Option<BlockHash>, StoreError> {
+        let _turn = self.scanning.lock().await;
         let mut snapshot = self.snapshot().await?;
         let state = ChainState::load(&mut snapshot).await?;
         let expected = COINS.tallies(&mut snapshot).await?.total();

@@ -13,6 +13,7 @@ const SIZE_LIMIT: u64 = 1 << 20;
 
 struct Fixture {
     storage: SqliteStorage,
+    reader: Reader,
     directory: TempDir,
     runtime: Runtime,
 }
@@ -32,9 +33,10 @@ impl Fixture {
         };
         let store = runtime.block_on(Store::open(directory.path(), &identity, &options));
         let Store { writer, reader, .. } = store.expect("opens");
-        let storage = SqliteStorage::new(writer, reader);
+        let storage = SqliteStorage::new(writer, reader.clone());
         Self {
             storage: storage.expect("a thread"),
+            reader,
             directory,
             runtime,
         }
@@ -193,4 +195,24 @@ fn storage_works_after_the_runtime_that_opened_it_has_shut_down() {
     let raw = batch.blocks[0].1.clone();
     assert_eq!(fixture.storage.commit(batch), Ok(()));
     assert_eq!(fixture.storage.load_block(hash), Ok(Some(raw)));
+}
+
+#[test]
+fn clients_that_hold_every_connection_do_not_stop_the_storage() {
+    let mut fixture = Fixture::new();
+    let hold = |_| fixture.runtime.block_on(fixture.reader.snapshot());
+    let held: Result<Vec<_>, _> = (0..Options::default().read_connections).map(hold).collect();
+    let held = held.expect("free connections");
+    let (hash, batch) = batch(1, 100);
+    fixture.storage.load().expect("loads");
+    fixture.storage.commit(batch).expect("commits");
+    fixture.storage.retry().expect("written");
+    assert!(fixture.storage.load_block(hash).expect("reads").is_some());
+    assert_eq!(
+        fixture.storage.load_coins(&[outpoint(1)]).expect("reads"),
+        []
+    );
+    // A connection returns to its pool in a task.
+    let _context = fixture.runtime.enter();
+    drop(held);
 }
