@@ -15,10 +15,11 @@ const MEMBERS: &str = "synod-engine-members";
 ///
 /// Development dependencies are free: tests may build on anything.
 pub const ALLOWED: &[(&str, &[&str])] = &[
+    ("synod-input", &[]),
     ("synod-primitives", &[]),
     ("synod-sigcheck", &[]),
     ("synod-script", &["synod-primitives", "synod-sigcheck"]),
-    ("synod-blockfile", &["synod-primitives"]),
+    ("synod-blockfile", &["synod-input", "synod-primitives"]),
     ("synod-seal", &["synod-primitives", "synod-sigcheck"]),
     (
         "synod-chainspec",
@@ -90,14 +91,15 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-registry",
         ],
     ),
-    ("synod-atomic-file", &[]),
-    ("synod-cli-output", &[]),
+    ("synod-atomic-file", &["synod-input"]),
+    ("synod-cli-output", &["synod-input"]),
     ("synod-time", &[]),
-    ("synod-keyfile", &["synod-atomic-file"]),
+    ("synod-keyfile", &["synod-input", "synod-atomic-file"]),
     ("synod-schema", &[]),
     (
         "synod-sqlite",
         &[
+            "synod-input",
             "synod-atomic-file",
             "synod-primitives",
             "synod-schema",
@@ -142,8 +144,8 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-records", &[]),
     ("synod-references", &[]),
     ("synod-payment-text", &[]),
-    ("synod-payees", &["synod-payment-text"]),
-    ("synod-api", &["synod-payment-text"]),
+    ("synod-payees", &["synod-input", "synod-payment-text"]),
+    ("synod-api", &["synod-input", "synod-payment-text"]),
     (
         "synod-gossip",
         &[
@@ -157,6 +159,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-service",
         &[
+            "synod-input",
             "synod-atomic-file",
             "synod-cli-output",
             "synod-time",
@@ -167,6 +170,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-node",
         &[
+            "synod-input",
             "synod-payees",
             "synod-payment-text",
             "synod-records",
@@ -200,11 +204,17 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     ("synod-miner-kernel", &[]),
     (
         "synod-miner",
-        &["synod-api", "synod-service", "synod-miner-kernel"],
+        &[
+            "synod-input",
+            "synod-api",
+            "synod-service",
+            "synod-miner-kernel",
+        ],
     ),
     (
         "synod-validator",
         &[
+            "synod-input",
             "synod-keyfile",
             "synod-schema",
             "synod-primitives",
@@ -216,6 +226,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-explorer-index",
         &[
+            "synod-input",
             "synod-webhooks",
             "synod-records",
             "synod-references",
@@ -244,6 +255,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-core",
         &[
+            "synod-input",
             "synod-payment-text",
             "synod-records",
             "synod-references",
@@ -254,6 +266,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-offline",
         &[
+            "synod-input",
             "synod-atomic-file",
             "synod-cli-output",
             "synod-keyfile",
@@ -263,6 +276,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-hot",
         &[
+            "synod-input",
             "synod-webhooks",
             "synod-api",
             "synod-records",
@@ -275,6 +289,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet-service",
         &[
+            "synod-input",
             "synod-webhooks",
             "synod-api",
             "synod-records",
@@ -287,6 +302,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod-wallet",
         &[
+            "synod-input",
             "synod-payees",
             "synod-api",
             "synod-atomic-file",
@@ -303,6 +319,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
     (
         "synod",
         &[
+            "synod-input",
             "synod-cli-output",
             "synod-primitives",
             "synod-chainspec",

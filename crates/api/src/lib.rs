@@ -17,7 +17,7 @@
 //! # Ok::<(), serde_json::Error>(())
 //! ```
 //!
-//! May depend on: `synod-payment-text`. Must never know: ledger types, how a service works inside.
+//! May depend on: `synod-input`, `synod-payment-text`. Must never know: ledger types, how a service works inside.
 
 pub mod amount;
 pub mod changes;

@@ -26,7 +26,7 @@ impl Failure {
         Self {
             exit,
             code: code.to_owned(),
-            message: synod_cli_output::redact_passwords(&message.to_string()),
+            message: synod_cli_output::error_text(message),
             hint: None,
         }
     }

@@ -30,7 +30,7 @@ impl Service {
     /// No service has run there, or its files are another user's.
     pub(crate) fn of(data: &Path) -> Result<Self, Failure> {
         let file = data.join(URL_FILE);
-        let url = std::fs::read_to_string(&file).map_err(|error| {
+        let url = synod_input::read_text(&file).map_err(|error| {
             let place = data.display();
             if error.kind() != ErrorKind::NotFound {
                 return Failure::new(Exit::Internal, "unreadable", format!("{place}: {error}"));

@@ -10,7 +10,7 @@
 //! connects, and the process ends ([`crate::panic`]).
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -159,9 +159,10 @@ fn line(channel: &str, number: u64) -> String {
 
 /// Reads what was shown, and whether the store was proven to be old; none where there is no file.
 fn read(path: &Path) -> io::Result<Option<(States, bool)>> {
-    let text = match fs::read_to_string(path) {
+    let text = match synod_input::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        text => text?,
+        // A crash may leave NUL at the end.
+        bytes => synod_input::decode_verbatim(&bytes?)?,
     };
     let damaged = || {
         let reason = format!(
@@ -211,6 +212,8 @@ fn check(shown: &States, held: &States) -> Result<(), OldState> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn states(of: &[(&str, u64)]) -> States {

@@ -9,7 +9,7 @@
 //! (`relay`). Hashing runs on dedicated threads (`searchers`). At shutdown the threads stop after
 //! their current chunk of nonces, a submission in progress is completed, and open requests end.
 //!
-//! May depend on: `synod-api`, `synod-service`, `synod-miner-kernel`. Must never know the UTXO set,
+//! May depend on: `synod-input`, `synod-api`, `synod-service`, `synod-miner-kernel`. Must never know the UTXO set,
 //! the consensus rules or a node's storage.
 
 mod app;

@@ -1,6 +1,5 @@
 //! Mining settings from the command line and from REST, and the file that saves the latter.
 
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -161,7 +160,7 @@ pub fn forget_saved_settings(
 }
 
 fn read(path: &Path) -> Result<MiningSettings, SavedSettingsError> {
-    match fs::read_to_string(path) {
+    match synod_input::read_text(path) {
         Ok(text) => {
             let content: Content = file::parse(&path.display().to_string(), &text, VERSION)?;
             Ok(content.settings)
@@ -185,6 +184,8 @@ fn write(path: &Path, settings: &MiningSettings) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn policy(policy: MiningPolicy) -> MiningSettings {

@@ -360,7 +360,7 @@ pub fn resolve_spec(network: &str, activations: &[String]) -> Result<ChainSpec> 
     let spec = if ChainSpec::PRESETS.contains(&network) {
         synod_registry::preset(network)?
     } else {
-        let text = std::fs::read_to_string(network).with_context(|| {
+        let text = synod_input::read_text(network).with_context(|| {
             format!("{network} is neither a preset (devnet, regtest) nor a file that can be read")
         })?;
         synod_registry::parse_spec(&text)?

@@ -79,7 +79,7 @@ pub(crate) async fn replace_block(
 
 /// Reads the blocks that were last known to be damaged.
 pub(crate) fn load_list(data: &Path) -> Vec<BlockHash> {
-    let text = std::fs::read_to_string(data.join(LIST_FILE)).unwrap_or_default();
+    let text = synod_input::read_text(data.join(LIST_FILE)).unwrap_or_default();
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 

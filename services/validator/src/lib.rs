@@ -12,7 +12,7 @@
 //! REST, one shows the status line. At shutdown a signature may be stored but not yet sent; after a
 //! restart, the same request returns it again.
 //!
-//! May depend on: `synod-primitives`, `synod-seal`, `synod-keyfile`, `synod-schema`, `synod-api`,
+//! May depend on: `synod-input`, `synod-primitives`, `synod-seal`, `synod-keyfile`, `synod-schema`, `synod-api`,
 //! `synod-service`. Must never know: coins, the leader schedule, the node's storage.
 
 mod app;

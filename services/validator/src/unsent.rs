@@ -41,7 +41,7 @@ impl UnsentBlocks {
         let files = directory.iter().flat_map(fs::read_dir).flatten().flatten();
         let duties = files
             .filter_map(|file| {
-                serde_json::from_slice::<SealDuty>(&fs::read(file.path()).ok()?).ok()
+                serde_json::from_slice::<SealDuty>(&synod_input::read(file.path()).ok()?).ok()
             })
             .map(|duty| (Self::file_name(&duty), duty))
             .collect();

@@ -205,7 +205,7 @@ impl<'a> Server<'a> {
     /// The inner error means that the call was not received, because the server does not run.
     async fn post(&self, body: &str) -> Result<Result<Outcome>> {
         let cookie_file = self.options.file("rpccookiefile", ".cookie")?;
-        let cookie = || std::fs::read_to_string(cookie_file.as_ref()?).ok();
+        let cookie = || synod_input::read_text(cookie_file.as_ref()?).ok();
         let user = self.options.text("rpcuser").unwrap_or_default();
         let login = self
             .password

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use clap::{ArgAction, Parser};
+use clap::{ArgAction, CommandFactory as _, FromArgMatches as _, Parser};
 use serde_json::{Value, json};
 use synod_explorer::{ExplorerConfig, Listeners};
 use synod_service::logging::{self, LogFormat};
@@ -68,7 +68,10 @@ struct Arguments {
 /// Runs `electrs` with the words after the program's name.
 pub(super) fn main(words: &[OsString]) -> Result<ExitCode> {
     let program = [OsString::from("electrs")];
-    let arguments = Arguments::parse_from(program.iter().chain(words));
+    let words = [&program[..], words].concat();
+    let matches = synod_cli_output::help::try_matches(Arguments::command(), &words)
+        .unwrap_or_else(|error| error.exit());
+    let arguments = Arguments::from_arg_matches(&matches)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start the runtime")?;
     runtime.block_on(run(arguments))?;
     Ok(ExitCode::SUCCESS)
@@ -166,6 +169,6 @@ fn credentials(arguments: &Arguments) -> Result<String> {
     let in_directory = || Some(arguments.daemon_dir.as_ref()?.join("regtest/.cookie"));
     let file = arguments.cookie_file.clone().or_else(in_directory);
     let file = file.context("no credentials; pass --cookie-file")?;
-    std::fs::read_to_string(&file)
+    synod_input::read_text(&file)
         .with_context(|| format!("cannot read the cookie file {}", file.display()))
 }

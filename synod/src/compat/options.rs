@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use synod_input::expand_home;
 
 /// Options that apply to the main network unless they are in a network's section.
 const NETWORK_ONLY: [&str; 7] = [
@@ -71,7 +72,7 @@ impl Options {
         let directory = self.data_directory()?;
         match self.setting("conf").map(|it| it.value.clone()) {
             Some(None) => {}
-            Some(Some(file)) => self.read_file(&directory.join(file))?,
+            Some(Some(file)) => self.read_file(&directory.join(expand_home(file)?))?,
             None if directory.join("bitcoin.conf").exists() => {
                 self.read_file(&directory.join("bitcoin.conf"))?;
             }
@@ -80,9 +81,11 @@ impl Options {
         let included: Vec<_> = self
             .list("includeconf")
             .iter()
-            .map(|it| directory.join(it))
-            .collect();
-        included.iter().try_for_each(|file| self.read_file(file))
+            .map(expand_home)
+            .collect::<Result<_, _>>()?;
+        included
+            .iter()
+            .try_for_each(|file| self.read_file(&directory.join(file)))
     }
 
     fn read_file(&mut self, path: &Path) -> Result<()> {
@@ -212,11 +215,12 @@ impl Options {
     /// Returns `-datadir`, which must exist, or Core's default.
     fn data_directory(&self) -> Result<PathBuf> {
         if let Some(given) = self.text("datadir").filter(|it| !it.is_empty()) {
+            let directory = expand_home(given)?;
             ensure!(
-                Path::new(given).is_dir(),
+                directory.is_dir(),
                 "Specified data directory \"{given}\" does not exist."
             );
-            return Ok(given.into());
+            return Ok(directory);
         }
         let home = std::env::home_dir().context("there is no home directory; set -datadir")?;
         let is_macos = cfg!(target_os = "macos");
@@ -238,7 +242,8 @@ impl Options {
             .setting(name)
             .map_or(Some(default), |it| it.value.as_deref());
         let directory = self.network_directory()?;
-        Ok(file.map(|it| directory.join(if it.is_empty() { default } else { it })))
+        let file = file.map(|it| expand_home(if it.is_empty() { default } else { it }));
+        Ok(file.transpose()?.map(|it| directory.join(it)))
     }
 }
 

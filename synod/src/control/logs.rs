@@ -1,7 +1,7 @@
 //! `synod logs`: what the services of a network in the background have logged.
 
 use std::collections::VecDeque;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, ErrorKind, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -70,7 +70,7 @@ pub(crate) fn newest(
 ) -> Result<NetworkLog, Failure> {
     let mut lines = VecDeque::new();
     for file in [OLD_LOG_FILE, LOG_FILE] {
-        let text = match fs::read(data.join(file)) {
+        let text = match synod_input::read(data.join(file)) {
             Err(error) if error.kind() == ErrorKind::NotFound && file == OLD_LOG_FILE => continue,
             text => text.map_err(|error| unopened(data, &error))?,
         };

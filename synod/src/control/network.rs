@@ -426,7 +426,7 @@ pub(super) fn read_endpoints(data: &Path) -> Result<EndpointsFile, Failure> {
 /// As [`read_endpoints`], with the interfaces of Bitcoin Core and Electrum.
 fn read_all_endpoints(data: &Path) -> Result<AllEndpoints, Failure> {
     let path = data.join(ENDPOINTS_FILE);
-    let text = std::fs::read_to_string(&path).map_err(|error| unreadable(&path, &error))?;
+    let text = synod_input::read_text(&path).map_err(|error| unreadable(&path, &error))?;
     AllEndpoints::parse(&path.display().to_string(), &text)
         .map_err(|error| Failure::new(Exit::Internal, "bad-endpoints", error))
 }

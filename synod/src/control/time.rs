@@ -256,7 +256,7 @@ pub(crate) fn reason_for_running_clock(spec: &ChainSpec) -> Option<&'static str>
 async fn check_rules(network: &Services) -> Result<(), Failure> {
     let text = if let Ok(data) = network.place.directory() {
         let path = data.join(SPEC_FILE);
-        std::fs::read_to_string(&path).map_err(|error| unreadable(&path, &error))?
+        synod_input::read_text(&path).map_err(|error| unreadable(&path, &error))?
     } else {
         let spec = network
             .control()?

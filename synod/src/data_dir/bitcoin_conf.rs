@@ -9,6 +9,6 @@ pub(crate) const HEADER: &str = "# Written by `synod up`.\n";
 
 /// Returns whether a data directory has a `bitcoin.conf` that `synod up` did not write.
 pub(crate) fn has_users_conf(data: &Path) -> bool {
-    let text = std::fs::read(data.join(CONF_FILE));
+    let text = synod_input::read(data.join(CONF_FILE));
     text.is_ok_and(|it| !it.is_empty() && !it.starts_with(HEADER.as_bytes()))
 }

@@ -92,7 +92,7 @@ pub(crate) fn restore_clock(data: &Path) -> Result<()> {
 /// The file cannot be read, or holds something else, as one of the user would.
 pub(crate) fn read_clock(data: &Path) -> Result<Option<NetworkClock>> {
     let path = data.join(CLOCK_FILE);
-    let text = match fs::read_to_string(&path) {
+    let text = match synod_input::read_text(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         text => text.with_context(|| path.display().to_string())?,
     };

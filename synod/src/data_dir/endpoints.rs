@@ -12,7 +12,7 @@ use super::layout::ENDPOINTS_FILE;
 /// Reads where the services listened after the last start.
 pub(crate) fn last_endpoints(data: &Path) -> Result<Option<AllEndpoints>> {
     let path = data.join(ENDPOINTS_FILE);
-    let text = match std::fs::read_to_string(&path) {
+    let text = match synod_input::read_text(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         text => text.with_context(|| path.display().to_string())?,
     };

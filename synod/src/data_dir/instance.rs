@@ -20,7 +20,7 @@ use super::secrets::write_private;
 pub(crate) fn load(data: &Path) -> Result<NetworkInstance> {
     let path = data.join(INSTANCE_FILE);
     let reading = || format!("reading {}", path.display());
-    match fs::read(&path) {
+    match synod_input::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             let mut id = [0_u8; 16];
             getrandom::fill(&mut id)

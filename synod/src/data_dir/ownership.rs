@@ -145,7 +145,7 @@ pub(super) fn record_users_files(data: &Path) -> Result<()> {
 /// # Errors
 /// The record cannot be read.
 pub(crate) fn users_files(data: &Path) -> Result<HashSet<PathBuf>> {
-    let record = match fs::read(data.join(USERS_FILES)) {
+    let record = match synod_input::read(data.join(USERS_FILES)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         read => read.with_context(|| format!("reading {USERS_FILES} in {}", data.display()))?,
     };

@@ -1,6 +1,5 @@
 //! The file with the options of a network's last start.
 
-use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -81,7 +80,7 @@ pub(crate) fn is_manual(data: &Path) -> Result<bool> {
 pub(crate) fn read(data: &Path) -> Result<Options> {
     let path = data.join(OPTIONS_FILE);
     let name = path.display().to_string();
-    match fs::read_to_string(path) {
+    match synod_input::read_text(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Options::default()),
         text => file::parse(&name, &text.context(name.clone())?, VERSION).map_err(|error| {
             anyhow::anyhow!(

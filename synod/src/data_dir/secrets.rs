@@ -35,7 +35,7 @@ pub(crate) fn faucet_seed(data: &Path, text: Option<&str>) -> Result<[u8; SEED_B
             "{} is readable by others; run chmod 600 on it",
             path.display()
         );
-        let found = fs::read_to_string(&path)?;
+        let found = synod_input::read_text(&path)?;
         let found = hex::decode_array(found.trim())
             .map_err(|error| anyhow!("{} does not hold a seed: {error}", path.display()))?;
         ensure!(

@@ -93,7 +93,7 @@ pub(super) fn reserved_entries(root: &Path, directory: &Path) -> Result<Vec<Path
 pub(crate) fn is_seeded_marker(path: &Path) -> bool {
     path.file_name()
         .is_some_and(|name| !name.to_string_lossy().contains('.'))
-        && fs::read(path).is_ok_and(|amount| amount.iter().all(u8::is_ascii_digit))
+        && synod_input::read(path).is_ok_and(|amount| amount.iter().all(u8::is_ascii_digit))
 }
 
 /// Lists the entries of a folder whose names are wanted, relative to `root`. The folder may be missing, or be a file.

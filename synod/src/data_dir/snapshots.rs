@@ -72,7 +72,7 @@ fn folder(data: &Path, name: &str) -> Result<PathBuf, Failure> {
 /// There is none of that name, or it cannot be read.
 pub(crate) fn find(data: &Path, name: &str) -> Result<NetworkSnapshot, Failure> {
     let folder = folder(data, name)?;
-    match fs::read(folder.join(ABOUT_FILE)) {
+    match synod_input::read(folder.join(ABOUT_FILE)) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             let message = format!("there is no snapshot {name}");
             Err(Failure::new(Exit::Refused, "unknown-snapshot", message)
@@ -96,7 +96,10 @@ pub(crate) fn list(data: &Path) -> Result<NetworkSnapshots> {
     for folder in entries(data, SNAPSHOTS, |name| !name.starts_with('.'))? {
         let folder = data.join(folder);
         if folder.join(ABOUT_FILE).exists() {
-            snapshots.push(read_about(fs::read(folder.join(ABOUT_FILE)), &folder)?);
+            snapshots.push(read_about(
+                synod_input::read(folder.join(ABOUT_FILE)),
+                &folder,
+            )?);
         }
     }
     snapshots.sort_by(|a, b| (a.saved, &a.name).cmp(&(b.saved, &b.name)));

@@ -1,6 +1,5 @@
 //! The one token that all services of a network accept.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -43,7 +42,8 @@ fn replace_copy(file: &Path, previous: &Token, token: &Token) -> Result<()> {
     if !name.trim_end_matches(".shared").ends_with("token") {
         return Ok(());
     }
-    let text = fs::read_to_string(file).with_context(|| format!("reading {}", file.display()))?;
+    let text =
+        synod_input::read_text(file).with_context(|| format!("reading {}", file.display()))?;
     if text.trim() == previous.reveal() {
         write_private(file, token.reveal())?;
     }

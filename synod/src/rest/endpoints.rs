@@ -32,5 +32,5 @@ pub(super) async fn show(
     responses((status = 200, description = "The file", body = String, content_type = "text/plain"))
 )]
 pub(super) async fn spec(State(state): State<ControlState>) -> Result<String, ApiError> {
-    std::fs::read_to_string(state.data().join(SPEC_FILE)).map_err(ApiError::internal)
+    synod_input::read_text(state.data().join(SPEC_FILE)).map_err(ApiError::internal)
 }

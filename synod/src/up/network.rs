@@ -5,7 +5,6 @@ pub(super) mod members;
 pub(super) mod memory;
 pub(super) mod sealing;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -190,7 +189,7 @@ fn update_spec(spec: &mut ChainSpec, args: &UpArgs, data: &Path) -> Result<()> {
 
 fn read_spec(path: &Path) -> Result<ChainSpec> {
     let name = || path.display().to_string();
-    let text = fs::read_to_string(path).with_context(name)?;
+    let text = synod_input::read_text(path).with_context(name)?;
     synod_registry::parse_spec(&text).with_context(name)
 }
 
@@ -309,7 +308,8 @@ fn check(
     path: &Path,
 ) -> Result<()> {
     // `synod env` exports the variable, so that another working directory does not give a new network.
-    let is_from_variable = std::env::var_os("SYNOD_DATA").is_some_and(|it| args.data == it);
+    let is_from_variable =
+        synod_input::path_variable("SYNOD_DATA").is_ok_and(|it| it.as_ref() == Some(&args.data));
     let origin = if is_from_variable {
         " (SYNOD_DATA)"
     } else {

@@ -287,7 +287,7 @@ def test_a_bumped_payroll_is_exported_with_a_row_for_each_payee(user):
     payees = [(SOMEBODY, 50_000, "Zoë"), (SOMEBODY, 7_000, "Zoë, expenses"), (OTHER, 60_000, "Bo"), (own, 9_000, "Tax")]
     lines = [("address", "amount_sat", "name"), *payees]
     text = "".join(f"{address};{amount};{name}\r\n" for address, amount, name in lines)
-    (user.home / "project/pay.csv").write_bytes(text.encode("cp1252"))
+    (user.home / "project/pay.csv").write_bytes(text.encode("utf-8-sig"))
     first = user.wallet("send", "--payees", "pay.csv", "--label", "May")
     bumped = user.wallet("bump", first["txid"], "--fee-rate", 5)
     user.run("mine")

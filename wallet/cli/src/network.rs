@@ -102,7 +102,7 @@ pub(crate) fn min_fee_of(files: &Path) -> Option<u32> {
 }
 
 fn spec_of(files: &Path) -> Option<toml::Table> {
-    toml::from_str(&fs::read_to_string(files.join(SPEC_FILE)).ok()?).ok()
+    toml::from_str(&synod_input::read_text(files.join(SPEC_FILE)).ok()?).ok()
 }
 
 /// The selected network.
@@ -144,8 +144,8 @@ pub fn explorer_variable() -> Option<String> {
 }
 
 fn data_variable() -> Option<PathBuf> {
-    let named = std::env::var_os("SYNOD_DATA");
-    named.filter(|it| !it.is_empty()).map(PathBuf::from)
+    // `Network::select` reports the error.
+    synod_input::path_variable("SYNOD_DATA").ok().flatten()
 }
 
 impl Network {
@@ -160,7 +160,11 @@ impl Network {
                 Self::of_directory(data).map_err(|reason| no_network(&reason))?
             }
             _ => {
-                let named = data.map(Path::to_owned).or_else(data_variable);
+                let named = match data {
+                    Some(data) => Some(data.to_owned()),
+                    None => synod_input::path_variable("SYNOD_DATA")
+                        .map_err(|error| Failure::new(Exit::Usage, "usage", error))?,
+                };
                 Self::search(explorer.map(|it| it.value.as_str()), has_url_option, named)
             }
         };
@@ -234,7 +238,7 @@ impl Network {
             read_text(&file.to_string_lossy(), MAX_ENDPOINTS_BYTES).map_err(|e| missing(&e))?;
         let endpoints = EndpointsFile::parse(ENDPOINTS_FILE, &text).map_err(|e| missing(&e))?;
         let files = files_of(data).canonicalize().map_err(|e| missing(&e))?;
-        let instance: Option<Instance> = fs::read(files.join(INSTANCE_FILE))
+        let instance: Option<Instance> = synod_input::read(files.join(INSTANCE_FILE))
             .ok()
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let chain_id = endpoints.chain_id.to_string();

@@ -7,6 +7,7 @@ use std::{path::Path, time::Duration};
 
 use futures_util::future::BoxFuture;
 use synod_wallet_core::bitcoin::{Address, Txid};
+use synod_wallet_offline::exit::Exit;
 pub use synod_wallet_offline::exit::Failure;
 use synod_wallet_offline::{cli::CommonArgs, hints::Invocation};
 
@@ -41,7 +42,8 @@ impl Wallets {
 
     fn new(network: Network) -> Result<Self, Failure> {
         let mut args = CommonArgs::default();
-        args.home.dir = std::env::var_os("SYNOD_WALLET_DIR").map(Into::into);
+        args.home.dir = synod_input::path_variable("SYNOD_WALLET_DIR")
+            .map_err(|error| Failure::new(Exit::Usage, "usage", error))?;
         let invocation = Invocation::new("synod wallet", &args);
         HotSession::new(&args, network, EXPLORER_TIMEOUT, invocation).map(Self)
     }

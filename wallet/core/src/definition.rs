@@ -49,6 +49,9 @@ pub enum DefinitionError {
     /// Nothing is in it.
     #[error("the wallet definition is empty")]
     Empty,
+    /// It is not text.
+    #[error(transparent)]
+    NotText(#[from] synod_input::NotText),
     /// Nothing that is known is in it.
     #[error("unrecognized wallet definition: no descriptor or extended public key found")]
     Unknown,
@@ -101,7 +104,7 @@ impl DefinitionError {
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
-            Self::Empty | Self::Unknown => "definition-unknown",
+            Self::Empty | Self::NotText(_) | Self::Unknown => "definition-unknown",
             Self::Keys(_) => "definition-keys",
             Self::Closed(_) => "definition-closed",
             Self::Unsupported { .. } => DescriptorError::Kind.code(),
@@ -126,7 +129,7 @@ impl DefinitionError {
             Self::Closed(_) => {
                 Some("export the output descriptor or the extended public key from that program")
             }
-            Self::Unsupported { .. } => None,
+            Self::NotText(_) | Self::Unsupported { .. } => None,
             Self::Origin { .. } => Some(
                 "export the wallet's output descriptor, or add each signer's derivation path to the file",
             ),
@@ -178,8 +181,12 @@ impl Definition {
         if bytes.starts_with(b"SYNDBAK") {
             return Err(DefinitionError::Keys("the contents of a Synod backup"));
         }
-        // Only names and comments can have letters that another encoding writes differently.
-        let text = decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned());
+        let text = decode(bytes).map_err(|error| {
+            let closed = CLOSED
+                .iter()
+                .find(|(start, _)| bytes.starts_with(start.as_bytes()));
+            closed.map_or(error.into(), |(_, what)| DefinitionError::Closed(what))
+        })?;
         let text = text.trim();
         if text.is_empty() {
             return Err(DefinitionError::Empty);

@@ -65,6 +65,11 @@ pub enum KeystoreError {
     /// Wrong password, or the file was changed.
     #[error("wrong password, or the file was changed")]
     BadPassword,
+    /// Wrong password, which contains NUL.
+    #[error(
+        "wrong password: it contains NUL, as UTF-16 without a byte-order mark does; save the file as UTF-8"
+    )]
+    NulInPassword,
     /// The password is empty.
     #[error("the password must not be empty")]
     EmptyPassword,
@@ -80,6 +85,14 @@ pub enum KeystoreError {
 }
 
 impl KeystoreError {
+    /// Returns the error for a password that opens nothing.
+    pub fn wrong(password: &str) -> Self {
+        match synod_keyfile::refuse_nul(password) {
+            Ok(()) => Self::BadPassword,
+            Err(_) => Self::NulInPassword,
+        }
+    }
+
     /// Returns the stable code of the error.
     pub fn code(&self) -> &'static str {
         match self {
@@ -89,7 +102,7 @@ impl KeystoreError {
             Self::WrongNetwork(_) => "wrong-network",
             Self::Kdf(KdfError::OutOfRange(_)) => "keystore-kdf-out-of-range",
             Self::Kdf(KdfError::Failed) => "keystore-kdf",
-            Self::BadPassword => "bad-password",
+            Self::BadPassword | Self::NulInPassword => "bad-password",
             Self::EmptyPassword => "empty-password",
             Self::Full(_) => "keystore-full",
             Self::Mnemonic(e) => e.code(),
@@ -105,7 +118,7 @@ impl KeystoreError {
             Self::File(File::Io { .. }) | Self::Kdf(KdfError::Failed) => ErrorKind::Internal,
             Self::File(File::Exists(_) | File::NotRegular(_) | File::Permissions(_))
             | Self::Full(_) => ErrorKind::Refused,
-            Self::BadPassword | Self::EmptyPassword => ErrorKind::Locked,
+            Self::BadPassword | Self::NulInPassword | Self::EmptyPassword => ErrorKind::Locked,
             Self::File(File::TooLarge(_))
             | Self::Kdf(KdfError::OutOfRange(_))
             | Self::Malformed(_)
@@ -219,8 +232,12 @@ impl Keystore {
         };
         let plain = without_mark(password);
         let (payload, key) = match unseal(plain) {
-            // Earlier programs took a password file's byte-order mark for a part of the password.
-            Err(KeystoreError::BadPassword) if plain != password => unseal(password),
+            Err(KeystoreError::BadPassword) => {
+                match unseal(&synod_keyfile::with_byte_order_mark(plain)) {
+                    Err(KeystoreError::BadPassword) => Err(KeystoreError::wrong(password)),
+                    outcome => outcome,
+                }
+            }
             outcome => outcome,
         }?;
         let keystore = Self {

@@ -3,7 +3,7 @@
 //! This crate holds the wallet's security-critical logic: keys, descriptors, the encrypted keystore, PSBT review and signing.
 //! The hot wallet (`synod-wallet`) and the cold wallet (`synod-wallet-cold`) are front ends to it.
 //!
-//! May depend on: BDK, rust-bitcoin and miniscript (as BDK re-exports them), `synod-keyfile`, `synod-payment-text`, `synod-records`, `synod-references`. Must never depend on:
+//! May depend on: BDK, rust-bitcoin and miniscript (as BDK re-exports them), `synod-input`, `synod-keyfile`, `synod-payment-text`, `synod-records`, `synod-references`. Must never depend on:
 //! sockets, HTTP, SQL, an async runtime, or the project's ledger crates, so that every payment tests two independent implementations.
 //!
 //! Time is passed in as a parameter. Randomness (seed words, salts, nonces) comes only from the operating system.

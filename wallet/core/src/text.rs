@@ -1,6 +1,6 @@
 //! Decoding of untrusted text files, and sanitizing of text for display.
 
-pub use synod_payment_text::encoding::{NotText, decode};
+pub use synod_input::{NotText, decode};
 
 /// Most characters of one foreign text that are ever shown.
 pub const MAX_SHOWN_CHARS: usize = 512;
@@ -59,30 +59,6 @@ fn is_invisible(c: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn text_is_read_in_every_encoding_that_editors_write() {
-        let text = "wpkh\n\u{e9}\n";
-        let units: Vec<u16> = text.encode_utf16().collect();
-        let little: Vec<u8> = units.iter().flat_map(|unit| unit.to_le_bytes()).collect();
-        let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
-        for bytes in [
-            text.as_bytes().to_vec(),
-            [b"\xef\xbb\xbf", text.as_bytes()].concat(),
-            [b"\xff\xfe", little.as_slice()].concat(),
-            [b"\xfe\xff", big.as_slice()].concat(),
-            little,
-            big,
-            text.replace('\n', "\r\n").into_bytes(),
-            text.replace('\n', "\r").into_bytes(),
-        ] {
-            assert_eq!(decode(&bytes).as_deref(), Ok(text), "{bytes:?}");
-        }
-        for bytes in [b"caf\xe9".as_slice(), b"\xff\xfea", b"\xff\xfe\x00\xd8"] {
-            assert_eq!(decode(bytes), Err(NotText), "{bytes:?}");
-        }
-        assert_eq!(decode(b"").as_deref(), Ok(""));
-    }
 
     #[test]
     fn a_value_is_found_in_json_by_its_name() {

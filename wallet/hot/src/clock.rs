@@ -102,7 +102,7 @@ impl Clock {
 }
 
 fn parse_file<T: FromStr + Default>(path: &Path) -> T {
-    let text = std::fs::read_to_string(path).unwrap_or_default();
+    let text = synod_input::read_text(path).unwrap_or_default();
     text.trim().parse().unwrap_or_default()
 }
 

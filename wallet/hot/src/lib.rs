@@ -71,7 +71,7 @@
 //!
 //! Imports point one way: `store`, `request`, `history` and `explorer` use nothing of `hot`, and `request` nothing of `store`.
 //!
-//! May depend on: `synod-wallet-core`, `synod-wallet-offline` (for wallet files),
+//! May depend on: `synod-input`, `synod-wallet-core`, `synod-wallet-offline` (for wallet files),
 //! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
 //! Must never depend on the ledger crates: each payment is a test of two independent implementations.
 

@@ -88,7 +88,7 @@ pub fn parse<C: FromArgMatches>(
             // The words of the command line may be names of files, as `*` gives them.
             let text = synod_cli_output::redact_passwords(&error.to_string());
             if output::plain(&text) != text {
-                eprint!("{}", output::plain(&text));
+                eprint!("{}", synod_cli_output::error_text(output::plain(&text)));
                 return ExitCode::from(Exit::Usage.number());
             }
             // Help and version go to standard output and end with 0.

@@ -70,7 +70,7 @@ impl Failure {
 
     /// Makes a failure with its stable code and a sentence for people.
     pub fn new(exit: Exit, code: &str, message: impl fmt::Display) -> Self {
-        let message = synod_cli_output::redact_passwords(&message.to_string())
+        let message = synod_cli_output::error_text(message)
             .lines()
             .map(synod_wallet_core::text::displayable)
             .collect::<Vec<_>>();

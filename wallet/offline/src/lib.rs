@@ -5,7 +5,7 @@
 //! Files in the wallet directory: `NAME.wallet` (keystore, see `synod-wallet-core`), `.NAME.wallet.lock`, and
 //! `NAME.contracts` with the contracts that the wallet has a key in. Tasks, ports: none.
 //!
-//! May depend on: `synod-wallet-core`, clap, and small crates for prompts, tables, QR codes and JSON.
+//! May depend on: `synod-input`, `synod-wallet-core`, clap, and small crates for prompts, tables, QR codes and JSON.
 //! Must never depend on anything that can open a socket; a test of `synod-wallet-cold` checks the dependency tree.
 //! Hardware signers are accessed through a child process (`signer`), and only by the commands that need one.
 

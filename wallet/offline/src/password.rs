@@ -2,13 +2,12 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, Read},
+    io::{self, BufRead},
     path::{Path, PathBuf},
 };
 
 use clap::Args;
-use synod_keyfile::{MAX_PASSPHRASE_BYTES, PassphraseError};
-use synod_wallet_core::text::{self, NotText};
+use synod_keyfile::PassphraseError;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -92,7 +91,7 @@ impl PasswordArgs {
     /// As [`Self::read`], and when the two differ.
     pub fn read_new(&self) -> Result<Zeroizing<String>, Failure> {
         if let Some(password) = self.source()? {
-            return Ok(password);
+            return check_new(password);
         }
         self.retrying(|| {
             let password = prompt("New password: ")?;
@@ -129,34 +128,22 @@ pub fn from_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
 }
 
 fn first_line(reader: impl BufRead) -> Result<Zeroizing<String>, Failure> {
-    let mut line = Zeroizing::new(Vec::new());
-    // Two bytes for each character of UTF-16, and the line end.
-    let mut reader = reader.take(2 * MAX_PASSPHRASE_BYTES as u64 + 4);
-    let mut read = reader.read_until(b'\n', &mut line);
-    let is_utf16 = matches!(line[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, ..]);
-    if is_utf16 && read.is_ok() {
-        read = reader.read_to_end(&mut line);
-    }
-    read.map_err(|e| {
-        locked(
-            "password-source",
-            format!("the password cannot be read: {e}"),
-        )
-    })?;
-    if is_utf16 {
-        let text = text::decode(&line);
-        let text =
-            text.map_err(|error| locked("password-text", format!("the password: {error}")))?;
-        line = Zeroizing::new(text.into_bytes());
-    }
-    // A byte-order mark stays: the keystore knows what earlier programs made of it.
-    synod_keyfile::first_line(&line).map_err(|error| match error {
-        PassphraseError::NotText => locked("password-text", format!("the password: {NotText}")),
-        PassphraseError::Length => {
-            let message = format!("a password must have 1 to {MAX_PASSPHRASE_BYTES} bytes");
-            locked("password-length", message)
-        }
-    })
+    synod_keyfile::first_line(reader).map_err(invalid)
+}
+
+/// Refuses a password or passphrase that must not protect a new key.
+pub(crate) fn check_new(password: Zeroizing<String>) -> Result<Zeroizing<String>, Failure> {
+    synod_keyfile::refuse_nul(&password).map_err(invalid)?;
+    Ok(password)
+}
+
+fn invalid(error: PassphraseError) -> Failure {
+    let code = match error {
+        PassphraseError::NotText | PassphraseError::Nul => "password-text",
+        PassphraseError::Length => "password-length",
+        PassphraseError::Unreadable(_) => "password-source",
+    };
+    locked(code, error.to_string().replace("passphrase", "password"))
 }
 
 /// Prompts for a secret on the terminal.
@@ -192,6 +179,8 @@ fn locked(code: &str, message: impl std::fmt::Display) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use synod_keyfile::MAX_PASSPHRASE_BYTES;
+
     use super::*;
 
     #[test]

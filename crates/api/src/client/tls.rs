@@ -103,7 +103,11 @@ impl LazyVerifier {
 }
 
 fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
-    let roots = CertificateDer::pem_file_iter(path)?.collect::<Result<Vec<_>, _>>()?;
+    let path = synod_input::expand_home(path).map_err(std::io::Error::other);
+    let text = path
+        .and_then(synod_input::read_text)
+        .map_err(pem::Error::Io)?;
+    let roots = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>()?;
     if roots.is_empty() {
         return Err(pem::Error::NoItemsFound);
     }

@@ -211,7 +211,7 @@ fn open(path: &Path) -> Result<Scanner<File>, ReadError> {
 
 pub(crate) fn read_key(beside: &Path) -> Result<Option<XorKey>, ReadError> {
     let path = beside.with_file_name(KEY_FILE);
-    match std::fs::read(&path) {
+    match synod_input::read(&path) {
         Ok(bytes) => {
             let bytes = bytes.try_into().map_err(|_| ReadError::BadKey(path))?;
             Ok(XorKey::new(bytes))

@@ -4,7 +4,7 @@
 //! preallocates space, so files end in zeros; after a crash they contain torn frames and stale bytes; since
 //! version 28 they are XORed with the key in `xor.dat`. Blocks are in the order in which they were received.
 //!
-//! May depend on primitives and `std::io`. Must not know rules, storage or chain order, which are up to the
+//! May depend on primitives, `synod-input` and `std::io`. Must not know rules, storage or chain order, which are up to the
 //! importer.
 
 mod buffers;

@@ -36,7 +36,7 @@ pub fn keep_replaced(directory: &Path, built: &Path) -> Result<PathBuf, OpenErro
 
 /// Moves the old database aside if that was requested. It can be repeated until the new database is in place.
 pub(crate) fn move_aside(directory: &Path, built: &Path) -> io::Result<()> {
-    let number = match fs::read_to_string(built.join(KEEP_FILE)) {
+    let number = match synod_input::read_text(built.join(KEEP_FILE)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         read => read?,
     };

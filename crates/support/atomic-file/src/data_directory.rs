@@ -70,7 +70,7 @@ pub fn check_user_by(path: &Path, file: Option<&Path>) -> io::Result<()> {
 pub fn remove_if_empty(path: &Path) {
     let file = path.join(IGNORE_FILE);
     let has_only_ours = fs::read_dir(path).is_ok_and(|entries| entries.take(2).count() == 1)
-        && fs::read(&file).is_ok_and(|bytes| bytes == IGNORE_ALL);
+        && synod_input::read(&file).is_ok_and(|bytes| bytes == IGNORE_ALL);
     let is_unprotected = has_only_ours && fs::remove_file(&file).is_ok();
     if fs::remove_dir(path).is_err() && is_unprotected {
         let _ = private::append(&file).and_then(|mut file| file.write_all(IGNORE_ALL));

@@ -13,7 +13,7 @@ use clap::{
 };
 
 pub use crate::values::{percent_in, try_matches};
-use crate::{redact_passwords, wrap};
+use crate::{error_text, redact_passwords, wrap};
 
 /// The deepest indentation of a wrapped description.
 const MAX_INDENT: usize = 40;
@@ -93,7 +93,12 @@ pub fn parse<C: FromArgMatches>(command: Command, shorten: fn(Command) -> Comman
 pub fn print(error: &Error, is_brief: bool) -> io::Result<()> {
     // Security: errors quote arguments, and the help shows the values of variables.
     let original = error.to_string();
-    let redacted = redact_passwords(&original);
+    let redacted = match error.kind() {
+        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            redact_passwords(&original)
+        }
+        _ => error_text(&original),
+    };
     if !is_brief || error.kind() != ErrorKind::DisplayHelp {
         return if redacted == original {
             error.print()

@@ -4,6 +4,7 @@
 
 mod exit;
 pub mod help;
+mod paths;
 mod redact;
 mod values;
 mod wrap;
@@ -14,7 +15,7 @@ use std::{
 };
 
 pub use exit::Exit;
-pub use redact::{redact_passwords, report_failure};
+pub use redact::{error_text, redact_passwords, report_failure};
 use serde_json::{Value, json};
 pub use wrap::{UNBROKEN_SPACE, wrap};
 

@@ -25,14 +25,16 @@ pub fn redact_passwords(text: &str) -> String {
     redacted
 }
 
-/// Prints the error that ends a program, without passwords, and returns exit code 1.
+/// Returns an error's message as it may be shown: without passwords, and with long quotes of its input shortened.
+#[must_use]
+pub fn error_text(message: impl Display) -> String {
+    synod_input::shorten_quotes(&redact_passwords(&message.to_string()))
+}
+
+/// Prints the [`error_text`] that ends a program, and returns exit code 1.
 pub fn report_failure(message: impl Display) -> ExitCode {
     // Standard error may be closed; the exit code still reports the failure.
-    let _ = writeln!(
-        std::io::stderr(),
-        "{}",
-        redact_passwords(&message.to_string())
-    );
+    let _ = writeln!(std::io::stderr(), "{}", error_text(message));
     ExitCode::FAILURE
 }
 

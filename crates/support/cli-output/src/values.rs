@@ -35,11 +35,12 @@ where
     }
 }
 
-/// Parses a command line. The error for a number names its form, its range and an example, in place of "invalid digit found".
+/// Parses a command line, with `~/` in its paths. The error for a number names its form, its range and an example, in place of "invalid digit found".
 ///
 /// # Errors
 /// As [`Command::try_get_matches_from`].
-pub fn try_matches(mut command: Command, words: &[OsString]) -> Result<ArgMatches, Error> {
+pub fn try_matches(command: Command, words: &[OsString]) -> Result<ArgMatches, Error> {
+    let mut command = crate::paths::expanding_home(command);
     let matches = command.try_get_matches_from_mut(words);
     matches.map_err(|error| explain(&error, &mut command, words).unwrap_or(error))
 }

@@ -14,7 +14,7 @@
 //! The encryption key is Argon2id of the passphrase ([`KdfParams`]). Each file is written with a fresh random nonce, so
 //! that one key may encrypt many versions of it. Data that does not fit into memory goes through a [`CipherStream`].
 //!
-//! May depend on: cryptography crates, `synod-atomic-file`. Must never know: what the secret is for.
+//! May depend on: cryptography crates, `synod-input`, `synod-atomic-file`. Must never know: what the secret is for.
 
 mod container;
 mod kdf;
@@ -25,7 +25,10 @@ mod stream;
 pub use self::{
     container::{ContainerError, Format, NONCE_BYTES, SealedFile},
     kdf::{EncryptionKey, KdfError, KdfParams},
-    passphrase::{MAX_PASSPHRASE_BYTES, Passphrase, PassphraseError, first_line},
+    passphrase::{
+        MAX_PASSPHRASE_BYTES, Passphrase, PassphraseError, first_line, refuse_nul,
+        with_byte_order_mark,
+    },
     private_file::{
         PrivateFileError, create_private_file, lock_private_file, read_private_file,
         replace_private_file,

@@ -5,9 +5,7 @@ use synod_payment_text::Ticker;
 use super::{
     Content, LineError, ParseAddress, Payee, Row,
     amount::{self, Notation, Unit, is_number},
-    has_address,
-    units::{self, Encoding},
-    verbatim,
+    has_address, units, verbatim,
     vocabulary::{self, is_address_title, is_amount_title, is_other_unit, is_unit_title, words},
 };
 
@@ -28,8 +26,8 @@ pub(super) struct Columns {
     address: usize,
     pub(super) amount: usize,
     label: Option<usize>,
-    /// The column that the caller has asked for by its title, and how the file was decoded.
-    named: Option<(usize, Encoding)>,
+    /// The column that the caller has asked for by its title.
+    named: Option<usize>,
     /// The unit that the header names.
     unit: Option<Unit>,
     /// A column with the unit of each row.
@@ -120,7 +118,7 @@ impl Columns {
     }
 
     /// Selects the further column that has a title.
-    pub(super) fn name(&mut self, title: &str, encoding: Encoding) -> Result<(), String> {
+    pub(super) fn name(&mut self, title: &str) -> Result<(), String> {
         let (wanted, titles) = (title.to_lowercase(), self.titles.iter().flatten());
         let mut found = titles
             .enumerate()
@@ -130,7 +128,7 @@ impl Columns {
                 "the header row must have exactly one column '{title}'"
             ));
         };
-        self.named = Some((column, encoding));
+        self.named = Some(column);
         Ok(())
     }
 
@@ -139,20 +137,14 @@ impl Columns {
         let mut titles = self.titles.iter().flatten().enumerate();
         let (_, title) = titles.find(|(at, title)| {
             vocabulary::has_any(&words(title), "reference references")
-                && self.named.is_none_or(|(named, _)| named != *at)
+                && self.named.is_none_or(|named| named != *at)
                 && data.iter().any(|row| !row.cell(*at).is_empty())
         })?;
         Some(title.clone())
     }
 
     /// Looks for a unit in the titles and comments, and in the other columns.
-    pub(super) fn find_other_unit(
-        &mut self,
-        notes: &[&Row],
-        data: &[Row],
-        encoding: Encoding,
-        content: Content,
-    ) {
+    pub(super) fn find_other_unit(&mut self, notes: &[&Row], data: &[Row], content: Content) {
         let mut cells = notes.iter().flat_map(|row| &row.cells);
         let mut texts = notes
             .iter()
@@ -160,7 +152,7 @@ impl Columns {
         let beside = [self.amount + 1, self.amount.saturating_sub(1)].into_iter();
         self.other_unit = cells
             .find_map(|cell| vocabulary::unit_in_text(cell).map(str::to_owned))
-            .or_else(|| texts.find_map(|row| units::in_note(row, encoding)))
+            .or_else(|| texts.find_map(|row| units::in_note(row)))
             .or_else(|| {
                 beside
                     .filter(|at| self.title(*at).is_empty() && Some(*at) != self.label)
@@ -168,10 +160,10 @@ impl Columns {
             });
         let width = data.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         self.possible_units = Vec::from_iter((0..width).filter(|at| {
-            let signs = (!self.is_text(*at)).then_some(encoding);
+            let with_signs = !self.is_text(*at);
             let mut column = data.iter().map(|row| row.cell(*at));
             !self.title(*at).eq_ignore_ascii_case("name")
-                && column.all(|cell| is_neutral(cell) || units::may_be_unit(cell, signs))
+                && column.all(|cell| is_neutral(cell) || units::may_be_unit(cell, with_signs))
         }));
         // "Valuta" is also a value date, and beside amounts with a unit the column is about something else.
         if self.currency.is_none() && self.has_bare_number(data) {
@@ -252,7 +244,7 @@ impl Columns {
             has_unit,
             label: verbatim::label(self.label.and_then(|at| row.record.get(at)).unwrap_or("")),
             named_cell: match self.named {
-                Some((at, encoding)) => verbatim::read(row.record.get(at).unwrap_or(""), encoding)?,
+                Some(at) => verbatim::read(row.record.get(at).unwrap_or(""))?,
                 None => String::new(),
             },
         })

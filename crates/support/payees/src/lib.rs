@@ -1,6 +1,6 @@
 //! Payees from a CSV file, as spreadsheets save it. A row that cannot be read in exactly one way is an error, never skipped.
 //!
-//! May depend on: `synod-payment-text`. Must never know: address formats. `synod-wallet` tests it with real addresses.
+//! May depend on: `synod-input`, `synod-payment-text`. Must never know: address formats. `synod-wallet` tests it with real addresses.
 
 mod amount;
 mod columns;
@@ -12,7 +12,6 @@ mod vocabulary;
 use self::{
     amount::{Notation, is_number},
     columns::Columns,
-    units::Encoding,
     vocabulary::{is_address_title, words},
 };
 
@@ -96,7 +95,10 @@ pub fn parse_with_column<A>(
     parse_address: ParseAddress<A>,
     title: Option<&str>,
 ) -> Result<(Vec<Payee<A>>, Doubts), LineError> {
-    let (text, encoding) = Encoding::decode(bytes);
+    let text = synod_input::decode(bytes).map_err(|error| {
+        let reason = "the text is not UTF-8; save the file as \"CSV UTF-8\"";
+        (error.line, reason.to_owned())
+    })?;
     // The delimiter is the first under which most rows have an address in a cell of its own.
     let tables = DELIMITERS
         .into_iter()
@@ -113,11 +115,9 @@ pub fn parse_with_column<A>(
     });
     let (delimiter, rows) = best.unwrap_or_default();
     let (comments, rows): (Vec<Row>, Vec<Row>) = rows.into_iter().partition(Row::is_comment);
-    let (mut columns, data) = table(&rows, &comments, encoding, content)?;
+    let (mut columns, data) = table(&rows, &comments, content)?;
     if let Some(title) = title {
-        columns
-            .name(title, encoding)
-            .map_err(|reason| (1, reason))?;
+        columns.name(title).map_err(|reason| (1, reason))?;
     }
     if data.is_empty() {
         return Err((
@@ -143,7 +143,6 @@ pub fn parse_with_column<A>(
 fn table<'r>(
     rows: &'r [Row],
     comments: &[Row],
-    encoding: Encoding,
     content: Content,
 ) -> Result<(Columns, &'r [Row]), LineError> {
     let first = rows.iter().position(Row::has_address);
@@ -182,7 +181,7 @@ fn table<'r>(
         }
     };
     let notes = Vec::from_iter(above.iter().chain(comments));
-    columns.find_other_unit(&notes, data, encoding, content);
+    columns.find_other_unit(&notes, data, content);
     Ok((columns, data))
 }
 

@@ -14,51 +14,26 @@ const MONTHS: &str =
     "january february march april may june july august september october november december";
 /// The longest sign with its country, as in US$.
 const MAX_SIGN_CHARS: usize = 3;
-/// The characters 0x80 to 0x9f of Windows-1252, where it differs from Latin-1.
-const WINDOWS_1252: &str = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
 
-/// How a file was decoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Encoding {
-    Unicode,
-    /// A code page, as in Excel's plain CSV. The file does not say which; it is read as Windows-1252.
-    Legacy,
-}
-
-impl Encoding {
-    pub(super) fn decode(bytes: &[u8]) -> (String, Self) {
-        if let Ok(text) = synod_payment_text::encoding::decode(bytes) {
-            return (text, Self::Unicode);
-        }
-        let special = |byte: u8| WINDOWS_1252.chars().nth(byte.checked_sub(0x80)?.into());
-        let text: String = bytes
-            .iter()
-            .map(|byte| special(*byte).unwrap_or(char::from(*byte)))
-            .collect();
-        (text.replace("\r\n", "\n").replace('\r', "\n"), Self::Legacy)
-    }
-
-    /// Returns whether a word may be a currency sign, or what a code page has left of one.
-    pub(super) fn may_be_sign(self, word: &str) -> bool {
-        // Arrows, check marks and emoji.
-        let is_picture =
-            |c: char| matches!(c, '\u{2190}'..='\u{2bff}' | '\u{fe0f}' | '\u{1f000}'..);
-        let foreign = word.chars().filter(|c| !c.is_ascii() && !is_picture(*c));
-        let length = word.chars().count();
-        let is_symbol = length <= MAX_SIGN_CHARS
-            && foreign
-                .clone()
-                .any(|c| !c.is_alphanumeric() && !"№°·•…‘’“”«»".contains(c));
-        // Excel writes `?` for a sign that the code page lacks. Yen and won have the code of the backslash.
-        let is_substitute = word.chars().all(|c| matches!(c, '?' | '\\'));
-        // Words in Western languages are mostly ASCII. A single character of a code page can be valid UTF-8 by chance.
-        let is_unreadable = (self == Self::Legacy || length == 1) && 2 * foreign.count() >= length;
-        is_symbol || is_substitute || is_unreadable
-    }
+/// Returns whether a word may be a currency sign, or what a code page has left of one.
+fn may_be_sign(word: &str) -> bool {
+    // Arrows, check marks and emoji.
+    let is_picture = |c: char| matches!(c, '\u{2190}'..='\u{2bff}' | '\u{fe0f}' | '\u{1f000}'..);
+    let mut foreign = word.chars().filter(|c| !c.is_ascii() && !is_picture(*c));
+    let length = word.chars().count();
+    let is_symbol = length <= MAX_SIGN_CHARS
+        && foreign
+            .clone()
+            .any(|c| !c.is_alphanumeric() && !"№°·•…‘’“”«»".contains(c));
+    // Excel writes `?` for a sign that the code page lacks. Yen and won have the code of the backslash.
+    let is_substitute = word.chars().all(|c| matches!(c, '?' | '\\'));
+    // A single character of a code page can be valid UTF-8 by chance.
+    let is_unreadable = length == 1 && foreign.next().is_some();
+    is_symbol || is_substitute || is_unreadable
 }
 
 /// Returns what a title or comment declares as the unit, unless that is sat.
-pub(super) fn in_note(note: &Row, encoding: Encoding) -> Option<String> {
+pub(super) fn in_note(note: &Row) -> Option<String> {
     let text = note.cells.join(" ");
     let all = Vec::from_iter(tokens(&text).filter(|word| *word != "#"));
     if all.iter().any(|word| Unit::parse(word) == Some(Unit::Sat)) {
@@ -82,7 +57,7 @@ pub(super) fn in_note(note: &Row, encoding: Encoding) -> Option<String> {
         let is_preposition = word.chars().count() == 1
             && word.chars().all(char::is_lowercase)
             && all.last() != Some(word);
-        (encoding.may_be_sign(word) && !is_preposition) || (may_name_unit && is_currency_name(word))
+        (may_be_sign(word) && !is_preposition) || (may_name_unit && is_currency_name(word))
     });
     unknown.or(sign).map(str::to_owned)
 }
@@ -103,12 +78,12 @@ fn is_unknown(word: &str) -> bool {
         && !matches!(word.parse::<u16>(), Ok(2000..2100))
 }
 
-/// Returns whether a cell fits a column of units. Signs count only with the encoding to read them in.
-pub(super) fn may_be_unit(cell: &str, signs: Option<Encoding>) -> bool {
+/// Returns whether a cell fits a column of units.
+pub(super) fn may_be_unit(cell: &str, with_signs: bool) -> bool {
     let all = Vec::from_iter(tokens(cell));
     is_unit_cell(cell)
         || match all[..] {
-            [word] => is_currency_name(word) || signs.is_some_and(|it| it.may_be_sign(word)),
+            [word] => is_currency_name(word) || (with_signs && may_be_sign(word)),
             [_, word] => is_currency_name(word) && !cell.contains(char::is_numeric),
             _ => false,
         }

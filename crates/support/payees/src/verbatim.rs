@@ -1,13 +1,9 @@
 //! Cells whose text must reach the payee unchanged, such as invoice numbers.
 
-use super::units::Encoding;
-
 /// Returns the text of a cell, unless saving the file may have changed it.
-pub(super) fn read(cell: &str, encoding: Encoding) -> Result<String, String> {
+pub(super) fn read(cell: &str) -> Result<String, String> {
     let text = unmarked(cell.trim());
-    let damage = if encoding == Encoding::Legacy && !text.is_ascii() {
-        "may be misread, because the file does not name its code page; save it as CSV UTF-8"
-    } else if is_rounded_number(text) {
+    let damage = if is_rounded_number(text) {
         "is a number that a spreadsheet has rounded; format the column as text, and enter it again"
     } else if text == "#N/A" || (text.starts_with('#') && text.ends_with(['!', '?'])) {
         "is the error of a formula; correct the cell"

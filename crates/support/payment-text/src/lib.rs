@@ -3,7 +3,6 @@
 //! `synod-api` and `synod-wallet-core`, which must not depend on each other, wrap it in their own types and test it.
 
 mod amount;
-pub mod encoding;
 mod ticker;
 
 use percent_encoding::percent_decode_str;

@@ -17,7 +17,9 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::log_once::LogOnce;
 use crate::per_address::subscriber;
-use crate::secret_file::{SecretFileError, create_secret, read_secret, warn_if_public};
+use crate::secret_file::{
+    SecretFileError, create_secret, read_secret, read_secret_text, warn_if_public,
+};
 use crate::{ApiError, Reloadable};
 
 /// The random bytes of a token.
@@ -240,7 +242,8 @@ pub fn client_token(
 ) -> Result<impl Fn() -> String + Clone + Send + Sync + use<>, TokenError> {
     warn_if_public(path);
     let path = path.to_owned();
-    let token = Reloadable::new(move || match std::fs::read_to_string(&path) {
+    let read = |path: &Path| read_secret_text(std::fs::File::open(path)?);
+    let token = Reloadable::new(move || match read(&path) {
         Ok(text) if text.trim().is_empty() => Err(TokenError::Malformed(path.clone())),
         Ok(text) => Ok(text.trim().to_owned()),
         Err(error) => Err(TokenError::Io {

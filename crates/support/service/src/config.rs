@@ -8,6 +8,7 @@
 //! list. TOML syntax works too. figment's own `Env` provider is not used, because it guesses the
 //! type from the text and has no comma-separated lists.
 
+mod home;
 mod http;
 mod location;
 mod variable;
@@ -205,6 +206,8 @@ fn extract<T: DeserializeOwned>(
     origins: Origins,
 ) -> Result<(T, Origins), ConfigError> {
     loop {
+        // A conversion may have split a list of paths.
+        home::expand(&mut settings, &origins)?;
         let layers = Figment::from(Serialized::defaults(&settings));
         let error = match layers.merge(Serialized::defaults(flags)).extract() {
             Ok(extracted) => return Ok((extracted, origins)),
@@ -234,10 +237,8 @@ fn read_file(path: &Path, locations: &mut Locations) -> Result<Table, ConfigErro
         path: path.to_owned(),
         error,
     };
-    if std::fs::metadata(path).map_err(io)?.len() > MAX_FILE_BYTES {
-        return Err(io(std::io::ErrorKind::FileTooLarge.into()));
-    }
-    let text = std::fs::read_to_string(path).map_err(io)?;
+    let file = std::fs::File::open(path).map_err(io)?;
+    let text = synod_input::read_text_up_to(file, MAX_FILE_BYTES).map_err(io)?;
     let syntax = |error| ConfigError::Syntax {
         path: path.to_owned(),
         error: Box::new(error),

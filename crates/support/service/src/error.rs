@@ -8,6 +8,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use synod_api::problem::{self, Problem, code};
 use synod_api::{ClientError, HashHex};
+use synod_input::shorten_quotes;
 
 /// An error response: a problem document and its status.
 ///
@@ -23,6 +24,8 @@ impl ApiError {
     /// Describes an error by its status, stable code and one sentence.
     #[must_use]
     pub fn new(status: StatusCode, code: &str, detail: impl Into<String>) -> Self {
+        let detail: String = detail.into();
+        let detail = shorten_quotes(&detail);
         let title = title(status);
         Self {
             problem: Box::new(Problem::new(status.as_u16(), title, code, detail)),

@@ -14,7 +14,7 @@
 //! a bound listener ([`bind`]) and a [`Shutdown`], returns when all its tasks have ended, and
 //! never touches process-wide state, so that many run in one process.
 //!
-//! May depend on: `synod-api`, `synod-atomic-file`, `synod-time`. Must never know: any service.
+//! May depend on: `synod-input`, `synod-api`, `synod-atomic-file`, `synod-time`. Must never know: any service.
 
 mod access;
 mod app;
@@ -96,7 +96,7 @@ pub use stack::{BodyLimit, body_limit, no_such_route};
 pub use startup::wait_for_dependency;
 pub use status_line::{show_status_line, status_line};
 pub use synod_atomic_file as atomic_file;
-pub use synod_cli_output::{envelope, help, outln, redact_passwords, report_failure};
+pub use synod_cli_output::{envelope, error_text, help, outln, redact_passwords, report_failure};
 pub use synod_time::{
     Backoff, Quota, duration_in, iso_time, parse_duration, parse_period, seconds_in,
 };

@@ -1,12 +1,15 @@
 //! Files that hold one secret: created once, atomically, with mode 0600.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use synod_atomic_file::{AtomicFile, private};
 
 use crate::LogOnce;
+
+/// The size limit of a file that holds one secret.
+const MAX_FILE_BYTES: u64 = 64 * 1024;
 
 /// Why a secret could not be read or created.
 #[derive(Debug, thiserror::Error)]
@@ -42,15 +45,17 @@ pub fn read_secret(path: &Path, max_bytes: usize) -> Result<Option<String>, Secr
         return Err(SecretFileError::Exposed(path.to_owned()));
     }
     warn_if_public(path);
-    let mut text = String::new();
-    // A line's end may follow the secret.
-    let limit = (max_bytes as u64).saturating_add(2);
-    file.take(limit).read_to_string(&mut text).map_err(io)?;
+    let text = read_secret_text(file).map_err(io)?;
     let secret = text.trim_end();
     if secret.len() > max_bytes {
         return Err(io(io::ErrorKind::FileTooLarge.into()));
     }
     Ok(Some(secret.to_owned()))
+}
+
+/// Reads the text of a file that holds one secret.
+pub(crate) fn read_secret_text(file: File) -> io::Result<String> {
+    synod_input::read_text_up_to(file, MAX_FILE_BYTES)
 }
 
 /// Logs a warning, once for each path, if every user has access to a secret file.

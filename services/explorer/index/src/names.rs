@@ -60,7 +60,7 @@ impl Names {
             );
         }
         let text =
-            String::from_utf8(bytes).with_context(|| format!("invalid label file {file}"))?;
+            synod_input::decode(&bytes).with_context(|| format!("invalid label file {file}"))?;
         let names = parse(&text).with_context(|| format!("invalid label file {file}"))?;
         Ok(Self {
             file: by_reference(names),

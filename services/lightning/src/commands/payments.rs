@@ -13,8 +13,8 @@ use synod_api::lightning::{
 use super::{Service, amount, coins_of_msat, typed_amount};
 use crate::answer::{Answer, Exit, Failure};
 
-/// The most bytes of standard input that are read: a secret in hex, and the end of its line.
-const MAX_SECRET_INPUT: u64 = 70;
+/// The most bytes of standard input that are read: a line with a secret in hex, in UTF-16.
+const MAX_SECRET_INPUT: u64 = 140;
 
 /// Options of `invoice`.
 #[derive(Args)]
@@ -115,7 +115,7 @@ fn secret(input: &[u8]) -> Option<HashHex> {
     if let Ok(bytes) = input.try_into() {
         return Some(HashHex::from_bytes(bytes));
     }
-    let text = std::str::from_utf8(input).ok()?;
+    let text = synod_input::decode(input).ok()?;
     HashHex::parse(text.trim()).ok()
 }
 

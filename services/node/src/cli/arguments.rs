@@ -225,7 +225,7 @@ pub(super) struct NodeArgs {
     #[arg(long)]
     pub(super) data: Option<PathBuf>,
     /// A preset (devnet, regtest) or a chain spec file.
-    #[arg(long)]
+    #[arg(long, value_hint = clap::ValueHint::FilePath)]
     pub(super) network: Option<String>,
     /// Override an activation height, as NAME@HEIGHT (bip34, dersig, cltv, csv, segwit).
     #[arg(long)]

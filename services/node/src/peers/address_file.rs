@@ -33,7 +33,7 @@ impl AddressFile {
     /// There is no randomness for the book's key.
     pub(crate) fn load(&self) -> Result<AddressBook> {
         let fits = fs::metadata(&self.path).is_ok_and(|it| it.len() <= MAX_BYTES);
-        let text = fits.then(|| fs::read(&self.path).ok()).flatten();
+        let text = fits.then(|| synod_input::read(&self.path).ok()).flatten();
         if let Some(text) = text {
             let saved: Option<SavedAddressBook> = serde_json::from_slice(&text).ok();
             match saved.as_ref().and_then(AddressBook::restore) {

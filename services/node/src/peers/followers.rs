@@ -31,7 +31,8 @@ impl FollowersFile {
     /// Security: a mistake admits no key, and keeps none that was deleted.
     pub(crate) async fn read(&mut self) -> &BTreeSet<MemberId> {
         let path = self.path.clone();
-        let read = tokio::task::spawn_blocking(move || std::fs::read(path).map_err(|it| it.kind()));
+        let read =
+            tokio::task::spawn_blocking(move || synod_input::read(path).map_err(|it| it.kind()));
         let content = read.await.unwrap_or(Err(ErrorKind::Interrupted));
         if content != self.content {
             self.keys = match &content {

@@ -42,8 +42,9 @@ impl Certificates {
         }
         let roots = Arc::new(roots);
         let chain = certificates(&files.cert)?;
-        let key = PrivateKeyDer::from_pem_file(&files.key)
-            .with_context(|| format!("the private key in {}", files.key.display()))?;
+        let key_name = || format!("the private key in {}", files.key.display());
+        let key = synod_input::read_text(&files.key).with_context(key_name)?;
+        let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).with_context(key_name)?;
         let belongs = || {
             let (key, cert) = (files.key.display(), files.cert.display());
             format!("the key in {key} with the certificate in {cert}")
@@ -95,7 +96,8 @@ fn expiry(verifier: &dyn ClientCertVerifier, chain: &[CertificateDer<'_>]) -> Op
 
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>> {
     let name = || path.display().to_string();
-    let read = CertificateDer::pem_file_iter(path).with_context(name)?;
+    let text = synod_input::read_text(path).with_context(name)?;
+    let read = CertificateDer::pem_slice_iter(text.as_bytes());
     let found: Vec<_> = read.collect::<Result<_, _>>().with_context(name)?;
     ensure!(!found.is_empty(), "{} has no certificate in PEM", name());
     Ok(found)

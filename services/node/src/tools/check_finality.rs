@@ -11,7 +11,6 @@ use synod_api::problem::Problem;
 use synod_chainspec::ChainSpec;
 use synod_gossip::MemberId;
 use synod_node_core::{NotCertified, Signers, TrustedMembers, check_certified};
-use synod_payment_text::encoding;
 use synod_primitives::{BlockHash, Header, Height};
 use synod_seal::{ApprovedChange, Certificate, SealKey};
 
@@ -85,7 +84,7 @@ pub(super) fn read_response(file: &Path, max_bytes: u64) -> Result<String> {
         "the file is larger than {} MiB, the limit for a proof",
         max_bytes >> 20
     );
-    let text = encoding::decode(&bytes)?;
+    let text = synod_input::decode(&bytes)?;
     let text = text.trim_start_matches('\u{feff}');
     if let Ok(problem) = serde_json::from_str::<Problem>(text)
         && problem.status >= 400

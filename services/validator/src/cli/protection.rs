@@ -1,10 +1,10 @@
 //! `synod-validator protection ...`.
 
 use std::fs::File;
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result};
 use clap::{Args, Subcommand};
 use synod_service::atomic_file::private;
 use synod_service::outln;
@@ -81,13 +81,7 @@ async fn import(transfer: &InterchangeArgs) -> Result<()> {
 fn read(path: &Path) -> Result<Interchange> {
     let named = || path.display().to_string();
     let file = File::open(path).with_context(named)?;
-    let mut text = String::new();
-    file.take(MAX_INTERCHANGE_BYTES + 1)
-        .read_to_string(&mut text)
-        .with_context(named)?;
-    if text.len() as u64 > MAX_INTERCHANGE_BYTES {
-        bail!("{} is longer than an export can be", path.display());
-    }
+    let text = synod_input::read_text_up_to(file, MAX_INTERCHANGE_BYTES).with_context(named)?;
     Interchange::parse(&text).with_context(named)
 }
 

@@ -63,6 +63,9 @@ pub enum KeyFileError {
     /// Wrong passphrase, or the file was changed.
     #[error("wrong passphrase, or the file {0} was changed")]
     Passphrase(PathBuf),
+    /// The passphrase is wrong, and is not valid text.
+    #[error("wrong passphrase: {0}")]
+    PassphraseText(#[from] synod_keyfile::PassphraseError),
     /// The directory has more key files than the limit.
     #[error("{0} holds more than {MAX_KEYS} key files")]
     TooMany(PathBuf),
@@ -224,6 +227,19 @@ impl KeyFile {
     /// # Errors
     /// The passphrase is wrong, or the file was changed.
     pub fn open(&self, passphrase: &str) -> Result<SealingKey, KeyFileError> {
+        match self.decrypt(passphrase) {
+            Err(KeyFileError::Passphrase(_)) => {
+                let opened = self.decrypt(&synod_keyfile::with_byte_order_mark(passphrase));
+                if opened.is_err() {
+                    synod_keyfile::refuse_nul(passphrase)?;
+                }
+                opened
+            }
+            outcome => outcome,
+        }
+    }
+
+    fn decrypt(&self, passphrase: &str) -> Result<SealingKey, KeyFileError> {
         let wrong = || KeyFileError::Passphrase(self.path.clone());
         let derived = self
             .header

@@ -43,7 +43,7 @@ pub fn read(file: Option<&Path>) -> Result<Passphrase, PassphraseError> {
             let path = target.as_deref().unwrap_or(path);
             let file = Zeroizing::new(read_private_file(path, MAX_FILE_BYTES)?);
             synod_service::warn_if_public(path);
-            Ok(first_line(&file)?)
+            Ok(first_line(file.as_slice())?)
         }
         None => ask("Passphrase: "),
     }
@@ -55,7 +55,9 @@ pub fn read(file: Option<&Path>) -> Result<Passphrase, PassphraseError> {
 /// As [`read`]; also when the two differ.
 pub fn read_new(file: Option<&Path>) -> Result<Passphrase, PassphraseError> {
     if file.is_some() {
-        return read(file);
+        let passphrase = read(file)?;
+        synod_keyfile::refuse_nul(&passphrase)?;
+        return Ok(passphrase);
     }
     let first = ask("New passphrase: ")?;
     if ask("Repeat to confirm: ")? == first {

@@ -82,7 +82,7 @@ fn find_or_insert(
     let periods =
         [current, current.saturating_sub(1)].map(|period| directory.join(period.to_string()));
     for path in periods.iter().map(|period| period.join(name)) {
-        match fs::read_to_string(&path) {
+        match synod_input::read_text(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             stored => return Ok((path, stored?)),
         }

@@ -33,7 +33,7 @@ struct Summary {
 impl Summaries {
     /// Reads the file. One that is missing, damaged or of another explorer has no entries.
     fn load(path: &Path, explorer: Option<String>) -> Self {
-        let bytes = fs::read(path).unwrap_or_default();
+        let bytes = synod_input::read(path).unwrap_or_default();
         match serde_json::from_slice::<Self>(&bytes) {
             Ok(saved) if saved.explorer == explorer => saved,
             _ => Self {

@@ -19,6 +19,12 @@ const ENDINGS: [&str; 6] = [
 ];
 /// The bytes of a file's hash that precede its name, so that each version is kept once.
 const PREFIX_BYTES: usize = 8;
+/// The size limit of a key file: twice the longest list of contracts.
+const MAX_BYTES: u64 = 512 << 20;
+
+fn read(path: &Path) -> io::Result<Vec<u8>> {
+    synod_input::read_all(fs::File::open(path)?, MAX_BYTES)
+}
 
 /// Copies the key files under `replaced` that differ from those under `restored`, to the same place under `kept`.
 pub(super) fn keep(replaced: &Path, restored: &Path, kept: &Path) -> io::Result<()> {
@@ -28,8 +34,8 @@ pub(super) fn keep(replaced: &Path, restored: &Path, kept: &Path) -> io::Result<
         if path.is_dir() {
             keep(&path, &restored.join(&name), &kept.join(&name))?;
         } else if ENDINGS.iter().any(|ending| text.ends_with(ending)) {
-            let bytes = fs::read(path)?;
-            if !fs::read(restored.join(&name)).is_ok_and(|other| other == bytes) {
+            let bytes = read(&path)?;
+            if !read(&restored.join(&name)).is_ok_and(|other| other == bytes) {
                 let prefix = hex::encode(&sha256(&bytes)[..PREFIX_BYTES]);
                 private::create_directory(kept)?;
                 atomic_file::replace(

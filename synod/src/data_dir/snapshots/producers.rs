@@ -1,6 +1,5 @@
 //! The state of miners and validators that belongs to a snapshot, although their own files lack it.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -31,7 +30,8 @@ impl SavedProducers {
             return Ok(Self::default());
         }
         let reading = || format!("reading {}", path.display());
-        serde_json::from_slice(&fs::read(&path).with_context(reading)?).with_context(reading)
+        serde_json::from_slice(&synod_input::read(&path).with_context(reading)?)
+            .with_context(reading)
     }
 
     pub(super) fn store(&self, folder: &Path) -> Result<()> {

@@ -343,7 +343,8 @@ fn parse_host(text: &str) -> Result<String, String> {
 fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
     match text.split_once('=') {
         Some((name, file)) if !name.is_empty() && !file.is_empty() => {
-            Ok((name.to_owned(), PathBuf::from(file)))
+            let file = synod_input::expand_home(file).map_err(|it| it.to_string())?;
+            Ok((name.to_owned(), file))
         }
         _ => Err("expected NAME=FILE, such as shop=password.txt".to_owned()),
     }

@@ -4,7 +4,7 @@
 //! the tables `wallets` and `faults`.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args as _, Command, FromArgMatches as _};
@@ -117,6 +117,12 @@ fn is_given(given: &ArgMatches, option: &Arg) -> bool {
     source.is_some_and(|it| it != ValueSource::DefaultValue)
 }
 
+/// Returns the path that a file in a folder means.
+fn path_in(folder: &Path, path: &str) -> Result<PathBuf, String> {
+    let path = synod_input::expand_home_in(folder, path).map_err(|it| it.to_string())?;
+    Ok(folder.join(path))
+}
+
 /// Writes a value as it would be typed; a table is `NAME=VALUE` for each of its rows.
 fn words_of(option: &Arg, value: &Value, folder: &Path) -> Result<Vec<OsString>, String> {
     let flag = format!("--{}", option.get_long().unwrap_or_default());
@@ -124,7 +130,7 @@ fn words_of(option: &Arg, value: &Value, folder: &Path) -> Result<Vec<OsString>,
     let word = |name: &str, value: &Value| {
         let mut word = OsString::from(format!("{flag}={name}"));
         match value {
-            Value::String(path) if is_path => word.push(folder.join(path)),
+            Value::String(path) if is_path => word.push(path_in(folder, path)?),
             Value::String(text) => word.push(text),
             Value::Integer(_) | Value::Float(_) | Value::Datetime(_) => {
                 word.push(value.to_string());

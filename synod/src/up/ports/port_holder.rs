@@ -42,7 +42,7 @@ impl PortHolder {
             (Some(data), _) => Self::Network(id, data),
             (None, Some(data)) => Self::Deleted(id, data),
             (None, None) => {
-                let name = fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default();
+                let name = synod_input::read_text(format!("/proc/{id}/comm")).unwrap_or_default();
                 Self::Program(id, name.trim().escape_debug().to_string())
             }
         }
@@ -84,7 +84,7 @@ impl fmt::Display for PortHolder {
 /// Returns the socket that listens on a port, as the links in `/proc/ID/fd` name it.
 fn listening_socket(port: u16) -> Option<PathBuf> {
     let addresses = LOOPBACK.map(|address| format!("{address}:{port:04X}"));
-    let table = fs::read_to_string("/proc/net/tcp").ok()?;
+    let table = synod_input::read_text("/proc/net/tcp").ok()?;
     table.lines().find_map(|line| {
         let columns = Vec::from_iter(line.split_whitespace());
         let (local, state, inode) = (columns.get(1)?, columns.get(3)?, columns.get(9)?);

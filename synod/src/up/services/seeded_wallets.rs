@@ -74,7 +74,7 @@ pub(in crate::up) async fn open(
     // A wallet that is named twice gets the last amount.
     let funds: BTreeMap<_, _> = args.wallet.iter().cloned().collect();
     for (name, amount) in &funds {
-        let paid = fs::read_to_string(folder.join(name))?;
+        let paid = synod_input::read_text(folder.join(name))?;
         ensure!(
             paid.is_empty() || amount.to_sat() == 0 || paid == amount.to_sat().to_string(),
             "the wallet {name} has got its first coins already ({}); send it more with `synod faucet`",

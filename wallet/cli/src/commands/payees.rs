@@ -308,6 +308,10 @@ mod tests {
             let (before, after) = text.split_once('*').expect("a place");
             for (name, sign) in signs {
                 let read = parse(&[before.as_bytes(), sign, after.as_bytes()].concat());
+                let line = match str::from_utf8(sign) {
+                    Ok(_) => line,
+                    Err(_) => before.matches('\n').count() as u64 + 1,
+                };
                 assert_eq!(read.err().map(|it| it.0), Some(line), "{name}: {layout}");
             }
         }
@@ -433,11 +437,18 @@ mod tests {
     }
 
     #[test]
-    fn labels_in_windows_1252_keep_their_characters() {
-        let payees = parse(&[A.as_bytes(), b";4500;Zo\xeb O\x92Neil \x96 \x8aime"].concat());
-        assert_eq!(
-            payees.expect("valid")[0].label.as_deref(),
-            Some("Zoë O’Neil – Šime")
-        );
+    fn a_file_in_a_code_page_is_refused_with_its_line() {
+        for name in [&b"Zo\xeb"[..], b"\xb7\xbf\xd7\xe2", b"\xc0\xed\xed\xe0"] {
+            let file = [
+                b"address;amount_sat;name\r\n",
+                A.as_bytes(),
+                b";4500;",
+                name,
+            ]
+            .concat();
+            let (line, reason) = parse(&file).map(drop).expect_err("refused");
+            assert_eq!(line, 2);
+            assert!(reason.contains("CSV UTF-8"), "{reason}");
+        }
     }
 }

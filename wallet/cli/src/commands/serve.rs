@@ -67,7 +67,8 @@ fn parse_unlock(text: &str) -> Result<(String, PathBuf), String> {
     let (name, file) = text
         .split_once('=')
         .ok_or("expected NAME=FILE, such as shop=password.txt")?;
-    Ok((name.to_owned(), PathBuf::from(file)))
+    let file = synod_input::expand_home(file).map_err(|it| it.to_string())?;
+    Ok((name.to_owned(), file))
 }
 
 pub(crate) async fn run(

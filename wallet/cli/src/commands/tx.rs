@@ -301,7 +301,7 @@ async fn read_transactions(hot: &HotSession, file: &str) -> Result<Vec<Transacti
         Err(PsbtError::NoMagic) => {}
         Err(error) => return Err(error.into()),
     }
-    let text = String::from_utf8_lossy(&bytes);
+    let text = synod_input::decode(&bytes).unwrap_or_default();
     let raw = Vec::<u8>::from_hex(text.trim()).ok();
     let transaction = raw.and_then(|raw| deserialize(&raw).ok());
     transaction.map(|it| vec![it]).ok_or_else(|| {

@@ -32,7 +32,7 @@ const COLDCARD: [(ScriptKind, &str, &str, &str); 3] = [
 /// # Errors
 /// When there is no such key, or several, or it is mistyped or private.
 pub fn read_signer(bytes: &[u8], kind: ScriptKind) -> Result<SignerKey, DefinitionError> {
-    let text = decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned());
+    let text = decode(bytes)?;
     let text = text.trim();
     if text.is_empty() {
         return Err(DefinitionError::Empty);

@@ -185,7 +185,8 @@ fn a_byte_order_mark_is_no_part_of_the_password() {
     let earlier = format::seal(&sealed.header, &key("\u{feff}right"), &payload).expect("sealed");
     fs::write(&path, earlier).expect("write");
     assert_eq!(code(&path, "\u{feff}right"), Ok(()));
-    assert_eq!(code(&path, "right"), Err("bad-password"));
+    assert_eq!(code(&path, "right"), Ok(()));
+    assert_eq!(code(&path, "wrong"), Err("bad-password"));
 }
 
 #[test]

@@ -102,7 +102,7 @@ async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
         .execute(&mut connection)
         .await?;
     connection.close().await?;
-    Ok(std::fs::read(temporary).map_err(sqlx::Error::Io)?)
+    Ok(synod_input::read(temporary).map_err(sqlx::Error::Io)?)
 }
 
 /// A program of an earlier release that has the database open could not pay after a migration.

@@ -133,7 +133,7 @@ impl SealedBackup {
     pub fn unlock(&self, password: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
         let secret = parse(&self.head)?.open(&self.header.derive_key(password)?);
         secret.ok_or_else(|| {
-            Failure::from(KeystoreError::BadPassword).hint(
+            Failure::from(KeystoreError::wrong(password)).hint(
                 "a backup keeps the password that it was made with, also after `synod-wallet passwd`; \
                  without that password, `synod-wallet create NAME --recover` recovers the coins from the seed words",
             )

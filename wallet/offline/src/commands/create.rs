@@ -130,6 +130,25 @@ impl PassphraseArgs {
     }
 }
 
+/// Correctness: every passphrase leads to a wallet, so one that is not as the user sees it is noticed only in a recovery.
+fn with_passphrase(
+    words: SeedWords,
+    passphrase: Zeroizing<String>,
+    is_recovery: bool,
+) -> Result<SeedWords, Failure> {
+    let passphrase = crate::password::check_new(passphrase)?;
+    // A pasted passphrase may have the byte-order mark of its file.
+    let passphrase = passphrase.trim_start_matches('\u{feff}');
+    if !is_recovery && passphrase.trim() != passphrase {
+        let message =
+            "the BIP39 passphrase begins or ends with a space, which a copy on paper would lose";
+        return Err(
+            Failure::new(Exit::InvalidData, "passphrase-space", message).hint("remove the space")
+        );
+    }
+    Ok(words.with_passphrase(passphrase))
+}
+
 fn ask(question: &str) -> Result<Zeroizing<String>, Failure> {
     prompt(question).map_err(|failure| match failure.code() {
         "password-needed" => {
@@ -199,8 +218,7 @@ impl Secrets {
         }
         let words = seed_words(session, args)?;
         let words = match args.passphrase.read()? {
-            // A byte-order mark is the editor's, not the user's.
-            Some(passphrase) => words.with_passphrase(passphrase.trim_start_matches('\u{feff}')),
+            Some(passphrase) => with_passphrase(words, passphrase, args.recover)?,
             None => words,
         };
         let password = session.password.read_new()?;

@@ -183,7 +183,7 @@ impl Home {
                 }
             } else if let Some(name) = of(RENAME) {
                 let hold = self.hold(&name)?;
-                if let Ok(new) = fs::read_to_string(self.dir.join(&file)) {
+                if let Ok(new) = synod_input::read_text(self.dir.join(&file)) {
                     self.finish_rename(&hold.name, &WalletName::parse(new.trim())?)?;
                 }
             }

@@ -31,7 +31,10 @@ impl Unpublished {
     ///
     /// Security: both parties of a swap may have wallets in one service.
     pub fn is_kept_by(&self, wallet: &str, hash: sha256::Hash) -> bool {
-        let records = self.0.iter().map(|home| fs::read(home.secret_record(hash)));
+        let records = self
+            .0
+            .iter()
+            .map(|home| synod_input::read(home.secret_record(hash)));
         records
             .flatten()
             .any(|maker| maker.is_empty() || maker == wallet.as_bytes())

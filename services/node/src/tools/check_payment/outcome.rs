@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
-use synod_service::{envelope, outln, redact_passwords, report_failure};
+use synod_service::{envelope, error_text, outln, report_failure};
 
 /// Why the exit code is not 0.
 pub(super) struct Failure {
@@ -29,7 +29,7 @@ impl Failure {
         move |error| Self {
             exit: Exit::Failed,
             code,
-            message: redact_passwords(&format!("{error:#}")),
+            message: error_text(format_args!("{error:#}")),
         }
     }
 }

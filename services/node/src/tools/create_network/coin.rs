@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 use std::fmt::Write as _;
 use std::fs::File;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -182,14 +181,7 @@ fn balance(text: &str) -> Result<(String, u64)> {
 }
 
 fn read_balances(file: &Path) -> Result<Vec<(String, u64)>> {
-    let mut bytes = Vec::new();
-    File::open(file)?
-        .take(MAX_FILE_BYTES as u64 + 1)
-        .read_to_end(&mut bytes)?;
-    ensure!(
-        bytes.len() <= MAX_FILE_BYTES,
-        "the file is larger than {MAX_FILE_BYTES} bytes"
-    );
+    let bytes = synod_input::read_all(File::open(file)?, MAX_FILE_BYTES as u64)?;
     let parsed = synod_payees::parse(&bytes, Content::Balances, |text| {
         match Address::parse(text, Network::Regtest) {
             Ok(_) => Ok((text.to_owned(), MIN_BALANCE_SAT)),

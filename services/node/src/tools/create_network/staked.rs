@@ -156,5 +156,5 @@ fn engine_table(kind: &EngineKind, network: &NewNetwork, founders: u32) -> Resul
 }
 
 fn read(file: &Path) -> Result<Founder> {
-    Ok(toml::from_str(&std::fs::read_to_string(file)?)?)
+    Ok(toml::from_str(&synod_input::read_text(file)?)?)
 }

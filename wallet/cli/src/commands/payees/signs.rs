@@ -35,7 +35,7 @@ fn a_sign_is_the_unit_only_under_its_ticker() {
         }
     }
     let windows_1252 = [ADDRESS.as_bytes(), b";1.250,40 \x80"].concat();
-    assert_eq!(cents("EUR", &windows_1252), Some(125_040));
+    assert_eq!(cents("EUR", &windows_1252), None);
 }
 
 #[test]

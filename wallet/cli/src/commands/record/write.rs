@@ -9,7 +9,7 @@ use synod_api::{
     records::{PutRecord, RecordCondition, RecordStore, RecordWriter, WriteRecords},
 };
 use synod_records::{MAX_PAYLOAD_BYTES, MAX_VALUE_BYTES, Payload};
-use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides, text::decode};
+use synod_wallet_core::{amount::parse_fee_rate, psbt::Overrides};
 use synod_wallet_hot::records::{self, RecordError, WriteRequest, WritersEdit, Writing, scripts};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -212,18 +212,14 @@ pub(super) async fn batch(hot: &HotSession, args: BatchArgs) -> Result<Output, F
     submit(hot, records::batch(args.store, body), args.write).await
 }
 
-/// Reads a value. UTF-8 keeps its line ends, so that the value has the file's hash.
+/// Reads a value. It keeps its line ends, so that it has the hash of a UTF-8 file.
 fn read_value(file: &str) -> Result<String, Failure> {
     // In UTF-16 the longest value has twice as many bytes, and a byte order mark.
     let bytes = read_input(file, 2 * MAX_VALUE_BYTES + 2)?;
-    match str::from_utf8(&bytes) {
-        Ok(text) => Ok(text.strip_prefix('\u{feff}').unwrap_or(text).to_owned()),
-        Err(_) => decode(&bytes).map_err(|_| {
-            let message = format!("{file} is not UTF-8 or UTF-16 text");
-            Failure::new(Exit::InvalidData, "not-text", message)
-                .hint("encode it, for example with base64")
-        }),
-    }
+    synod_input::decode_verbatim(&bytes).map_err(|error| {
+        Failure::new(Exit::InvalidData, "not-text", format!("{file}: {error}"))
+            .hint("encode binary data, for example with base64")
+    })
 }
 
 fn condition(key: &str, expected: Option<Option<HashHex>>) -> Vec<RecordCondition> {

@@ -11,10 +11,7 @@ use std::{
 
 use clap::Args;
 use synod_atomic_file::with_suffix;
-use synod_wallet_core::{
-    bitcoin::hashes::{Hash as _, sha256},
-    text,
-};
+use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
 use synod_wallet_offline::{
     exit::{Exit, Failure},
     io::read_input,
@@ -32,7 +29,7 @@ pub(super) struct FileArgs {
     #[arg(value_name = "FILE", required_unless_present = "files_from")]
     files: Vec<PathBuf>,
     /// Read file names from LIST, one per line or separated by NUL; - for standard input
-    #[arg(long, value_name = "LIST")]
+    #[arg(long, value_name = "LIST", value_hint = clap::ValueHint::FilePath)]
     files_from: Option<String>,
 }
 
@@ -49,7 +46,7 @@ impl FileArgs {
     pub(super) fn paths(&self) -> Result<Vec<PathBuf>, Failure> {
         let mut paths = self.files.clone();
         if let Some(list) = &self.files_from {
-            paths.extend(parse_list(&read_input(list, MAX_LIST_BYTES)?)?);
+            paths.extend(parse_list(&read_input(list, MAX_LIST_BYTES)?));
         }
         if paths.is_empty() {
             return Err(Failure::new(
@@ -62,33 +59,19 @@ impl FileArgs {
     }
 }
 
-/// Splits a list of names, which need not be UTF-8. UTF-16 is recognized only by its BOM, since NUL also separates names.
-fn parse_list(list: &[u8]) -> Result<Vec<PathBuf>, Failure> {
-    let decoded;
-    let list = match list {
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-            decoded = text::decode(list).map_err(|error| {
-                Failure::new(
-                    Exit::InvalidData,
-                    "not-text",
-                    format!("--files-from: {error}"),
-                )
-            })?;
-            decoded.as_bytes()
-        }
-        [0xef, 0xbb, 0xbf, rest @ ..] => rest,
-        _ => list,
-    };
+/// Splits a list of names. File names need not be text, so a list that is not is taken byte for byte.
+fn parse_list(list: &[u8]) -> Vec<PathBuf> {
+    let text = synod_input::decode_verbatim(list);
+    let list = text.as_ref().map_or(list, String::as_bytes);
     let separator = if list.contains(&0) { 0 } else { b'\n' };
-    Ok(list
-        .split(|byte| *byte == separator)
+    list.split(|byte| *byte == separator)
         .map(|name| match name {
             [line @ .., b'\r'] if separator != 0 => line,
             _ => name,
         })
         .filter(|name| !name.is_empty())
         .map(|name| PathBuf::from(OsStr::from_bytes(name)))
-        .collect())
+        .collect()
 }
 
 /// Returns `FILE.ots` for `FILE.ots.N`, the name under which `--again` keeps an old receipt.

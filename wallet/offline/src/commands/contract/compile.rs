@@ -27,6 +27,7 @@ use crate::{
 #[command(group = ArgGroup::new("what").required(true).args(["template", "contract"]))]
 pub struct CompileArgs {
     /// A policy, a miniscript or a wsh(...) descriptor, as text or in a file
+    #[arg(value_hint = clap::ValueHint::FilePath)]
     pub contract: Option<String>,
     /// escrow (buyer, seller, arbiter), vault (hot, recovery), inheritance (owner, heir) or swap (receiver, sender)
     #[arg(long, value_name = "NAME")]
@@ -152,8 +153,10 @@ fn named_keys(texts: &[String]) -> Result<Vec<(&str, String)>, Failure> {
                 "invalid --key (expected NAME=KEY)",
             )
         })?;
-        let key = match std::path::Path::new(key).is_file() {
-            true => read_text(key, MAX_CONTRACT_TEXT_BYTES)?,
+        let file = synod_input::expand_home(key)
+            .map_err(|error| Failure::new(Exit::Usage, "usage", error))?;
+        let key = match file.is_file() {
+            true => read_text(&file.to_string_lossy(), MAX_CONTRACT_TEXT_BYTES)?,
             false => key.to_owned(),
         };
         Ok((name, key))

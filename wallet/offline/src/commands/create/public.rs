@@ -44,7 +44,7 @@ pub struct PublicArgs {
     #[arg(long, value_name = "FILE|KEY", requires = "multisig")]
     pub key: Vec<String>,
     /// The keys after the first in `--key *.key`. If the option took several values, it would take a name that follows it.
-    #[arg(index = 2, value_name = "KEY", requires = "key", hide = true)]
+    #[arg(index = 2, value_name = "KEY", requires = "key", hide = true, value_hint = clap::ValueHint::FilePath)]
     more_keys: Vec<String>,
 }
 

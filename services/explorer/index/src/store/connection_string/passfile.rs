@@ -6,14 +6,15 @@ use super::Host;
 
 /// Gives each host the password of the first line `host:port:database:user:password` that matches it.
 pub(super) fn apply(path: &str, hosts: &mut [Host]) -> Result<(), String> {
+    let file = synod_input::expand_home(path).map_err(|error| error.to_string())?;
     let unreadable = |error: std::io::Error| format!("cannot read the passfile {path}: {error}");
-    if is_exposed(path.as_ref(), &std::fs::metadata(path).map_err(unreadable)?) {
+    if is_exposed(&file, &std::fs::metadata(&file).map_err(unreadable)?) {
         return Err(format!(
             "other users can access the passfile {path}; run chmod 600 on it"
         ));
     }
-    synod_service::warn_if_public(path.as_ref());
-    let text = std::fs::read_to_string(path).map_err(unreadable)?;
+    synod_service::warn_if_public(&file);
+    let text = synod_input::read_text(&file).map_err(unreadable)?;
     for host in hosts {
         let password = text.lines().find_map(|line| password_for(host, line));
         // Without a match, a password that sqlx found in `~/.pgpass` must not be sent either.

@@ -66,7 +66,9 @@ fn read_pem(setting: &str) -> Result<Vec<u8>> {
     if is_inline(setting) {
         return Ok(setting.trim().into());
     }
-    std::fs::read(setting).with_context(|| format!("cannot read the certificate or key {setting}"))
+    let text = synod_input::read_text(synod_input::expand_home(setting)?)
+        .with_context(|| format!("cannot read the certificate or key {setting}"))?;
+    Ok(text.into_bytes())
 }
 
 fn certificates(setting: &str) -> Result<Vec<CertificateDer<'static>>> {
