@@ -2,4 +2,5 @@
 
 mod build;
 mod dist;
+mod input;
 mod workspace;
