@@ -349,7 +349,7 @@ fn parse_checkpoint(text: &str) -> Result<(Height, BlockHash)> {
             hash.parse::<BlockHash>().ok()?,
         ))
     });
-    parts.with_context(|| format!("invalid trusted block {text} (expected HEIGHT:HASH)"))
+    parts.with_context(|| format!("invalid trusted block {text} (expected HEIGHT:HASH, such as 1200:3f9a...c41e with 64 hex digits)"))
 }
 
 /// Loads a preset by its name, or else a spec file, and applies overrides.

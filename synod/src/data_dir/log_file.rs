@@ -74,7 +74,7 @@ impl LoggedService {
 /// The filter is invalid, the file cannot be opened, or the process logs already.
 pub(crate) fn init(data: &Path, filter: &str, logged: watch::Sender<()>) -> anyhow::Result<()> {
     let filter = EnvFilter::try_new(filter)
-        .map_err(|_| anyhow::anyhow!("the log filter {filter:?} is not valid"))?;
+        .map_err(|_| anyhow::anyhow!("the log filter {filter:?} is not valid; write a level or a list, such as debug or info,synod_node=debug"))?;
     let log = LogFile {
         open: Mutex::new(OpenFile::open(data, MAX_LOG_BYTES)?),
         logged,

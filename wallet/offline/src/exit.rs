@@ -228,6 +228,9 @@ impl From<BuildError> for Failure {
             BuildError::LaterPayments { .. } => {
                 failure.hint("--cancel-later cancels them too; pay them again afterwards")
             }
+            BuildError::Dust(_) if synod_wallet_core::amount::Ticker::current().is_some() => {
+                failure.hint("the limit is 294 to 546 sat, by address type")
+            }
             BuildError::Dust(_) => failure.hint(
                 "the limit is 294 to 546 sat, by address type; a number without a unit is in satoshis",
             ),

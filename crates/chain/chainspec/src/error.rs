@@ -32,7 +32,7 @@ pub enum SpecError {
     #[error("unknown activation {0:?} (expected bip34, dersig, cltv, csv or segwit)")]
     UnknownActivation(String),
     /// The override is not of the form `NAME@HEIGHT`.
-    #[error("invalid activation {0:?} (expected NAME@HEIGHT)")]
+    #[error("invalid activation {0:?} (expected NAME@HEIGHT, such as cltv@1351)")]
     BadActivation(String),
     /// The settings of the engine are missing.
     #[error("chain spec: engine {0} needs the table [{0}]")]

@@ -35,7 +35,9 @@ impl std::str::FromStr for LogFormat {
 #[derive(Debug, thiserror::Error)]
 pub enum LoggingError {
     /// The filter is invalid.
-    #[error("the log filter {0:?} is not valid")]
+    #[error(
+        "the log filter {0:?} is not valid; write a level or a list, such as debug or info,synod_node=debug"
+    )]
     Filter(String),
     /// Logging is already initialized.
     #[error("logging is already initialized")]

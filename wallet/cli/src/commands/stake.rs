@@ -121,7 +121,7 @@ pub(crate) struct DelegateArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct UnbondArgs {
     /// Stake outputs as TXID:VOUT, all for one delegate
-    #[arg(required_unless_present = "delegate")]
+    #[arg(required_unless_present = "delegate", value_parser = synod_wallet_hot::inputs::outpoint)]
     outputs: Vec<OutPoint>,
     /// Select all stake with this sealing key, delegate hash or founder's name
     #[arg(long, value_name = "KEY", conflicts_with = "outputs")]
@@ -137,7 +137,7 @@ pub(crate) struct UnbondArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RedelegateArgs {
     /// Delegations or votes as TXID:VOUT
-    #[arg(required_unless_present = "from")]
+    #[arg(required_unless_present = "from", value_parser = synod_wallet_hot::inputs::outpoint)]
     outputs: Vec<OutPoint>,
     /// Select all delegations to this sealing key, delegate hash or founder's name
     #[arg(long, value_name = "KEY", conflicts_with = "outputs")]
@@ -153,6 +153,7 @@ pub(crate) struct RedelegateArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct WithdrawArgs {
     /// Stake outputs as TXID:VOUT [default: up to 100 that have finished unbonding, or 500 in a PSBT]
+    #[arg(value_parser = synod_wallet_hot::inputs::outpoint)]
     outputs: Vec<OutPoint>,
     /// Withdraw everything that has finished unbonding, in as many transactions as it takes; with -o, as a batch of PSBTs
     #[arg(long, conflicts_with_all = ["outputs", "dry_run"])]
