@@ -106,4 +106,5 @@ def test_a_terminal_shows_the_networks_coin(tmp_path):
             assert "GOLD" in shown and "BTC" not in shown
             assert "BTC" in piped and "GOLD" not in piped
         assert "write 0.1gold" in network.run(*network.command(2, "invoice", "1silver"), code=2)
+        assert "write 1250gold" in network.run(*network.command(2, "invoice", "1250"), code=2)
         assert "write 0.5gold" in network.run(*network.command(2, "invoice", "0.5"), code=2)

@@ -214,6 +214,25 @@ def test_a_node_names_the_form_and_the_option_of_its_address(tmp_path):
     assert "--listen" in user.run("synod-validator run -h")
 
 
+@pytest.mark.parametrize(
+    ("line", "form"),
+    [
+        ("wallet stake renew --commission 0.05", "a whole percentage from 0 to 100, such as 5 or 5%"),
+        ("wallet stake renew --commission 101%", "a whole percentage from 0 to 100"),
+        ("wallet consolidate --max-inputs many", "a whole number from 2 to 1000, such as"),
+        ("wallet send --max-inputs 1001", "a whole number from 1 to 1000, such as"),
+        ("wallet payout cancel first", "a whole number, 0 or more, such as"),
+        ("synod-miner --threads 1.5", "a whole number from 1 to 1024, such as"),
+        ("synod-miner --limit connections=many", "NAME=NUMBER with a whole number, such as"),
+        ("wallet psbt sign --signer mine", "the 8 hex digits"),
+        ("up --nodes 0", "a whole number from 1 to"),
+        ("fees set 1,5", "a number without a unit, such as 2 or 1.5"),
+    ],
+)
+def test_an_error_about_a_value_names_its_form(user, line, form):
+    assert f"expected {form}" in user.run(line, code=2)
+
+
 @pytest.mark.parametrize("option", ["--listen", "--esplora-listen", "--electrum-listen"])
 def test_the_explorer_names_the_form_of_its_addresses(user, option):
     line = f"synod-explorer --node {user.urls['SYNOD_URL_NODE']} {option} localhost:{free_port()}"

@@ -62,16 +62,22 @@ def confirm(network, txid):
     return txid
 
 
-def test_an_amount_without_a_unit_is_paid_in_satoshis_with_a_warning(network, clerk):
-    clerk.write(f"{SOMEBODY},1250,INV-1", f"{OTHER},480,C-5")
-    paid = json.loads(clerk.wallet("bakery", "send --payees due.csv --reference-column invoice --json"))
-    outputs = network.explorer.call("GET", f"/v1/transactions/{confirm(network, paid['data']['txid'])}")["outputs"]
-    assert {it["reference"]: it["amount_sat"] for it in outputs if "reference" in it} == {"INV-1": 1250, "C-5": 480}
-    first, second = paid["warnings"]
-    assert all(it in first for it in ("line 2", "0.00001250 EUR", "1250 EUR", "1250eur", "amount_eur")) and "line 3" in second
-    assert "warning: '1250' has no unit" in clerk.on_terminal(f"wallet -w bakery send --to {SOMEBODY}:1250 --yes")
-    for line in f"payout add --to {SOMEBODY}:1250", "treasury grant spend --per-day 1250", "consolidate --below 1250 --dry-run":
-        assert ["1250eur" in it for it in clerk.warnings("bakery", line)] == [True], line
+def test_an_amount_without_a_unit_is_refused(network, clerk):
+    clerk.write(f"{SOMEBODY},5eur,INV-1", f"{OTHER},1250,C-5")
+    for line in "send --payees due.csv", "psbt create --payees due.csv", "payout add --payees due.csv --request-id bare":
+        assert re.search("line 3: '1250' has no unit.* amount_eur", clerk.wallet("bakery", line, code=10)), line
+    for line in [
+        f"send --to {SOMEBODY}:1250 --yes",
+        "send --to mill:1250",
+        f"--offline psbt create --to {SOMEBODY}:1250 --fee-rate 1",
+        f"payout add --to {SOMEBODY}:1250",
+        "treasury grant spend --per-day 1250",
+        "consolidate --below 1250 --dry-run",
+    ]:
+        assert "write 1250eur for 1250 EUR, or 1250sat for 0.00001250 EUR" in clerk.wallet("bakery", line, code=2), line
+    for option in "", f"--explorer {network.endpoints['explorer']['url']}":
+        assert "write 1250eur" in clerk.run(f"faucet {SOMEBODY}:1250 {option}", code=1)
+        clerk.run(f"faucet {SOMEBODY} 1eur {option}")
     for recipient in f"{SOMEBODY}:1250sat", f"{SOMEBODY}:2eur", f"bitcoin:{SOMEBODY}?amount=2":
         assert clerk.warnings("bakery", f"send --to {recipient} --dry-run") == []
 
@@ -82,29 +88,25 @@ def test_a_sheet_in_euros_is_paid_in_euros(clerk):
     assert (review["data"]["sent_sat"], review["warnings"]) == (1_540_000_000, [])
 
 
-def test_a_refusal_of_an_amount_without_a_unit_names_the_cure(clerk):
-    refusal = json.loads(clerk.run(f"wallet -w bakery payout add --to {SOMEBODY}:250 --json", None))
-    assert not refusal["ok"] and ["250eur" in it for it in refusal["warnings"]] == [True]
-    clerk.write(f"{SOMEBODY},250,INV-1")
-    assert "write 250eur for 250 EUR" in clerk.error("bakery", "send --payees due.csv")["message"]
+def test_a_header_that_is_not_understood_names_the_cure(clerk):
     clerk.write(f"{SOMEBODY};250", header="address;Betrag")
     assert "amount_sat or amount_eur" in clerk.error("bakery", "send --payees due.csv")["message"]
 
 
-def test_a_scenario_warns_of_an_amount_without_a_unit(tmp_path):
-    (tmp_path / "month.toml").write_text(f'network.options = "{EUROS}"\nwallets.mill = "1250"\n[[step]]\nrun = "status"\n')
-    [warning] = json.loads(Newcomer(tmp_path).run("scenario run month.toml --json"))["warnings"]
-    assert all(it in warning for it in ("mill", "0.00001250 EUR", "1250 EUR", "btc in place of eur"))
+def test_a_scenario_needs_a_unit_and_takes_the_ticker(tmp_path):
+    for amount, code, expected in ("1250", 2, "the wallet mill: '1250' has no unit: write 1250eur"), ("2eur", 0, "ok"):
+        (tmp_path / "month.toml").write_text(f'network.options = "{EUROS}"\nwallets.mill = "{amount}"\n[[step]]\nrun = "status"\n')
+        assert expected in Newcomer(tmp_path).run("scenario run month.toml", code)
 
 
 def test_three_digits_after_a_separator_are_no_cents(clerk):
-    for header, cells in ("address,Amount (€)", "1.250"), ("address,amount,currency", "1.250,€"):
+    for header, cells in ("address,Amount (€)", "1.250"), ("address,amount,currency", "1.250,€"), ("address,amount_eur", "1.250"):
         clerk.write(f"{SOMEBODY},{cells}", header=header)
         assert "ambiguous" in clerk.wallet("bakery", "send --payees due.csv --dry-run", code=10)
 
 
 def test_a_price_in_euros_beside_satoshis_stays_a_note(clerk):
-    for header, amount in ("address;amount;price", "1260"), ("", "1260"), ("", "1260sat"):
+    for header, amount in ("address;amount_sat;price", "1260"), ("", "1260sat"):
         clerk.write(f"{SOMEBODY};{amount};12 €", header=header)
         assert clerk.data("wallet -w bakery send --payees due.csv --dry-run")["sent_sat"] == 1260
 
@@ -146,11 +148,11 @@ def test_a_terminal_shows_euros_and_a_pipe_satoshis(network, clerk, tmp_path):
 def test_a_rehearsal_speaks_of_euros_and_names_create_network(tmp_path):
     founder, up = Newcomer(tmp_path), f"up --detach --ports auto {EUROS}"
     try:
-        refusal = founder.run(f"{up} --wallet mill=20000eur --wallet bakery=500", code=1)
+        assert "'500' has no unit: write 500eur" in founder.run(f"{up} --wallet bakery=500", code=2)
+        refusal = founder.run(f"{up} --wallet mill=20000eur --wallet bakery=500sat", code=1)
     finally:
         founder.run("down", code=None)
     assert "need 20000.00000500 EUR," in refusal and "create-network --balance" in refusal and not re.search("BTC|fee", refusal)
-    assert "--wallet bakery: '500' has no unit" in refusal
 
 
 def test_ten_invoices_of_one_supplier_are_paid_after_one_wait(network, clerk):
@@ -266,25 +268,21 @@ def table(text):
     return list(csv.reader(io.StringIO(text)))
 
 
-def test_an_option_keeps_references_text_and_the_released_columns_stay(network, clerk, books):
+def test_references_stay_text_and_the_released_columns_stay(network, clerk, books):
     address, _ = books
     for files in zip(*(exports(network, clerk, address, it) for it in ("", "references", "references_as_text")), strict=True):
         plain, bare, marked = map(table, files)
         assert [it[:-1] for it in bare] == [it[:-1] for it in marked] == plain
-        assert {it[-1] for it in bare} == {"reference", *NUMBERS, "'=1+1", "a;'=2+2;", '1"&"2', "b,=3+3"}
+        assert {it[-1] for it in bare} == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "a;'=2+2;", '1"&"2', "b,=3+3"}
         assert {it[-1] for it in marked} == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "'a;'=2+2;", "'1\"&\"2", "'b,=3+3"}
-    for option, count in ("", 0), ("--references", 1), ("--references-as-text", 0):
-        warnings = clerk.warnings("books", f"history --statement --csv {option} -o month.csv --force")
-        assert sum("--references-as-text" in it for it in warnings) == len(warnings) == count
-    service = network.endpoints["wallet"]
-    response = get(f"{service['url']}/v1/wallets/books/history/export?references=true", headers=bearer(service["token"]))
-    assert "references_as_text" in response.headers["Warning"]
 
 
 @pytest.mark.skipif(not shutil.which("soffice"), reason="LibreOffice is not installed")
 @pytest.mark.parametrize("separators", ["44", "59", "44/59/9"])
 def test_libreoffice_keeps_marked_references_and_finds_no_formula(network, clerk, books, tmp_path, separators):
-    files = [*exports(network, clerk, books[0], "references_as_text"), exports(network, clerk, books[0], "references")[2]]
+    files = exports(network, clerk, books[0], "references")
+    # Without its apostrophes, a file shows that the spreadsheet does convert.
+    files.append(files[2].replace("'0", "0").replace("'2", "2"))
     for at, text in enumerate(files):
         (tmp_path / f"{at}.csv").write_text(text)
     command = ["soffice", f"-env:UserInstallation={(tmp_path / 'profile').as_uri()}", "--headless", f"--infilter=CSV:{separators},34,76"]
@@ -309,25 +307,29 @@ def test_every_list_of_outputs_offers_their_references(network, clerk, books, fo
         assert "reference" not in clerk.run(line)
     for path in f"/payments?address={address}", f"/address/{address}", f"/tx/{txid}":
         page = get(explorer + path).text
-        assert "<bdi>0001002</bdi>" in page and "references_as_text=true" in page and '1"&"2' not in page
+        assert "<bdi>0001002</bdi>" in page and "references=true" in page and '1"&"2' not in page
     plain, extended = (table(get(f"{explorer}/tx/{txid}/outputs.csv{it}").text) for it in ("", "?references=true"))
-    assert [it[:-1] for it in extended] == plain and [it[-1] for it in extended if address in it] == ["0001002"]
+    assert [it[:-1] for it in extended] == plain and [it[-1] for it in extended if address in it] == ["'0001002"]
     for option, last, expected in ("", "address", {address}), ("--references", "reference", texts):
         clerk.run(f"synod-explorer export --data {folder}/data/explorer --out {last} {option}")
         outputs = duckdb.read_parquet(f"{clerk.folder}/{last}/outputs/*/*", hive_partitioning=False).filter(f"address = '{address}'")
         assert (outputs.columns[-1], {it[-1] for it in outputs.fetchall()}) == (last, expected)
 
 
+def test_a_column_of_references_needs_a_decision(clerk):
+    clerk.write(f"{SOMEBODY},1eur,INV-1,X-2", header="address,amount,Reference,invoice")
+    for command in "send", "psbt create", "payout add --request-id undecided":
+        error = clerk.error("bakery", f"{command} --payees due.csv")
+        assert error["code"] == "references-undecided" and re.search("--reference-column Reference .* --no-references", error["hint"])
+    for option, expected in ("--no-references", []), ("--reference-column Reference", ["INV-1"]), ("--reference-column invoice", ["X-2"]):
+        assert re.findall(r"INV-1|X-2", clerk.wallet("bakery", f"send --payees due.csv {option} --dry-run")) == expected
+    for line in f"send {SOMEBODY} 1eur", f"payout add --to {SOMEBODY}:1eur", "send --payees due.csv --reference-column invoice":
+        clerk.wallet("bakery", f"{line} --no-references", code=2)
+
+
 def test_a_reference_that_is_not_published_gets_a_note(clerk):
-    clerk.write(f"{SOMEBODY},1eur,INV-1,X", header="address,amount,Reference,invoice")
     link = f"'bitcoin:{SOMEBODY}?amount=1&reference=INV-1'"
-    for source, cure in [
-        ("--payees due.csv", "--reference-column Reference"),
-        ("--payees due.csv --reference-column invoice", "--reference-column Reference"),
-        ("--payees due.csv --reference-column reference", None),
-        (link, "--reference TEXT"),
-        (f"{link} --reference INV-1", None),
-    ]:
+    for source, cure in (link, "--reference TEXT"), (f"{link} --reference INV-1", None):
         warnings = clerk.warnings("bakery", f"send {source} --dry-run")
         assert [cure in it for it in warnings] == [True] * bool(cure), source
     assert "not published" in clerk.warnings("strict", f"payout add --to {link}")[0]

@@ -187,9 +187,9 @@ def test_a_pruned_node_confirms_a_block_only_on_its_chain_and_at_its_height(ledg
 
 def test_the_exit_code_compares_the_exact_total_of_each_address(consortium, proof):
     other = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
-    for amounts in ["0.1gld"], ["10000000"], ["0.04btc", "0.06 GLD"]:
+    for amounts in ["0.1gld"], ["10000000sat"], ["0.04btc", "0.06 GLD"]:
         consortium.check(proof, *[f"--expect={SOMEBODY}={it}" for it in amounts])
-    for wrong in f"{SOMEBODY}=9999999", f"{SOMEBODY}=10000001":
+    for wrong in f"{SOMEBODY}=9999999sat", f"{SOMEBODY}=10000001sat":
         assert "has 0.10000000 GLD" in consortium.check(proof, "--expect", wrong, code=1)
     for second in f"{SOMEBODY.upper()}=0.1btc", f"{other}=0.1btc", f"{other}=0", f"{SOMEBODY}=0.1eur", SOMEBODY:
         assert "expect" in consortium.check(proof, EXPECT, "--expect", second, code=1)
@@ -373,19 +373,20 @@ def document(ledger, proof, *options, code=0):
     return result
 
 
-def test_matches_and_amounts_without_a_unit_are_reported_beside_the_same_output(consortium, proof):
+def test_matches_are_reported_beside_the_same_output_and_an_amount_needs_a_unit(consortium, proof):
     facts = consortium.verify(proof)
     vout = [sat for sat, _ in facts["outputs"]].index(AMOUNT_SAT)
     plain, _ = streams(consortium, proof)
-    for amount, is_bare in ("10000000", True), ("10000000 ", True), ("10000000sat", False), ("0.1gld", False):
+    for amount in "10000000sat", "0.1gld":
         output, notes = streams(consortium, proof, f"--expect={SOMEBODY}={amount}")
-        assert output == plain and ("means 10000000 satoshis (0.10000000 GLD)" in notes) == is_bare
+        assert output == plain
         assert re.findall("(?m)^matched: (.*)", notes) == [f"{facts['txid']}:{vout} pays 0.10000000 GLD to {SOMEBODY}"]
-    assert "means 500 satoshis" in consortium.check(proof, f"--expect={SOMEBODY}=500", code=1)
+    for amount in "10000000", "10000000 ":
+        assert "has no unit: write 10000000gld" in consortium.check(proof, f"--expect={SOMEBODY}={amount}", code=1)
 
 
 def test_json_has_the_facts_and_a_code_for_each_failure(consortium, proof):
-    facts, result = consortium.verify(proof), document(consortium, proof, f"--expect={SOMEBODY}={AMOUNT_SAT}", "--require-final")
+    facts, result = consortium.verify(proof), document(consortium, proof, f"--expect={SOMEBODY}={AMOUNT_SAT}sat", "--require-final")
     outputs = result["data"].pop("outputs")
     assert result["data"] == {
         "proven": True,
@@ -400,7 +401,7 @@ def test_json_has_the_facts_and_a_code_for_each_failure(consortium, proof):
         "coinbase": False,
     }
     assert [(it["vout"], it["amount_sat"]) for it in outputs] == list(enumerate(sat for sat, _ in facts["outputs"]))
-    assert [it["address"] for it in outputs if it["matched"]] == [SOMEBODY] and len(result["warnings"]) == 1
+    assert [it["address"] for it in outputs if it["matched"]] == [SOMEBODY] and result["warnings"] == []
     unsigned = proof | {"certificate": None, "height": 1}
     for file, option, code in (
         (proof, "--expect=500", "invalid-option"),

@@ -196,7 +196,7 @@ def test_batches_shrink_to_the_limit_and_a_rebuilt_one_keeps_its_references(netw
 def test_the_cold_review_shows_references_and_only_a_named_column_is_published(network, cli, tmp_path):
     payees, psbt = tmp_path / "payees.csv", tmp_path / "payment.psbt"
     payees.write_text(f"address,amount_sat,memo,reference\n{OTHERS[0]},5000,secret,INV-7\n{OTHERS[1]},6000,secret,\n")
-    for source in ["--payees", payees], [f"bitcoin:{SOMEBODY}?amount=0.001&message=secret&reference=INV-7"]:
+    for source in ["--payees", payees, "--no-references"], [f"bitcoin:{SOMEBODY}?amount=0.001&message=secret&reference=INV-7"]:
         outputs = json.loads(cli("payer", "send", *source, "--dry-run", "--json"))["data"]["outputs"]
         assert all(it["address"] for it in outputs)
     cli("payer", "psbt", "create", "--payees", payees, "--reference-column", "reference", "-o", psbt)

@@ -115,7 +115,7 @@ fn an_unbonding_pays_for_its_unconfirmed_bond() {
 fn a_renewal_keeps_the_commission_unless_it_is_changed() {
     let program = staking_wallet();
     program.mock.chain().has_votes = true;
-    bond(&program, &["--name=bob", "--commission=5"]);
+    bond(&program, &["--name=bob", "--commission=5%"]);
     for (options, tag) in [(&[][..], b"SYC\x05"), (&["--commission=0"], b"SYNR")] {
         let renew = ["stake", "renew", &first_output(&program), "--yes"];
         let sent = program.ok(&[&renew[..], options].concat());
