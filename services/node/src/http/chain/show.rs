@@ -134,9 +134,13 @@ fn warnings(state: &AppState, view: &ChainView, initial_sync: bool) -> Vec<(Warn
     let invalid_chain = view.heavier_invalid.as_ref().filter(|_| !initial_sync);
     all.extend(invalid_chain.map(|it| (WarningCode::InvalidChain, warnings::invalid_chain(it))));
     all.extend(monitor::warnings(state));
+    // A follower of a closed network has a key too, but makes no blocks.
+    let members = state.chain.members();
+    let is_member = members.is_none_or(|it| it.members.iter().any(|member| member.is_self));
     all.extend(
         state
             .payout_warning
+            .filter(|_| is_member)
             .map(|text| (WarningCode::MemberKeyPayout, text.to_owned())),
     );
     all.extend(missing_blocks::warning(&state.peers).map(|text| (WarningCode::PrunedBlocks, text)));
