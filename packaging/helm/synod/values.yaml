@@ -34,6 +34,8 @@ nodes:
   # Under bft, raft and paxos each is a member with a key of its own, unless `followers` is true.
   count: 3
   followers: false
+  # The keys of nodes that may connect although they are not members. A change restarts nothing.
+  followerKeys: []
   # Peers outside this release, as http://HOST:PORT.
   peers: []
   # NodePort or LoadBalancer gives each node a Service for the peer port, and for no other.

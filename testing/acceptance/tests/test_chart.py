@@ -87,6 +87,22 @@ def test_a_new_chain_spec_restarts_only_the_nodes_and_one_value_stops_all_pods()
     assert {it["replicas"] for it in workloads(render(network("dpos"), "stopped=true")).values()} == {0}
 
 
+def test_listing_a_follower_restarts_no_pod():
+    keys = ["ab" * 32, "cd" * 32]
+    before, after = render(RAFT), render(RAFT, f"nodes.followerKeys={{{','.join(keys)}}}")
+    assert workloads(before) == workloads(after)
+    assert after["ConfigMap", "spec"]["data"]["followers"].split() == keys
+    [setup] = workloads(after)["node"]["template"]["spec"]["initContainers"]
+    assert "ln -sf /spec/followers /data/followers" in setup["command"][-1]
+    assert render(RAFT, "nodes.followerKeys={}") == render(RAFT, "nodes.followerKeys=null") == before
+
+
+def test_a_follower_of_a_closed_network_waits_for_its_key():
+    for spec, waits in ('engine = "bft"', False), ('engine = "bft"\nclosed = true', True):
+        node = workloads(render(network("bft"), f"nodes.followers=true,chainSpec={spec}"))["node"]
+        assert ("member.key" in node["template"]["spec"]["initContainers"][0]["command"][-1]) == waits
+
+
 def test_only_the_peer_port_can_be_exposed():
     services = [it["spec"] for (kind, _), it in render(RAFT, "nodes.expose=LoadBalancer").items() if kind == "Service"]
     assert [[port["port"] for port in it["ports"]] for it in services if "type" in it] == [[9340]] * 3
@@ -117,6 +133,7 @@ MISTAKES = {
     f"{network('raft')},explorers.replicas=0": "the wallet service needs an explorer",
     f"{RAFT},nodes.count=0": "nodes.count must be 1 or more",
     f"{RAFT},nodes.followers=true": "members to follow",
+    f"{network('pow')},nodes.followerKeys={{{'ab' * 32}}}": "nodes.followerKeys needs the engine",
     f"{RAFT},validators.count=1": "validators need the engine pos or dpos",
     f"{RAFT},miner.enabled=true": "a miner needs the engine pow",
     f"{network('pow')},payout=": "set payout",
@@ -133,6 +150,7 @@ MISTAKES = {
     f"{RAFT},engine=Raft": "engine",
     f"{RAFT},token=secret": "token",
     f"{RAFT},nodes.key=00": "key",
+    f"{RAFT},nodes.followerKeys={{00}}": "followerKeys",
     f"{RAFT},nodes.count=three": "count",
     f"{RAFT},nodes.peers={{other:9340}}": "peers",
     f"{RAFT},wallet.names={{../shop}}": "names",

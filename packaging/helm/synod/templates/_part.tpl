@@ -44,6 +44,7 @@ The Service, pods and disruption budget of a part: (list $ NAME VALUES). The tem
   secrets    the entries of the Secret that it reads in /secrets
   needs      a shell condition on its volumes, for which the container `setup` waits
   token      [SECRET ENTRY, PATH] of a token that the program reads from its data directory
+  followers  whether the program reads the ConfigMap's list of followers from its data directory
   started, ready   the paths of those probes
   spare      how many pods may be evicted; without it there is no budget
 */}}
@@ -122,6 +123,9 @@ spec:
               until [ ! -e /spec/setup ] && {{ $part.needs }} && is_alone; do sleep 1; done
               {{- with $part.token }}
               ln -sf /secrets/{{ first . }} {{ last . }}
+              {{- end }}
+              {{- if $part.followers }}
+              ln -sf /spec/followers /data/followers
               {{- end }}
           env: {{ toJson $env }}
           resources: {{ toJson $values.resources }}

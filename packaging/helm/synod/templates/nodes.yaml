@@ -8,10 +8,11 @@ headless: true
 claims: {data: {{ $nodes.storage }}}
 secrets: [node.token]
 token: [node.token, /data/token]
+followers: {{ has .Values.engine (list "bft" "raft" "paxos") }}
 tls: {{ quote $nodes.tlsSecret }}
 annotations: {checksum/spec: {{ sha256sum .Values.chainSpec | quote }}}
-{{- /* A node with a list of keys would generate its own. */}}
-{{- if or $areMembers (regexMatch "--member[= ]" (join " " $nodes.args)) }}
+{{- /* A closed node, or one with a list of keys, would generate its own. */}}
+{{- if or $areMembers (regexMatch `(?m)^\s*closed\s*=\s*true` .Values.chainSpec) (regexMatch "--member[= ]" (join " " $nodes.args)) }}
 needs: "[ -e /data/member.key ]"
 {{- else }}
 needs: "[ -s /spec/network.toml ]"

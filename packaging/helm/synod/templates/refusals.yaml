@@ -33,6 +33,8 @@
     (not (int .nodes.count))
   "nodes.followers needs the engine bft, raft or paxos, and members to follow in nodes.peers"
     (and .nodes.followers (not (and .nodes.peers (has .engine (list "bft" "raft" "paxos")))))
+  "nodes.followerKeys needs the engine bft, raft or paxos"
+    (and (.nodes.followerKeys | default list | compact) (not (has .engine (list "bft" "raft" "paxos"))))
   "nodes.announce needs $(POD) in its host, or all nodes would announce the same URL"
     (and .nodes.announce (gt (int .nodes.count) 1) (not (contains "$(POD)" .nodes.announce)))
   "validators need the engine pos or dpos"
