@@ -51,7 +51,7 @@ sweep previous-manual "the commands and examples of the previous release's READM
     'needs_commit $previous_release; testing/releases.sh manual $previous_release'
 sweep rolling-upgrade 'an upgrade from the previous release, one machine at a time' \
     'crates/node/gossip/ crates/consensus/members/ crates/chain/seal/' \
-    'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; acceptance test_rolling_upgrade.py'
+    'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; acceptance test_rolling_upgrade.py test_closed_network.py'
 sweep previous-payments 'what random requests store, against what the previous release stores' \
     'wallet/hot/src/hot/spending wallet/hot/src/request wallet/cli/src/commands/send services/wallet/src/http/payments services/wallet/src/spend' \
     'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; SYNOD_SWEEP_SEED=$seed SYNOD_REQUESTS=$(scaled 150 30) acceptance test_previous_payments.py'
@@ -136,7 +136,7 @@ sweep reindex 'reindexes of long and pruned chains, and beside rival ones' \
     'SYNOD_OPERATOR_SEEDS=1 acceptance test_reindex_guard.py -k "pruned or rival"'
 sweep recoveries "the manual's procedures for lost machines and keys" \
     "$operations docs/replace-machine.md" \
-    'SYNOD_RECOVERIES=1 acceptance test_replace_machine.py test_recovery_procedures.py test_founded_networks.py -n 2'
+    'SYNOD_RECOVERIES=1 acceptance test_replace_machine.py test_recovery_procedures.py test_founded_networks.py test_closed_network.py -n 2'
 sweep outages 'each machine of a deployment killed, unplugged and left behind; needs root' \
     'packaging/ testing/acceptance/machines/ crates/support/service/src/upstreams docs/deployment.md' \
     'SYNOD_OUTAGE_SECONDS=$(scaled 20) acceptance test_machines.py'

@@ -202,18 +202,18 @@ class Founders:
 
     def found(self, count, *more):
         """`more` are further options of `create-network`."""
-        founders, listed = [self._add() for _ in range(count)], []
+        founders, payout = [self._add() for _ in range(count)], []
         options = ["--data", founders[0].data, "--block-time", "1s"]
         if self.engine == "pow":
             options = ["--hash-rate", 2]
         elif self.engine in STAKED:
             options += each("--founder", [it.new_founder_file() for it in founders])
         else:
-            listed = [*each("--member", [it.new_member_key() for it in founders]), "--payout", SOMEBODY]
-            options += listed
+            payout = ["--payout", SOMEBODY]
+            options += [*each("--member", [it.new_member_key() for it in founders]), *payout]
         run("synod-node", "create-network", "--engine", self.engine, *options, *more, self.spec)
         for founder in founders:
-            founder.options = listed + founder.peer_options([it for it in founders if it is not founder])
+            founder.options = payout + founder.peer_options([it for it in founders if it is not founder])
             founder.start(self.spec)
         if self.engine in STAKED:
             for founder in founders:
@@ -316,19 +316,14 @@ class Founders:
                 wait_for("the next block", lambda last=height: self.tip() > last)
 
     def admit(self):
-        """A member is voted in, and the operators forget their --member lists until they are told."""
+        """A member is voted in, although the operators have forgotten to list it as a follower."""
         voters, new = list(self.healthy), self._add()
-        option = f"--member {new.new_member_key()}"
-        new.options = [*each("--member", [it.key for it in self.healthy]), *new.peer_options(voters)]
+        new.new_member_key()
+        new.options = new.peer_options(voters)
         new.start(self.spec)
         responses = [it.post("/v1/members/changes?force=true", {"joins": new.key}) for it in voters]
-        assert option in str(responses[0].json.get("warnings")), responses[0].text
-        wait_for("the change", lambda: all(get(f"{it.url}/v1/members").json["changes"] for it in voters))
-        self._follow("--member")
-        for founder in voters:
-            founder.options += re.search("`(--member .*?)`", founder.report())[1].split()
-            founder.start(self.spec)
-            assert "--member" not in founder.report()
+        assert "`followers`" in str(responses[0].json.get("warnings")), responses[0].text
+        wait_for("the change", lambda: all(get(f"{it.url}/v1/members").json["changes"] for it in self.healthy))
 
     def mine_with_fast_clock(self, at, hours):
         founder = self.all[at]

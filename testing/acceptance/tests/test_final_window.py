@@ -41,6 +41,7 @@ def test_old_final_blocks_are_served_synced_verified_and_reindexed(tmp_path, mon
         member.start()
         check_old_block(member)
 
+        (data / "followers").write_text(node_program("member", "--data", tmp_path / "follower" / "data"))
         follower = Node(tmp_path / "follower", spec, "--peer", member.url)
         running.callback(follower.kill)
         wait_for("the follower to sync", lambda: follower.state() == member.state())

@@ -70,6 +70,10 @@ class Consortium:
         key = wait_for("a leader", named)
         return next(it for it in self.nodes if self.own_key(it) == key)
 
+    def list_follower(self, key):
+        for node in self.nodes:
+            (node.folder / "data/followers").write_text(key)
+
     def own_key(self, node):
         return next(it["key"] for it in self.members(node)["members"] if it["is_self"])
 
@@ -241,6 +245,7 @@ def test_a_member_joins_and_another_leaves(tmp_path):
     network = Consortium(tmp_path, "raft")
     network.grow(1)
     key = node_program("member", "--data", tmp_path / "new" / "data")
+    network.list_follower(key)
     peers = [word for it in network.nodes for word in ("--peer", it.url)]
     joining = Node(tmp_path / "new", network.spec, *peers)
     leaving = get(f"{network.nodes[0].url}/v1/members").json
@@ -304,7 +309,7 @@ def test_synod_members_names_a_key_that_the_nodes_lists_lack(tmp_path):
         key = node_program("member", "--data", tmp_path / "new")
         command = [program("synod"), "members", "add", key, "--force", "--json", "--data", tmp_path / "data"]
         [warning] = json.loads(subprocess.check_output(command, timeout=PATIENCE_S))["warnings"]
-        assert f"--member {key}" in warning
+        assert key in warning and "`followers`" in warning
     finally:
         network.stop()
 

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import subprocess
-import tomllib
 
 import pytest
 from founders import Founder, each
@@ -14,7 +13,7 @@ from test_failover import pay, site  # noqa: F401
 from test_replace_machine import run
 
 NGINX = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-PEERS, LOGIN, LEAVE = re.findall(r"^```sh.*?\n(.*?)^```", (ROOT / "docs/private-network.md").read_text(), re.M | re.S)
+FOLLOWER, CLOSE, LOGIN, LEAVE = re.findall(r"^```sh.*?\n(.*?)^```", (ROOT / "docs/private-network.md").read_text(), re.M | re.S)
 # The programs connect from 127.0.0.1, which is not listed.
 VALUES = {"IP1": "127.0.0.11", "IP2": "127.0.0.12", "IP3": "127.0.0.13", "PASSWORD": "hunter2"}
 CAROL, FROM_TWO, FROM_THREE = ["--user", "carol:hunter2"], ["--interface", VALUES["IP2"]], ["--interface", VALUES["IP3"]]
@@ -57,7 +56,7 @@ def assert_is_locked_out(node, member):
     def errors():
         return [it.get("last_error") or "" for it in node.get("/v1/peers").json["peers"]]
 
-    wait_for("the refusal", lambda: any("member" in it for it in errors()))
+    wait_for("the refusal", lambda: any("member" in it for it in errors()) and node.get("/v1/peers/connections").json["items"] == [])
     height = node.chain()["height"]
     wait_for("more blocks", lambda: member.chain()["height"] > height + 2)
     assert node.chain()["height"] == height
@@ -72,15 +71,6 @@ def assert_serves_only_peers(url):
     assert "height" not in get(f"{url}/metrics").text
 
 
-@pytest.mark.parametrize("leaving", ["a", "b", "c", ""])
-def test_any_member_can_leave_and_a_missing_key_is_reported(tmp_path, leaving):
-    script = f"systemctl() {{ :; }}; KEY1=a KEY2=b KEY3=c\n{PEERS}{LOGIN}KEY3={leaving}\n{LEAVE}".replace("/etc/synod", str(tmp_path))
-    (tmp_path / "nginx.conf").touch()
-    done = subprocess.run(["bash", "-ec", script], env=os.environ | VALUES, timeout=PATIENCE_S, check=False)
-    assert (done.returncode == 0) == bool(leaving)
-    assert tomllib.loads((tmp_path / "node.toml").read_text())["member"] == [it for it in "abc" if it != leaving]
-
-
 @pytest.mark.skipif(not NGINX, reason="nginx is not installed")
 def test_outsiders_and_former_members_can_neither_read_nor_write(site, tmp_path, monkeypatch):  # noqa: F811
     one, two, three, outsider = machines = [Founder(tmp_path / it) for it in ("one", "two", "three", "outsider")]
@@ -91,15 +81,14 @@ def test_outsiders_and_former_members_can_neither_read_nor_write(site, tmp_path,
     run("synod-wallet", *wallet, "create", "shop", "--password-file", secret)
     address = run("synod-wallet", *wallet, "--offline", "address", "new").strip()
     terms = ["--engine", "raft", "--block-time", "1s", "--balance", f"{address}=1btc", "--fee-address", SOMEBODY]
-    run("synod-node", "create-network", "--data", one.data, *terms, *each("--member", keys.values()), spec)
+    run("synod-node", "create-network", "--data", one.data, *terms, "--public", *each("--member", keys.values()), spec)
     listen = {it: f"127.0.0.1:{free_port()}" for it in machines}
     for machine in machines:
         site.stack.callback(machine.kill)
-        for name in ("node.toml", "nginx.conf"):
-            (machine.folder / name).touch()
-        machine.options = ["--config", machine.folder / "node.toml", "--peer-listen", listen[machine]]
+        (machine.folder / "nginx.conf").touch()
+        machine.options = ["--peer-listen", listen[machine]]
         machine.options += each("--peer", [f"http://{listen[it]}" for it in members if it is not machine])
-        machine.start(spec)
+        machine.start(shutil.copy(spec, machine.folder))
     founded = one.chain()["height"]
     proxy = Proxy(one.folder, one.url, site.explorer(one).url)
     site.stack.callback(proxy.stop)
@@ -107,10 +96,10 @@ def test_outsiders_and_former_members_can_neither_read_nor_write(site, tmp_path,
 
     def type_block(block, machines):
         for machine in machines:
-            script = 'systemctl() { echo "$@"; }\n' + block.replace("/etc/synod", str(machine.folder))
+            script = 'systemctl() { echo "$@"; }\n' + re.sub("/etc/synod|/var/lib/synod", str(machine.folder), block)
             units = subprocess.check_output(["bash", "-euc", script], env=os.environ | VALUES | keys, text=True, timeout=PATIENCE_S)
             if "synod-node" in units:
-                machine.start(spec)
+                machine.start(machine.spec)
             if "nginx" in units and machine is one:
                 proxy.restart()
 
@@ -118,11 +107,15 @@ def test_outsiders_and_former_members_can_neither_read_nor_write(site, tmp_path,
     admitted, refused = proxy.statuses(), [401] * 5
     assert admitted[:3] == [200] * 3 and set(admitted[3:]) <= {400, 422}
 
-    type_block(PEERS, members)
+    type_block(CLOSE, members)
     type_block(LOGIN, members)
     assert_is_locked_out(outsider, one)
-    outsider.start(spec, *each("--member", [*keys.values(), outsider.new_member_key()]))
+    keys["KEY"] = outsider.new_member_key()
+    outsider.start(one.spec)
     assert_is_locked_out(outsider, one)
+    type_block(FOLLOWER, members)
+    listed = one.chain()["height"]
+    wait_for("the follower's sync", lambda: outsider.chain()["height"] > listed)
     assert_serves_only_peers(f"http://{listen[one]}")
     for options in ([], ["--user", "carol:wrong"], ["-H", f"X-Forwarded-For: {VALUES['IP2']}"]):
         assert proxy.statuses(*options) == refused
@@ -137,7 +130,7 @@ def test_outsiders_and_former_members_can_neither_read_nor_write(site, tmp_path,
     for member in (one, two):
         assert member.post("/v1/members/changes?force=true", {"leaves": three.key}).status == 200
     wait_for("the change", lambda: all(it.get("/v1/members").json["changes"] for it in (one, two)))
-    type_block(LEAVE, [one, two])
     assert_is_locked_out(three, one)
+    type_block(LEAVE, [one, two])
     assert proxy.statuses(*CAROL) == proxy.statuses(*FROM_THREE) == refused
     assert proxy.statuses(*FROM_TWO) == admitted

@@ -119,6 +119,7 @@ def test_a_member_that_lost_its_disk_votes_with_a_new_key(consortium):
     lost.kill()
     empty(lost, keeps_key=False)
     change = {"leaves": leaves, "joins": node_program("member", "--data", lost.folder / "data")}
+    consortium.list_follower(change["joins"])
     lost.start()
     consortium.grow(1)
     for node in others:
@@ -154,7 +155,7 @@ def test_a_member_with_blocks_above_a_recovery_votes_from_an_empty_directory(con
 
 
 @extended
-def test_a_removed_member_that_returns_with_the_new_spec_follows(consortium):
+def test_a_removed_member_that_returns_with_the_new_spec_and_a_new_key_follows(consortium):
     *others, lost = consortium.nodes
     key = consortium.own_key(lost)
     lost.kill()
@@ -162,6 +163,8 @@ def test_a_removed_member_that_returns_with_the_new_spec_follows(consortium):
     for node in others:
         node.stop()
     recover(consortium, others, "--remove", key)
+    (lost.folder / "data/member.key").unlink()
+    consortium.list_follower(node_program("member", "--data", lost.folder / "data"))
     for node in consortium.nodes:
         node.start()
     consortium.grow(2)

@@ -1,0 +1,183 @@
+"""A founded network with members admits only them and the listed followers, and no foreign web origin."""
+
+import http.client
+import os
+import pathlib
+
+import pytest
+from founders import Founder, each
+from network import PATIENCE_S, SOMEBODY, get, post, wait_for
+from test_failover import site  # noqa: F401
+from test_replace_machine import extended, run
+
+EARLIER = os.environ.get("SYNOD_EARLIER_BIN")
+ENGINES = ["raft", *(pytest.param(it, marks=extended) for it in ("bft", "paxos"))]
+FOREIGN = "https://news.example"
+
+
+class Consortium:
+    def __init__(self, folder, stack, engine, *options):
+        self.folder, self.stack, self.spec = folder, stack, folder / "network.toml"
+        self.members = [self.machine(f"founder-{it}") for it in range(4 if engine == "bft" else 3)]
+        keys = each("--member", [it.new_member_key() for it in self.members])
+        terms = ["--engine", engine, "--block-time", "1s", "--fee-address", SOMEBODY, *keys, *options]
+        run("synod-node", "create-network", "--data", self.members[0].data, *terms, self.spec)
+
+    def machine(self, name):
+        machine = Founder(self.folder / name)
+        self.stack.callback(machine.kill)
+        return machine
+
+    def start(self, machine, *options, peers=None):
+        machine.options = each("--peer", [it.url for it in peers or self.members if it is not machine])
+        machine.start(self.spec, *options)
+
+    def start_members(self):
+        for member in self.members:
+            self.start(member)
+        grow(self.members)
+
+    def close_spec(self):
+        closed = self.folder / "closed.toml"
+        closed.write_text("closed = true\n" + self.spec.read_text())
+        self.spec = closed
+
+    def vote(self, voters, change):
+        before = voters[0].get("/v1/members").json["changes"]
+        for voter in voters:
+            response = voter.post("/v1/members/changes", change)
+            assert response.status == 200 or voter.get("/v1/members").json["changes"] > before, response.text
+        wait_for("the change", lambda: all(it.get("/v1/members").json["changes"] > before for it in voters))
+
+
+def grow(nodes, blocks=2):
+    goal = max(143, *(it.chain()["height"] for it in nodes)) + blocks
+    wait_for(f"height {goal}", lambda: min(it.chain()["height"] for it in nodes) >= goal)
+
+
+def list_follower(key, nodes):
+    for node in nodes:
+        with (node.data / "followers").open("a") as file:
+            file.write(f"{key}\n")
+
+
+def assert_is_cut_off(node, members):
+    wait_for("the end of its connections", lambda: node.get("/v1/peers/connections").json["items"] == [])
+    grow(members, 1)
+    height = node.chain()["height"]
+    grow(members, 3)
+    assert node.chain()["height"] == height
+
+
+def websocket_status(url, origin):
+    connection = http.client.HTTPConnection(url.removeprefix("http://"), timeout=PATIENCE_S)
+    headers = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "=="}
+    try:
+        connection.request("GET", "/api/v1/ws", headers=headers | {"Origin": origin})
+        return connection.getresponse().status
+    finally:
+        connection.close()
+
+
+def what_a_page_may_do(origin, node, explorer):
+    """Returns whether it may read the node and the explorer, post to each, and open a WebSocket."""
+    headers = {"Origin": origin}
+    reads = [get(url, headers=headers) for url in (f"{node.url}/v1/chain", f"{explorer.url}/api/address/{SOMEBODY}")]
+    posts = [post(url, "00", headers=headers) for url in (f"{node.url}/v1/transactions", f"{explorer.url}/api/tx")]
+    may_read = [it.headers.get("Access-Control-Allow-Origin") in ("*", origin) for it in reads]
+    return [*may_read, *(it.status != 403 for it in posts), websocket_status(explorer.url, origin) == 101]
+
+
+def test_a_new_network_admits_only_members_and_listed_followers(site, tmp_path):  # noqa: F811
+    network, application = Consortium(tmp_path, site.stack, "raft"), "http://localhost:5173"
+    network.start_members()
+    first, follower = network.members[0], network.machine("follower")
+    network.start(follower, "--allowed-origin", application, peers=[first])
+    grow(network.members)
+    assert follower.chain()["height"] == 0
+    assert "`synod-node member` prints the key" in follower.get("/v1/peers").json["peers"][0]["last_error"]
+
+    list_follower(follower.new_member_key(), [first])
+    grow([first, follower])
+    explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", f"--node={follower.url}", f"--allowed-origin={application}")
+    explorer.wait_ready()
+    assert what_a_page_may_do(FOREIGN, follower, explorer) == [False] * 5
+    assert what_a_page_may_do(application, follower, explorer) == [True] * 5
+    assert websocket_status(explorer.url, explorer.url) == 101
+
+    (first.data / "followers").write_text("")
+    assert_is_cut_off(follower, network.members)
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_member_that_slept_through_the_replacement_of_all_others_catches_up(site, tmp_path, engine):  # noqa: F811
+    network = Consortium(tmp_path, site.stack, engine)
+    network.start_members()
+    sleeper, *awake = network.members
+    sleeper.kill()
+    founders = list(awake)
+    for number, old in enumerate(founders):
+        new = network.machine(f"new-{number}")
+        list_follower(new.new_member_key(), awake)
+        network.start(new, peers=awake)
+        for member in awake:
+            assert member.post("/v1/peers", {"url": new.url}).status < 300
+        grow([*awake, new])
+        network.vote(awake, {"joins": new.key, "leaves": old.key})
+        awake = [it for it in awake if it is not old] + [new]
+    assert_is_cut_off(founders[-1], awake)
+    for founder in founders:
+        founder.kill()
+
+    network.start(sleeper, peers=awake)
+    grow([sleeper, *awake])
+    # Its key is still in the `followers` of those that joined before it.
+    *others, last = awake
+    network.vote([sleeper, *others], {"leaves": last.key})
+    assert_is_cut_off(last, [sleeper, *others])
+
+
+def test_a_public_network_is_open_and_closes_one_node_at_a_time(site, tmp_path):  # noqa: F811
+    network = Consortium(tmp_path, site.stack, "raft", "--public")
+    network.start_members()
+    (first, second, third), outsider = network.members, network.machine("outsider")
+    network.start(outsider)
+    grow([first, outsider])
+    explorer, chain_id = site.explorer(first), first.chain()["chain_id"]
+    assert what_a_page_may_do(FOREIGN, first, explorer) == [True] * 5
+
+    network.close_spec()
+    for member, other in (first, second), (second, third), (third, first):
+        member.stop_node()
+        grow([it for it in network.members if it is not member], 1)
+        network.start(member, peers=[*network.members, outsider])
+        grow([member, other], 1)
+    assert_is_cut_off(outsider, network.members)
+    assert what_a_page_may_do(FOREIGN, first, explorer) == [False] * 5
+    assert first.chain()["chain_id"] == chain_id
+
+    # A member that is down does not reopen the others.
+    third.stop_node()
+    network.start(first, peers=[second, outsider])
+    assert_is_cut_off(outsider, [first, second])
+
+
+@pytest.mark.skipif(not EARLIER, reason="SYNOD_EARLIER_BIN is not set")
+@pytest.mark.parametrize("engine", ["raft", "bft", "paxos"])
+def test_a_network_keeps_its_quorum_while_each_node_is_upgraded_and_closed(site, tmp_path, engine):  # noqa: F811
+    earlier = pathlib.Path(EARLIER) / "synod-node"
+    with pytest.MonkeyPatch.context() as patch:
+        for module in "founders", "test_replace_machine":
+            patch.setattr(f"{module}.program", lambda _: earlier)
+        network = Consortium(tmp_path, site.stack, engine)
+        network.start_members()
+        outsider = network.machine("outsider")
+        network.start(outsider)
+    grow([*network.members, outsider])
+    network.close_spec()
+    for member in network.members:
+        member.stop_node()
+        grow([it for it in network.members if it is not member])
+        network.start(member, peers=[*network.members, outsider])
+        grow(network.members)
+    assert_is_cut_off(outsider, network.members)
