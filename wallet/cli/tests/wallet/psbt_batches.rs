@@ -76,3 +76,17 @@ fn the_fee_limit_applies_to_the_sum() {
     program.write("batch", psbts[..7].join("\n"));
     program.ok(&SIGN);
 }
+
+#[test]
+fn yes_does_not_sign_a_payment_again_from_other_coins() {
+    let program = HotProgram::funded(&[1_000_000; 2]);
+    let (first, again) = (draft(&program, &["100000"]), draft(&program, &["100000"]));
+    program.write("first", &first);
+    program.write("again", &again);
+    program.write("both", format!("{first}\n{again}"));
+    let refused = |file| program.fails(&["psbt", "sign", file, "--yes"], 5);
+    assert_eq!(refused("both"), "same-payment-signed");
+    program.ok(&["psbt", "sign", "first"]);
+    assert_eq!(refused("again"), "same-payment-signed");
+    program.ok(&["psbt", "sign", "again", "--allow-repeat"]);
+}

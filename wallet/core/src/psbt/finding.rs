@@ -245,8 +245,6 @@ impl Finding {
             | Self::DistantDelay(..)
             | Self::ForeignInputs(_)
             | Self::FeeShareNotable(..)
-            | Self::SamePaymentSigned(_)
-            | Self::SamePaymentConfirmed(..)
             | Self::RecordOperation(_)
             | Self::StakeAtRisk { .. }
             | Self::Vote { .. } => Severity::Warning,
@@ -279,6 +277,7 @@ impl Finding {
             | Self::FeeShareTooHigh(..)
             | Self::NextBlockRate(_) => Some("--allow-high-fee"),
             Self::ConflictsWithSigned(..) => Some("--allow-replacement"),
+            Self::SamePaymentSigned(_) | Self::SamePaymentConfirmed(..) => Some("--allow-repeat"),
             Self::UnspendableOutput(..) | Self::UnknownScript(..) => Some("--allow-unspendable"),
             _ => None,
         }

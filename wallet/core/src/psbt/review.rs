@@ -37,6 +37,8 @@ pub struct Overrides {
     pub sighash: bool,
     /// `--allow-replacement`.
     pub replacement: bool,
+    /// `--allow-repeat`.
+    pub repeat: bool,
     /// `--allow-unspendable`.
     pub unspendable: bool,
 }
@@ -233,6 +235,7 @@ impl Review {
             Some("--allow-unverified-change") => overrides.unverified_change,
             Some("--allow-sighash") => overrides.sighash,
             Some("--allow-replacement") => overrides.replacement,
+            Some("--allow-repeat") => overrides.repeat,
             Some("--allow-unspendable") => overrides.unspendable,
             _ => false,
         };

@@ -535,7 +535,12 @@ fn a_conflicting_or_duplicate_version_of_a_signed_payment_is_flagged() {
             .collect::<Vec<_>>(),
         ["same-payment-signed"]
     );
-    assert!(review.refusals(Overrides::default()).is_empty());
+    assert_eq!(review.refusals(Overrides::default()), review.findings);
+    let allowed = Overrides {
+        repeat: true,
+        ..Overrides::default()
+    };
+    assert!(review.refusals(allowed).is_empty());
 }
 
 #[test]

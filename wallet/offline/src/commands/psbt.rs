@@ -116,6 +116,9 @@ pub struct AllowArgs {
     /// Allow signing a transaction that conflicts with one signed before, and is not its fee bump
     #[arg(long)]
     pub allow_replacement: bool,
+    /// Allow signing a PSBT that repeats a signed payment from other coins
+    #[arg(long)]
+    pub allow_repeat: bool,
     /// Allow an amount to OP_RETURN or to a script of an unknown type
     #[arg(long)]
     pub allow_unspendable: bool,
@@ -129,6 +132,7 @@ impl AllowArgs {
             unverified_change: self.allow_unverified_change,
             sighash: self.allow_sighash,
             replacement: self.allow_replacement,
+            repeat: self.allow_repeat,
             unspendable: self.allow_unspendable,
         }
     }

@@ -93,6 +93,7 @@ fn refusals(psbt: &Psbt) -> Vec<&'static str> {
         unverified_change: true,
         sighash: true,
         replacement: true,
+        repeat: true,
         unspendable: true,
     };
     let found = reviewed(psbt).refusals(allowed);
