@@ -14,7 +14,7 @@ from synod_client.service import Service
 
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
-from network import get, wait_for
+from network import get, post, wait_for
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
 # Also for one that matches spends with several recipients: a wallet without a keystore does not shuffle its outputs,
@@ -187,8 +187,8 @@ def test_a_payment_is_sent_again_after_its_conflict_has_vanished(shop, network, 
 
 
 @with_keystore
-@pytest.mark.parametrize("blocks,expected", [(1, 1), (20, 0)], ids=["in time", "after the timeout"])
-def test_an_evicted_swap_claim_is_sent_again_only_before_the_refund_opens(shop, network, blocks, expected):
+@pytest.mark.parametrize("blocks", [1, 20], ids=["in time", "after the timeout"])
+def test_an_evicted_swap_claim_is_sent_again_also_once_the_refund_is_open(shop, network, blocks):
     keys = {"receiver": shop.wallet.contract_key(), "sender": network.create_wallet(f"sender-{blocks}").contract_key()}
     contract = shop.wallet.compile_contract(keys, template="swap", hash=hashlib.sha256(b"7" * 32).hexdigest(), delay="20")
     network.faucet(contract["address"], 1_000_000)
@@ -198,8 +198,26 @@ def test_an_evicted_swap_claim_is_sent_again_only_before_the_refund_opens(shop, 
     network.drop(claim["txid"])
     network.mine(blocks)
     shop.program.start()
-    assert shop.wallet.payment(claim["txid"])["state"] == ("pending" if expected else "failed")
-    assert len(shop.paid()) == expected
+    assert shop.wallet.payment(claim["txid"])["state"] == "pending"
+    assert len(shop.paid()) == 1
+
+
+@with_keystore
+def test_a_swap_claim_waits_for_its_evicted_funding(shop, network):
+    sender = network.create_wallet("evicted-sender")
+    keys = {"receiver": shop.wallet.contract_key(), "sender": sender.contract_key()}
+    contract = shop.wallet.compile_contract(keys, template="swap", hash=hashlib.sha256(b"7" * 32).hexdigest(), delay="20")
+    funding = network.faucet(contract["address"], 1_000_000)
+    esplora = network.endpoints["explorer"]["esplora_root"]
+    signed = get(f"{esplora}/tx/{funding}/hex").body
+    claim = shop.wallet.spend_contract(contract, shop.payee, secrets=["37" * 32])
+    shop.program.kill()
+    network.drop(funding)
+    shop.program.start()
+    assert shop.wallet.payment(claim["txid"])["state"] == "unsent"
+    assert post(f"{esplora}/tx", signed).status == 200
+    network.mine()
+    wait_for(lambda: len(shop.paid()) == 1, "the claim")
 
 
 @with_keystore

@@ -14,7 +14,6 @@ use super::{
 };
 use crate::request::Request;
 
-const LATE: &str = "it reveals a secret, and its contract is empty or can be refunded by now; to claim anyway, spend the contract again";
 const COIN_GONE: &str = "one of its coins was spent by another transaction or no longer exists";
 
 /// How the delivery of a transaction ended.
@@ -31,8 +30,6 @@ pub(crate) enum Ending<'a> {
     Void,
     /// A snapshot revert has undone it.
     Undone,
-    /// Sending it again would reveal a secret too late.
-    Late,
     Abandoned,
 }
 
@@ -166,7 +163,6 @@ pub(super) async fn end_deliveries(
             Ending::Rejected(reason) => failed(EndReason::Rejected, reason),
             Ending::Conflicted => failed(EndReason::Conflicted, COIN_GONE),
             Ending::Void => failed(EndReason::Void, COIN_GONE),
-            Ending::Late => failed(EndReason::Void, LATE),
             Ending::Undone => failed(EndReason::Undone, "undone by a snapshot revert"),
         };
         let key = txid.to_byte_array().to_vec();
@@ -183,7 +179,7 @@ pub(super) async fn end_deliveries(
             .push_bind(error)
             .push(" WHERE state IN ('signed', 'broadcast') AND txid = ")
             .push_bind(key);
-        if let (Ending::Conflicted | Ending::Void | Ending::Late, Some(error)) = (ending, error) {
+        if let (Ending::Conflicted | Ending::Void, Some(error)) = (ending, error) {
             batch.run(connection).await?;
             record_loss(connection, txid, error).await?;
         }

@@ -216,11 +216,14 @@ impl Deliveries<'_> {
             let is_first = submission != Submission::Repeated;
             let delivery = match obstructed {
                 Some(delivery) => delivery,
-                None if !is_first && self.is_late_claim(explorer, transaction).await? => {
-                    let mut locked = self.hot.lock_undelivered(txid).await?;
-                    self.end_delivery(&mut locked, transaction, Ending::Late)
-                        .await?;
-                    Delivery::Failed(String::new())
+                None if !is_first && self.is_futile_claim(explorer, transaction).await? => {
+                    match self.foreign_conflict(explorer, transaction).await? {
+                        None => Delivery::Deferred("the contract lacks its coins".to_owned()),
+                        winner => {
+                            let locked = self.hot.lock_undelivered(txid).await?;
+                            self.exclude(locked, transaction, winner).await?
+                        }
+                    }
                 }
                 None => self.broadcast(explorer, transaction, is_first).await?,
             };

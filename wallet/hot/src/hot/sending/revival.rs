@@ -1,5 +1,5 @@
 //! Decides whether a conflicted transaction is sent again. It is sent once the conflict has vanished, unless that would reveal
-//! a contract's secret too late.
+//! a contract's secret for nothing.
 
 use synod_wallet_core::{bitcoin::Transaction, wallet::Wallet};
 
@@ -92,11 +92,10 @@ impl Deliveries<'_> {
         Ok(wallet.obstacle(&attempt.transaction).is_some() || wallet.is_in_block(attempt.txid))
     }
 
-    /// Returns whether a contract spend would reveal its secret although the coins are already spent, or can be refunded by now.
+    /// Returns whether a contract spend would reveal its secret although the contract lacks its coins.
     ///
-    /// Security: the other party of a swap may not have seen the first broadcast. After another one, it would have both the
-    /// secret and the refund.
-    pub(in crate::hot) async fn is_late_claim(
+    /// An open refund is no reason to withhold it. A node has had the secret, so only a confirmed claim protects its sender.
+    pub(in crate::hot) async fn is_futile_claim(
         self,
         explorer: &Explorer,
         transaction: &Transaction,
@@ -114,12 +113,8 @@ impl Deliveries<'_> {
         }
         let state = explorer.contract_before(&contract, |_| true).await?;
         Ok(transaction.input.iter().any(|input| {
-            let coin = state
-                .coins
-                .iter()
-                .find(|it| it.outpoint() == input.previous_output);
-            let mut refunds = contract.branches().iter().filter(|it| it.is_refund());
-            coin.is_none_or(|coin| refunds.any(|it| it.waits(coin, state.clock).is_empty()))
+            let mut coins = state.coins.iter();
+            !coins.any(|it| it.outpoint() == input.previous_output)
         }))
     }
 }
