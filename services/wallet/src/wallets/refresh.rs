@@ -247,7 +247,12 @@ impl OpenWallet {
             }
             result => result?,
         };
-        self.set_final_height(final_height).await?;
+        let reported = Finality {
+            is_supported: None,
+            height: final_height,
+        };
+        let verified = Box::pin(self.hot.verify_finality(reported, explorer)).await?;
+        self.set_final_height(verified.height).await?;
         let Some(reached) = reached else {
             return Ok(());
         };

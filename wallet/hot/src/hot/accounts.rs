@@ -42,6 +42,7 @@ impl<'a> Accounts<'a> {
         explorer: &'a Explorer,
         finality: Finality,
     ) -> Result<Self, HotError> {
+        let finality = Box::pin(hot.verify_finality(finality, explorer)).await?;
         let finality = hot.accept_finality(finality).await?;
         Ok(Self {
             hot,

@@ -22,19 +22,32 @@ impl HotWallet {
         &self,
         explorer: Option<&Explorer>,
     ) -> Result<Finality, HotError> {
-        let stored = self.store.finality().await?;
         let Some(explorer) = explorer else {
-            return Ok(stored);
+            return Ok(self.store.finality().await?);
         };
-        let mut reported = explorer.finality().await;
-        // Correctness: the explorer may have left the wallet's branch since the last sync, and finalized another one.
+        let reported = self.verify_finality(explorer.finality().await, explorer);
+        self.accept_finality(reported.await?).await
+    }
+
+    /// Reduces a report to what the explorer confirms for the wallet's own branch.
+    ///
+    /// Correctness: a final height names no block, and may be of another branch than the last sync. The height is read again
+    /// after the block, so that one of the two readings is from the explorer that has the block, even across a failover.
+    pub async fn verify_finality(
+        &self,
+        mut reported: Finality,
+        explorer: &Explorer,
+    ) -> Result<Finality, HotError> {
+        let stored = self.store.finality().await?;
         if let Some((height, _)) = self.newly_final(reported, stored).await?
             && let Some(block) = self.store.block_up_to(height).await?
-            && explorer.has_block(block.height, block.hash).await != Ok(true)
         {
-            reported.height = None;
+            reported.height = match explorer.has_block(block.height, block.hash).await {
+                Ok(true) => reported.height.min(explorer.final_height().await),
+                _ => None,
+            };
         }
-        self.accept_finality(reported).await
+        Ok(reported)
     }
 
     /// As [`Self::finality`], without a request if the engine is known to have none.
