@@ -109,6 +109,7 @@ pub(crate) fn pay_batch<'a>(
         let (hot, explorer) = (wallet.hot(), state.wallets.explorer());
         let deadline = broadcast_deadline(state).deadline();
         wallet.refresh(explorer).await?;
+        state.wallets.hold_earlier_revoked(hot).await?;
         let selected = timeout_at(deadline, async {
             match selection {
                 Selection::Queued => {

@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import json
 import random
 import shutil
 import sqlite3
@@ -217,7 +218,7 @@ def test_a_swap_claim_waits_for_its_evicted_funding(shop, network):
     assert shop.wallet.payment(claim["txid"])["state"] == "unsent"
     assert post(f"{esplora}/tx", signed).status == 200
     network.mine()
-    wait_for(lambda: len(shop.paid()) == 1, "the claim")
+    wait_for("the claim", lambda: len(shop.paid()) == 1)
 
 
 @with_keystore
@@ -377,3 +378,17 @@ def test_a_payout_whose_approval_a_restore_has_lost_is_not_reported_as_cancelled
     assert refusal(shop.wallet.call, "POST", f"/payouts/{payout}/reject") == "payment-restored"
     shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
     assert (shop.wallet.payout(payout)["state"], shop.paid()) == ("confirmed", [60_000])
+
+
+def test_the_payouts_of_a_token_that_an_earlier_release_has_revoked_are_held(shop):
+    shop.wallet.configure_payouts(max_age_s=3600)
+    tokens = [shop.wallet.call("POST", "/tokens", {"scope": "spend"})["token"] for _ in range(2)]
+    held, paid = (Wallet(shop.program.url, it, "shop").create_payout(shop.payee, 50_000)["id"] for it in tokens)
+    shop.program.kill()
+    # Release 0.9.0 revoked a token without limits by removing it from this file.
+    file = shop.files / "shop.tokens.json"
+    stored = json.loads(file.read_text())
+    file.write_text(json.dumps({"wallet": stored["wallet"], "tokens": stored["tokens"][1:]}))
+    shop.program.start()
+    assert shop.wallet.flush_payouts()["payouts"] == [paid]
+    assert "revoked" in shop.wallet.payout(held)["hold"]["reason"]

@@ -19,7 +19,7 @@ from network import PATIENCE_S, SOMEBODY, Person, bearer, get, request, wait_for
 FUNDS = 10_000_000
 NUMBERS = itertools.count(1)
 # Each test takes one. They have no password, which would cost two key derivations.
-HOT_WALLETS = [f"hot{number}" for number in range(20)]
+HOT_WALLETS = [f"hot{number}" for number in range(22)]
 
 
 @pytest.fixture(scope="module")
@@ -186,6 +186,17 @@ def test_a_failed_payout_of_a_revoked_token_can_be_approved_before_its_first_ret
     fail_batch(network, hot)
     hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
     assert decide(hot, "approve", payout)["decision"]["approved"]
+    assert hot.retry_payout(payout["id"])["payouts"] == [payout["id"]]
+
+
+def test_an_approval_from_before_the_revocation_allows_no_retry(network, hot):
+    shop = grant(network, hot, per_payment_sat=10_000)
+    payout = shop.create_payout(SOMEBODY, 50_000)
+    decide(hot, "approve", payout)
+    fail_batch(network, hot)
+    hot.call("DELETE", f"/tokens/{shop.recorded['id']}")
+    assert refusal(hot.retry_payout, payout["id"]) == "payout-over-limit"
+    decide(hot, "approve", payout)
     assert hot.retry_payout(payout["id"])["payouts"] == [payout["id"]]
 
 

@@ -15,7 +15,7 @@ use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
-use synod_wallet_hot::{marker::Marker, request::Caller, store::Store};
+use synod_wallet_hot::{hot::HotWallet, marker::Marker, request::Caller, store::Store};
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
@@ -31,7 +31,7 @@ const MAX_FILE_BYTES: u64 = 4 << 20;
 /// How many hex digits of a token's hash are its id.
 const ID_DIGITS: usize = 16;
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct TokenFile {
     /// The checksum of the wallet's descriptors. A file left behind by a manual deletion grants nothing on another wallet.
     wallet: String,
@@ -39,6 +39,9 @@ struct TokenFile {
     /// A hash of the idempotency key and the request that created the wallet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creation: Option<String>,
+    /// Whether the payouts of every removed token are held, or were kept on purpose. Files of 0.9.0 lack it.
+    #[serde(default)]
+    has_held_revoked: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -57,6 +60,17 @@ struct StoredToken {
     /// The hashes of the secrets that repeats with another operator's token got.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     reissued: Vec<String>,
+}
+
+impl Default for TokenFile {
+    fn default() -> Self {
+        Self {
+            wallet: String::new(),
+            tokens: Vec::new(),
+            creation: None,
+            has_held_revoked: true,
+        }
+    }
 }
 
 impl TokenFile {
@@ -164,6 +178,10 @@ impl Wallets {
         id: &str,
         keeps_payouts: bool,
     ) -> Result<(), ApiError> {
+        if keeps_payouts {
+            let wallet = self.find(name).await?;
+            self.hold_earlier_revoked(&wallet.hot).await?;
+        }
         let tokens = self.tokens(name).await?;
         let may_pay = |it: &WalletToken| it.id == id && it.scope == TokenScope::Spend;
         if !keeps_payouts && tokens.iter().any(may_pay) {
@@ -171,6 +189,28 @@ impl Wallets {
             wallet.hot.payouts().hold_token(id).await.map_err(of_hot)?;
         }
         self.remove_token(name, id).await
+    }
+
+    /// Holds the payouts of the tokens that a release has revoked without holding them. It acts once for each token file.
+    pub(crate) async fn hold_earlier_revoked(&self, hot: &HotWallet) -> Result<(), ApiError> {
+        // A damaged file must not stop the queue. Every request with a token reports it.
+        if self
+            .read_tokens(hot.name())
+            .ok()
+            .is_none_or(|it| it.has_held_revoked)
+        {
+            return Ok(());
+        }
+        let registry = self.registry.lock().await;
+        let mut file = self.current_tokens(&registry, hot.name())?;
+        if file.has_held_revoked {
+            return Ok(());
+        }
+        let valid = Vec::from_iter(file.tokens.iter().map(StoredToken::id));
+        let held = hot.payouts().hold_tokens_except(&valid);
+        held.await.map_err(of_hot)?;
+        file.has_held_revoked = true;
+        self.write_tokens(hot.name(), &file)
     }
 
     async fn remove_token(&self, name: &str, id: &str) -> Result<(), ApiError> {
@@ -243,6 +283,7 @@ impl Wallets {
             wallet,
             tokens,
             creation: file.creation,
+            has_held_revoked: file.has_held_revoked,
         })
     }
 

@@ -15,6 +15,8 @@ pub(crate) const MAX_TOKEN_PAYOUTS: u32 = 1000;
 /// The period of a daily limit, and the default duration of a hold, in seconds.
 const DAY: u32 = 24 * 3600;
 const REVOKED: &str = "its token was revoked";
+/// The `refusal` of a batched payout whose approval does not extend to a retry.
+const OUTDATED: &str = "it was approved before its token was revoked";
 const UNCAPPED: &str = "its token's limits need the queue's `max_fee_rate_sat_vb`";
 
 /// A payout's share of the fee of a new transaction, in satoshis.
@@ -142,10 +144,12 @@ impl Store {
         let statements = "INSERT OR IGNORE INTO revoked_tokens VALUES (?1); \
             UPDATE payouts SET limited_by = ?1, limits = '{}' WHERE stage = 'queued' AND limited_by IS NULL \
                 AND (SELECT token FROM requests WHERE request = payouts.request) = ?1; \
+            UPDATE payouts SET refusal = ?2 WHERE limited_by = ?1 AND stage = 'batched' AND decision IS NOT NULL; \
             SELECT id FROM payouts WHERE limited_by = ?1 AND stage = 'queued'";
         self.write_unversioned(async |connection| {
             let ids: Vec<i64> = sqlx::query_scalar(statements)
                 .bind(token)
+                .bind(OUTDATED)
                 .fetch_all(&mut *connection)
                 .await?;
             for id in ids {
@@ -166,6 +170,26 @@ impl Store {
             .execute(&mut *self.connection().await?)
             .await?;
         Ok(())
+    }
+
+    /// Takes back the approvals of some payouts that precede the revocation of their tokens.
+    pub(crate) async fn withdraw_approvals(&self, ids: &[i64]) -> Result<(), StoreError> {
+        let update = "UPDATE payouts SET decision = NULL, refusal = NULL WHERE id IN (SELECT value FROM json_each(?)) AND refusal = ?";
+        sqlx::query(update)
+            .bind(json!(ids).to_string())
+            .bind(OUTDATED)
+            .execute(&mut *self.connection().await?)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the tokens that have requested payouts, and whose revocation is not recorded.
+    pub(crate) async fn paying_tokens(&self) -> Result<Vec<String>, StoreError> {
+        let query = "SELECT DISTINCT token FROM payouts CROSS JOIN requests USING (request) \
+            WHERE token IS NOT NULL AND token NOT IN revoked_tokens";
+        Ok(sqlx::query_scalar(query)
+            .fetch_all(&mut *self.connection().await?)
+            .await?)
     }
 
     /// Records the first decision on a limited payout, unless it has expired or is to be cancelled. Only a held one can be rejected.

@@ -26,6 +26,7 @@ impl Payouts<'_> {
         decision.decided_by = caller.token();
         if approved {
             self.hot.store.limit_revoked(id).await?;
+            self.hot.store.withdraw_approvals(&[id]).await?;
         }
         self.hot.store.decide(id, &decision).await?;
         let row = self.row(id).await?;
@@ -41,6 +42,16 @@ impl Payouts<'_> {
     /// Returns the held payouts that are due to be cancelled. Sync first: a restored copy lacks later approvals.
     pub async fn ended_holds(self) -> Result<Vec<i64>, HotError> {
         Ok(self.hot.store.ended_holds().await?)
+    }
+
+    /// Holds the queued payouts of all tokens but some.
+    pub async fn hold_tokens_except(self, valid: &[String]) -> Result<(), HotError> {
+        for token in self.hot.store.paying_tokens().await? {
+            if !valid.contains(&token) {
+                self.hold_token(&token).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Holds the queued payouts of a token that is being revoked.

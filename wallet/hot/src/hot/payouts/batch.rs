@@ -168,6 +168,8 @@ impl<'w> Payouts<'w> {
             if !payouts.iter().any(|it| it.id == payout) || current(&status.attempts).is_some() {
                 return Err(PayoutError::NotFailed(payout).into());
             }
+            let ids = Vec::from_iter(payouts.iter().map(|it| it.id));
+            self.hot.store.withdraw_approvals(&ids).await?;
             self.check_unpaid(&payouts, &status.attempts).await?;
             let finality = self.hot.finality(explorer).await?;
             self.hot
