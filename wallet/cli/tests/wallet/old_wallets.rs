@@ -145,6 +145,21 @@ async fn a_joint_payment_is_bumped_if_the_wallet_has_the_parents_of_its_inputs()
 }
 
 #[tokio::test]
+async fn a_final_height_from_another_explorer_does_not_apply_to_the_synced_branch() {
+    let test = TestWallet::new(&[900_000]).await;
+    let tip = test.mock.chain().tip();
+    test.mock.chain().final_height = Some(tip);
+    let majority = test.explorer.finality().await;
+    for (own, expected) in [(None, None), (Some(0), None), (Some(tip), Some(tip))] {
+        test.mock.chain().final_height = own;
+        test.sync().await;
+        let accounts = Accounts::new(&test.wallet, &test.explorer, majority);
+        accounts.await.unwrap();
+        assert_eq!(test.wallet.final_height(None).await.unwrap(), expected);
+    }
+}
+
+#[tokio::test]
 async fn a_backlog_reports_the_end_of_an_earlier_deposit_before_new_ones() {
     let test = TestWallet::new(&[900_000]).await;
     let taken_back = test.mock.pay(&own(1), &[50_000]);
