@@ -412,6 +412,17 @@ def test_the_queue_does_not_raise_a_large_cheap_payment_for_a_small_batch(networ
     assert wallet.payout_queue()["error"] is None
 
 
+def test_the_queue_says_why_it_does_not_raise_a_direct_payment(network):
+    wallet = network.create_wallet("cheap-direct", 20_000_000)
+    wallet.call("POST", "/payments", {"recipients": [{"address": SOMEBODY, "amount_sat": 1000}] * 250})
+    txid = wallet.call("POST", "/payments", {"recipients": [{"address": SOMEBODY, "amount_sat": 60_000}], "raise_fee": True})["txid"]
+    miss_a_block(network)
+    network.set_fees(50)
+    wallet.configure_payouts(max_fee_rate=50)
+    assert f"payment {txid} is unconfirmed, and its fee is not raised" in str(wallet.payout_queue()["error"])
+    network.mine()
+
+
 def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(network):
     wallet = network.create_wallet("small", 100_000_000)
     wallet.configure_payouts(paused=True, batch_size=10, max_age_s=0, fee_rate=80)

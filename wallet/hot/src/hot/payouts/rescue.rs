@@ -223,7 +223,7 @@ impl<'w> Rescue<'w> {
 }
 
 impl Payouts<'_> {
-    /// Describes a batch that has missed a block, and whose fee the queue does not raise to the estimate.
+    /// Describes a batch or a payment with `raise_fee` that has missed a block, and whose fee the queue does not raise to the estimate.
     pub(super) async fn batch_below_estimate(
         self,
         explorer: &Explorer,
@@ -247,17 +247,21 @@ impl Payouts<'_> {
                 continue;
             };
             let first = self.hot.payment_id(wallet, txid).await?;
-            if !self.is_batch(first).await? {
+            let kind = if self.is_batch(first).await? {
+                "batch"
+            } else if self.hot.request_of(first).await?.raises_fee {
+                "payment"
+            } else {
                 continue;
-            }
+            };
             if pays_for_others(self.hot, wallet, &chain, estimate.min(cap)).await? {
                 return Ok(Some(format!(
-                    "batch {txid} is unconfirmed, and its fee is not raised, because that would pay more than 10 % of its amount, or 0.1 BTC, for other transactions with a low fee rate; wait for those to confirm, or add a child with `synod-wallet cpfp --allow-high-fee`"
+                    "{kind} {txid} is unconfirmed, and its fee is not raised, because that would pay more than 10 % of its amount, or 0.1 BTC, for other transactions with a low fee rate; wait for those to confirm, or add a child with `synod-wallet cpfp --allow-high-fee`"
                 )));
             }
             if estimate > cap {
                 return Ok(Some(format!(
-                    "batch {txid} is unconfirmed, and the fee estimate of {} sat/vB exceeds the queue's maximum fee rate; raise that, or wait for lower fees",
+                    "{kind} {txid} is unconfirmed, and the fee estimate of {} sat/vB exceeds the queue's maximum fee rate; raise that, or wait for lower fees",
                     estimate.to_sat_per_vb_ceil()
                 )));
             }
