@@ -2,12 +2,12 @@
 
 mod error;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use synod_api::wallet::SweepBody;
 use synod_wallet_core::{
     bdk_wallet::{KeychainKind, miniscript::psbt::PsbtExt as _},
-    bitcoin::{Amount, FeeRate, Psbt, ScriptBuf, Transaction, Txid},
+    bitcoin::{Amount, FeeRate, OutPoint, Psbt, ScriptBuf, Transaction, Txid},
     keystore::Revealed,
     psbt::{self, Context, Review},
     sweep::{KeyPlace, MAX_SWEEP_ADDRESSES, Sweep, SweepCoin, SweepError, SweepKeys},
@@ -37,6 +37,8 @@ pub struct PreparedSweep {
     pub body: SweepBody,
     /// Whether the scan of a descriptor ended at [`MAX_SWEEP_ADDRESSES`], before its gap limit.
     pub is_cut_off: bool,
+    /// Whether it leaves coins that a later sweep can take. Those that are worth less than their own fee do not count.
+    pub has_rest: bool,
 }
 
 impl PreparedSweep {
@@ -51,12 +53,12 @@ impl PreparedSweep {
     ) -> Result<Self, SweepingError> {
         let keys = SweepKeys::parse(keys)?;
         let FoundCoins {
-            mut coins,
+            coins: all,
             deferred,
             unconfirmed,
             is_cut_off,
         } = find_coins(explorer, &keys, gap).await?;
-        let found = coins.len() + deferred;
+        let found = all.len() + deferred;
         let parents: Vec<Txid> = unconfirmed.keys().copied().collect();
         wallet
             .fetch_ancestors(Some(explorer), parents, false)
@@ -69,6 +71,7 @@ impl PreparedSweep {
                 unconfirmed.keys().copied().filter(is_costly).collect()
             })
             .await?;
+        let mut coins = all.clone();
         coins.retain(|coin| !costly.contains(&coin.previous.compute_txid()));
         let descriptors = wallet.descriptors();
         let build = |index, ancestor_fee| -> Result<Sweep, SweepingError> {
@@ -123,6 +126,7 @@ impl PreparedSweep {
             coins_left: count(found - review.inputs.len()),
         };
         Ok(Self {
+            has_rest: deferred > 0 || leaves_value(&sweep, &keys, all, fee_rate),
             keys,
             sweep,
             review,
@@ -169,6 +173,15 @@ impl PreparedSweep {
             Some(error) => Err(SweepingError::Unsent(paid.txid, error)),
         }
     }
+}
+
+/// Returns whether the coins that a sweep does not take would pay for another one.
+fn leaves_value(sweep: &Sweep, keys: &SweepKeys, mut coins: Vec<SweepCoin>, rate: FeeRate) -> bool {
+    let Transaction { input, output, .. } = &sweep.psbt().unsigned_tx;
+    let swept: HashSet<_> = input.iter().map(|it| it.previous_output).collect();
+    coins.retain(|it| !swept.contains(&OutPoint::new(it.previous.compute_txid(), it.vout)));
+    let to = output[0].script_pubkey.clone();
+    Sweep::build(keys, coins, to, rate, Amount::ZERO).is_ok()
 }
 
 /// Returns a text that identifies some keys and reveals nothing secret: the first script of each.

@@ -36,7 +36,7 @@ pub const EXIT_CODES: [(Exit, &str); 13] = [
     (Exit::Timeout, "timed out"),
     (
         Exit::Incomplete,
-        "not fully signed, or a timestamp is pending",
+        "not fully signed, a timestamp is pending, or a sweep has left coins",
     ),
     (Exit::InvalidData, "invalid file, address, PSBT or response"),
     (

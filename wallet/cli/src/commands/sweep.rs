@@ -1,8 +1,12 @@
 //! `sweep`.
 
 use clap::Args;
+use serde_json::json;
 use synod_wallet_core::{
-    amount::parse_fee_rate, psbt::PsbtError, sweep::MAX_SWEEP_KEYS_BYTES, text::counted,
+    amount::parse_fee_rate,
+    psbt::PsbtError,
+    sweep::{MAX_SWEEP_ADDRESSES, MAX_SWEEP_KEYS_BYTES},
+    text::counted,
 };
 use synod_wallet_hot::{
     responses::txid_hex,
@@ -60,20 +64,9 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
     )
     .await
     .map_err(failure)?;
-    if sweep.is_cut_off {
-        hot.warn(format!(
-            "the scan is incomplete: it stopped at {} addresses of a descriptor, and later ones may hold coins; keep the keys",
-            synod_wallet_core::sweep::MAX_SWEEP_ADDRESSES
-        ));
-    }
     let review = &sweep.review;
     let mut data = sweep.body.clone();
-    let left = (data.coins_left > 0).then(|| {
-        format!(
-            "{} not swept (immature, worth less than the fee, or too many for one transaction): keep the keys and sweep again",
-            counted(data.coins_left as usize, "coin")
-        )
-    });
+    let left = remainder(&sweep);
     if args.dry_run {
         return Ok(Output::new(data, render(&hot.session, review)).warn_all(left));
     }
@@ -88,7 +81,27 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
         .await
         .map_err(failure)?;
     data.txid = Some(txid_hex(txid));
-    Ok(Output::new(data, txid.to_string()).warn_all(left))
+    match left {
+        // A refusal could lose a race for leaked keys, so the sweep is sent first.
+        Some(left) => Err(Failure::new(Exit::Incomplete, "sweep-partial", left)
+            .with_output(json!(data), txid.to_string())),
+        None => Ok(Output::new(data, txid.to_string())),
+    }
+}
+
+/// Says why the keys are still needed after a sweep.
+fn remainder(sweep: &PreparedSweep) -> Option<String> {
+    if sweep.is_cut_off {
+        return Some(format!(
+            "the scan is incomplete: it stopped at {MAX_SWEEP_ADDRESSES} addresses of a descriptor, and later ones may hold coins; keep the keys"
+        ));
+    }
+    sweep.has_rest.then(|| {
+        format!(
+            "{} not swept (immature, unconfirmed, or too many for one transaction): keep the keys and sweep again",
+            counted(sweep.body.coins_left as usize, "coin")
+        )
+    })
 }
 
 /// Reads the keys from a file or a hidden prompt; they are never an argument, which other users could see.
