@@ -17,6 +17,7 @@ use synod_seal::SealKey;
 use self::inclusion::Included;
 pub use self::report::{Effect, Report};
 use super::check_finality::{decode_changes, named_members, read_response};
+use super::doubt::Doubt;
 use crate::config::NodeConfig;
 
 /// The most bytes of a response: two previous transactions as large as a block, in hex, and the rest.
@@ -54,9 +55,12 @@ fn check(
         .context("the response has no proof: read the record again with proof=true")?;
     let write = Included::verify(spec, members, write).context("the write")?;
     // The grant may be older than the membership change that `members` follows.
-    let grant = Included::verify(spec, members, grant)
+    let mut grant = Included::verify(spec, members, grant)
         .or_else(|error| Included::verify(spec, from_spec, grant).map_err(|_| error))
         .context("the grant")?;
+    if matches!(members, TrustedMembers::Named(_)) && grant.doubt == Some(Doubt::SingleKey) {
+        grant.doubt = Some(Doubt::EarlyGrant);
+    }
     check_write(record, &write)?;
     check_grant(&record.store, owner, &grant, &write)?;
     Ok(Report::new(spec, owner, record, &write, &grant))

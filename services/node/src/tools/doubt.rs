@@ -10,6 +10,8 @@ pub(super) enum Doubt {
     Recovery,
     /// Security: a forger can leave out the change that removed it, so the one key may be that of a former member.
     SingleKey,
+    /// As [`Self::SingleKey`], for the grant of a record, which the members that the caller has named did not sign.
+    EarlyGrant,
 }
 
 impl Doubt {
@@ -34,6 +36,9 @@ impl Doubt {
             ),
             Self::SingleKey => format!(
                 "inclusion only: a single key suffices to forge this proof, even that of a member who has left; name the members with --member, or {on_a_node}"
+            ),
+            Self::EarlyGrant => format!(
+                "inclusion only: the named members signed the write but not its grant, which a single former member could have forged; {on_a_node}"
             ),
         }
     }
