@@ -7,7 +7,8 @@ use synod_service::ApiError;
 use synod_wallet_core::contract::ContractFile;
 use synod_wallet_hot::{
     contract::{FundingCheck, Publication},
-    request::ParsedPayment,
+    request::{Caller, ParsedPayment},
+    store::NewPayout,
 };
 
 pub(crate) use self::spend::{SpendRequest, Spent};
@@ -39,15 +40,34 @@ impl TimelockQuery {
         if self.is_allowed() {
             return Ok(());
         }
-        let check = FundingCheck {
-            wallet: wallet.hot(),
-            explorer: Some(state.wallets.explorer()),
-            home: &state.wallets.home,
-            unpublished: state.wallets.home.unpublished(),
-            payment,
-        };
-        let checked = Box::pin(check.check_recipients());
+        let check = funding_check(state, wallet);
+        let checked = Box::pin(check.check_recipients(payment));
         checked.await.map_err(of_spend)
+    }
+
+    /// Checks the contract that a payout would fund.
+    pub(crate) async fn check_payout(
+        self,
+        state: &AppState,
+        wallet: &OpenWallet,
+        payout: &NewPayout,
+        caller: &Caller,
+    ) -> Result<(), ApiError> {
+        if self.is_allowed() {
+            return Ok(());
+        }
+        let check = funding_check(state, wallet);
+        let checked = Box::pin(check.check_payouts(std::slice::from_ref(payout), caller));
+        checked.await.map_err(of_spend)
+    }
+}
+
+fn funding_check<'a>(state: &'a AppState, wallet: &'a OpenWallet) -> FundingCheck<'a> {
+    FundingCheck {
+        wallet: wallet.hot(),
+        explorer: Some(state.wallets.explorer()),
+        home: &state.wallets.home,
+        unpublished: state.wallets.home.unpublished(),
     }
 }
 

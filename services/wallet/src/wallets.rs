@@ -209,7 +209,17 @@ impl Wallets {
     /// Records a contract in the wallets that have one of its keys.
     pub(crate) async fn record_contract(&self, file: &ContractFile) {
         let (home, file) = (self.home.clone(), file.clone());
-        let warnings = blocking(move || Ok(home.record_contract(&file))).await;
+        let seeded = self.registry.lock().await.seeded_descriptors();
+        // A test wallet with a file of its own is deleted by removing that file, which would leave its record behind.
+        let seeded = Vec::from_iter(seeded.into_iter().filter(|it| !self.has_test_file(&it.0)));
+        let warnings = blocking(move || {
+            let mut warnings = home.record_contract(&file);
+            for (name, descriptors) in &seeded {
+                warnings.extend(home.record_in(&WalletName::parse(name)?, descriptors, &file));
+            }
+            Ok(warnings)
+        })
+        .await;
         for warning in warnings.unwrap_or_else(|error| vec![error.to_string()]) {
             tracing::warn!(reason = warning, "a contract was not recorded");
         }

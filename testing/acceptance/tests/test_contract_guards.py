@@ -35,7 +35,7 @@ def code(desk, line):
 
 
 def funded_wallet(desk):
-    """Returns a new wallet and its name. Unlike one of `synod up --wallet`, it records its contracts."""
+    """Returns a new wallet with a keystore, and its name."""
     name = f"party-{next(NUMBERS)}"
     wallet = desk.network.create_wallet(name)
     desk.network.faucet(wallet.new_address(), 1_000_000)
@@ -133,6 +133,58 @@ def test_the_party_without_the_secret_funds_only_with_the_earlier_deadline(desk,
     desk.status(swap.file)
     swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), party.contract_key())
     assert code(desk, f"-w {name} contract fund {swap.name}.own 0.001btc --dry-run") == error
+
+
+@pytest.mark.parametrize(
+    ("theirs", "own", "is_one_wallet", "error"),
+    [(48, 47, False, None), (48, 48, False, "weak-timelock"), (48, None, True, "weak-timelock"), (None, 47, True, "weak-timelock")],
+)
+def test_the_order_of_refunds_is_checked_with_delays_and_across_wallets(desk, theirs, own, is_one_wallet, error):
+    theirs, own = (in_utc(desk, (it + 10_000) * HOUR) if it else 100 for it in (theirs, own))
+    payer = desk.network.wallet("payer")
+    swap = Swap(desk, theirs, "--dir other", payer.contract_key() if is_one_wallet else None)
+    swap.compile(f"{swap.name}.own", own, desk.network.wallet("second").contract_key(), payer.contract_key())
+    assert code(desk, f"-w payer contract fund {swap.name}.own 0.001btc --dry-run") == error
+
+
+def vault(desk, name, hours, compiler="typed"):
+    """Returns a vault that `payer`, a wallet of `synod up --wallet`, can recover."""
+    payer = desk.network.wallet("payer")
+    if compiler == "typed":
+        return desk.compile(name, "vault", f"--deadline {in_utc(desk, hours * HOUR)}", recovery=payer.contract_key())
+    keys = {"hot": desk.network.wallet("first").contract_key(), "recovery": payer.contract_key()}
+    return payer.compile_contract(keys, template="vault", delay=in_utc(desk, hours * HOUR))
+
+
+@pytest.mark.parametrize("compiler", ["typed", "posted"])
+def test_a_wallet_of_the_network_neither_pays_an_open_contract_nor_queues_a_timed_one(desk, compiler):
+    payer, address = desk.network.wallet("payer"), vault(desk, "queued.json", 20_000, compiler)["address"]
+    body, line = {"address": address, "amount_sat": 50_000}, f"-w payer payout add --to {address}:50000sat"
+    with pytest.raises(ControlError, match="weak-timelock"):
+        payer.call("POST", "/payouts", body)
+    assert code(desk, line) == "weak-timelock"
+    queued = payer.call("POST", "/payouts?allow_weak_timelock=true", body, compiler)["id"]
+    assert payer.call("POST", "/payouts", body, compiler)["id"] == queued
+    for payout in queued, desk.text(f"{line} --allow-weak-timelock"):
+        payer.call("DELETE", f"/payouts/{payout}")
+    desk.network.advance_time(20_001 * HOUR)
+    with pytest.raises(ControlError, match="weak-timelock"):
+        payer.pay(address, 50_000)
+
+
+def test_a_contract_is_not_spent_into_an_open_one_unless_that_is_itself(desk):
+    payer = desk.network.wallet("payer")
+    source, target = (vault(desk, f"{name}.json", 100_000) for name in ("source", "target"))
+    payer.pay(source["address"], 500_000)
+    desk.network.advance_time(100_001 * HOUR)
+    desk.network.mine()
+    spend = "-w payer contract spend source.json --yes --to"
+    for recipients in target["address"], f"{SOMEBODY} --pay {target['address']}:9000sat":
+        assert code(desk, f"{spend} {recipients}") == "weak-timelock"
+    with pytest.raises(ControlError, match="weak-timelock"):
+        payer.spend_contract(source, target["address"])
+    desk.text(f"{spend} {source['address']}")
+    desk.text(f"{spend} {target['address']} --allow-weak-timelock")
 
 
 @pytest.mark.parametrize("maker", ["", "-w first"], ids=["no wallet", "network's wallet"])

@@ -50,6 +50,7 @@ impl CommonArgs {
             opened: None,
             network: None,
             seeded: None,
+            neighbors: Vec::new(),
             position: None,
         })
     }

@@ -57,6 +57,8 @@ pub struct Session {
     pub network: Option<String>,
     /// The network's seed file, and the name of a wallet whose keys derive from it.
     pub seeded: Option<(PathBuf, String)>,
+    /// The wallets of the local network, which record contracts like those of the directory.
+    pub neighbors: Vec<Session>,
     /// Where the wallet's database has the command's address, if a search would not reach it.
     pub position: Option<KeychainPosition>,
 }

@@ -15,7 +15,7 @@ use synod_wallet_hot::{
 };
 use synod_wallet_offline::{commands::psbt::approve_unattended, home::Unpublished};
 
-use super::publication;
+use super::{funding_check, publication};
 use crate::{
     AppState, OpenWallet, WalletsError,
     bodies::{broadcast_deadline, fee_rate_or_estimate, given_fee_rate},
@@ -37,6 +37,8 @@ pub(crate) struct SpendRequest {
     pub(crate) is_replacing: bool,
     /// Whether a secret is published although the other party can still take the coins back.
     pub(crate) allows_unsafe_claim: bool,
+    /// Whether another contract is paid although its timelock does not protect the coins.
+    pub(crate) allows_weak_timelock: bool,
     /// Whether the transaction is only built.
     pub(crate) is_dry_run: bool,
 }
@@ -73,9 +75,8 @@ impl SpendRequest {
         self.unpublished
             .forget_learnt_by(wallet.hot().name(), &self.secrets);
         let party = ContractParty::new(&self.contract, account);
-        let explorer = state.wallets.explorer();
         if self.is_dry_run {
-            let (_, unsigned) = self.build(&party, (wallet, explorer)).await?;
+            let (_, unsigned) = self.build(&party, (wallet, state)).await?;
             self.check_claim(state, &party, &unsigned).await?;
             return Ok(Spent {
                 unsigned,
@@ -83,7 +84,7 @@ impl SpendRequest {
                 for_others: None,
             });
         }
-        let draft = self.draft(&party, (wallet, explorer)).await?;
+        let draft = self.draft(&party, (wallet, state)).await?;
         let is_new = draft.is_new;
         let spent = finish(state, wallet, &party, draft, self).await;
         if is_new && let Err(refused) = &spent {
@@ -131,10 +132,10 @@ impl SpendRequest {
     async fn draft<'c>(
         &'c self,
         party: &ContractParty<'c>,
-        (wallet, explorer): (&OpenWallet, &Explorer),
+        (wallet, state): (&OpenWallet, &AppState),
     ) -> Result<Draft<'c>, ApiError> {
         if self.id.is_none() {
-            let (branch, unsigned) = self.build(party, (wallet, explorer)).await?;
+            let (branch, unsigned) = self.build(party, (wallet, state)).await?;
             return Ok(Draft {
                 branch,
                 unsigned,
@@ -147,7 +148,7 @@ impl SpendRequest {
         let mut notes = Vec::new();
         let (mut kept, is_new) = match kept {
             Some(kept) => (kept, false),
-            None => match self.build(party, (wallet, explorer)).await {
+            None => match self.build(party, (wallet, state)).await {
                 Ok((branch, unsigned)) => {
                     notes = unsigned.notes;
                     let spend = StoredSpend {
@@ -180,8 +181,14 @@ impl SpendRequest {
     async fn build<'c>(
         &'c self,
         party: &ContractParty<'c>,
-        (wallet, explorer): (&OpenWallet, &Explorer),
+        (wallet, state): (&OpenWallet, &AppState),
     ) -> Result<(&'c Branch, UnsignedSpend), ApiError> {
+        if !self.allows_weak_timelock {
+            let check = funding_check(state, wallet);
+            let checked = Box::pin(check.check_spend(&self.contract, &self.destination));
+            checked.await.map_err(of_spend)?;
+        }
+        let explorer = state.wallets.explorer();
         let state = explorer
             .contract_before(&self.contract, |_| self.is_replacing)
             .await;

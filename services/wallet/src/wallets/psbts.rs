@@ -56,6 +56,7 @@ impl Wallets {
             opened: None,
             network: None,
             seeded: None,
+            neighbors: Vec::new(),
             position: None,
         };
         let owner = match shared::find(&session, &psbt)? {

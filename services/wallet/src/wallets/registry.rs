@@ -107,6 +107,16 @@ impl Registry {
             .chain(closed.map(|(name, _)| name))
     }
 
+    /// Returns the names and descriptors of the wallets without a keystore.
+    pub(super) fn seeded_descriptors(&self) -> Vec<(String, Descriptors)> {
+        let find = |name: &String| match self.open.get(name) {
+            Some(entry) => Some(entry.wallet.hot.descriptors().clone()),
+            None => Some(self.retained.get(name)?.descriptors.clone()),
+        };
+        let found = self.seeded().filter_map(|it| Some((it.clone(), find(it)?)));
+        found.collect()
+    }
+
     /// Returns whether a name belongs to a wallet in memory, which may have no files.
     pub(super) fn contains(&self, name: &str) -> bool {
         self.open.contains_key(name) || self.retained.get(name).is_some_and(|keys| keys.is_seeded)

@@ -73,6 +73,7 @@ pub(crate) struct StatusArgs {
 }
 
 pub(crate) async fn run(hot: &HotSession, command: &ContractCommand) -> Result<Output, Failure> {
+    let hot = &hot.with_neighbors();
     match command {
         // Correctness: the claim may be on another network, which could not reach a record in this one's directory.
         ContractCommand::Local(command @ offline::ContractCommand::Secret(_)) => {
@@ -98,8 +99,9 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     let key = args.request_id.clone();
     let payment = ParsedPayment::new(key, vec![recipient], Funding::default(), None);
     if !args.allow_weak_timelock {
-        let check = funding_check(hot, &wallet, &payment);
-        check.check(&contract).await.map_err(failure)?;
+        let check = funding_check(hot, &wallet);
+        let checked = check.check_payment(&payment, &contract).await;
+        checked.map_err(failure)?;
     }
     let mut order = Order::of_payment(payment, fee_rate, args.allow.overrides());
     order.notes = terms(&contract, &wallet);
@@ -123,17 +125,12 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
 }
 
 /// Returns the check of the contracts that a payment funds.
-pub(super) fn funding_check<'a>(
-    hot: &'a HotSession,
-    wallet: &'a HotWallet,
-    payment: &'a ParsedPayment,
-) -> FundingCheck<'a> {
+pub(super) fn funding_check<'a>(hot: &'a HotSession, wallet: &'a HotWallet) -> FundingCheck<'a> {
     FundingCheck {
         wallet,
         explorer: hot.network(),
         home: &hot.session.home,
         unpublished: hot.unpublished(),
-        payment,
     }
 }
 

@@ -155,8 +155,8 @@ impl PaymentArgs {
         // A label that is made up of the payees' is stored, but is no part of the fingerprint.
         payment.request.label = given_label.or_else(|| label(&payees));
         if !self.allow_weak_timelock {
-            let check = super::contract::funding_check(hot, wallet, &payment);
-            check.check_recipients().await.map_err(failure)?;
+            let check = super::contract::funding_check(hot, wallet);
+            check.check_recipients(&payment).await.map_err(failure)?;
         }
         wallet
             .fetch_funding_ancestors(hot.network(), &payment.funding)

@@ -170,6 +170,14 @@ impl HotSession {
         visible.filter_map(|name| self.in_network(&name)).collect()
     }
 
+    /// Returns a session that also records contracts in the network's wallets.
+    pub(crate) fn with_neighbors(&self) -> Box<Self> {
+        let names = self.network_names().into_iter().chain([FAUCET.to_owned()]);
+        let mut hot = Box::new(self.clone());
+        hot.session.neighbors = names.filter_map(|it| self.in_network(&it)).collect();
+        hot
+    }
+
     /// Returns the wallets in which a transaction is looked up: the selected one, or else all that have a database.
     pub(crate) fn searched_wallets(&self) -> Vec<Self> {
         let mut sessions = Vec::new();

@@ -1,13 +1,20 @@
 //! Refuses to fund a contract whose timelocks do not protect the coins.
 
+use serde_json::Value;
 use synod_wallet_core::{
+    bitcoin::Address,
     contract::{AccountKey, Branch, Contract, ContractError, ContractFile, Present},
     dates::utc,
 };
 use synod_wallet_offline::home::{Home, Unpublished, WalletName};
 
-use super::{ContractParty, SpendError};
-use crate::{explorer::Explorer, hot::HotWallet, request::ParsedPayment};
+use super::{ContractParty, Destination, SpendError};
+use crate::{
+    explorer::Explorer,
+    hot::HotWallet,
+    request::{Caller, ParsedPayment},
+    store::{NewPayout, PayoutRow},
+};
 
 /// Checks the contracts that a wallet is about to pay.
 pub struct FundingCheck<'a> {
@@ -19,36 +26,77 @@ pub struct FundingCheck<'a> {
     pub home: &'a Home,
     /// The secrets that were made here.
     pub unpublished: Unpublished,
-    /// The payment.
-    pub payment: &'a ParsedPayment,
 }
 
 impl FundingCheck<'_> {
-    /// Checks the recorded contracts among the recipients of the payment.
-    pub async fn check_recipients(&self) -> Result<(), SpendError> {
-        let addresses = self.payment.recipients.iter().map(|it| &it.address);
-        let addresses = addresses.filter(|it| it.script_pubkey().is_p2wsh());
-        let addresses = Vec::from_iter(addresses.map(ToString::to_string));
-        if addresses.is_empty() {
+    /// Checks the recorded contracts among the recipients of a payment.
+    pub async fn check_recipients(&self, payment: &ParsedPayment) -> Result<(), SpendError> {
+        let addresses = Vec::from_iter(payment.recipients.iter().map(|it| &it.address));
+        for contract in self.recorded_at(&addresses) {
+            self.check_payment(payment, &contract).await?;
+        }
+        Ok(())
+    }
+
+    /// Checks one contract that a payment funds.
+    pub async fn check_payment(
+        &self,
+        payment: &ParsedPayment,
+        contract: &Contract,
+    ) -> Result<(), SpendError> {
+        // Correctness: a repeated request must get its payment, although the timelock has run on since.
+        if self.wallet.find_request(&payment.request).await?.is_some() {
             return Ok(());
         }
-        for contract in self.recorded("address", |text| addresses.iter().any(|it| it == text)) {
+        self.check(contract).await
+    }
+
+    /// Checks the other recorded contracts that a spend of a contract pays.
+    ///
+    /// A swap's claim and refund race each other, and a spend back into the same contract restarts its delay. A refusal of those
+    /// could cost the coins, so they pass.
+    pub async fn check_spend(
+        &self,
+        source: &Contract,
+        destination: &Destination,
+    ) -> Result<(), SpendError> {
+        if source.branches().iter().any(|it| !it.hashes().is_empty()) {
+            return Ok(());
+        }
+        let mut addresses = Vec::from_iter(destination.shares.iter().map(|it| &it.0));
+        addresses.push(&destination.to);
+        addresses.retain(|it| **it != source.address());
+        for contract in self.recorded_at(&addresses) {
             self.check(&contract).await?;
         }
         Ok(())
     }
 
-    /// Checks one contract.
-    pub async fn check(&self, contract: &Contract) -> Result<(), SpendError> {
-        // Correctness: a repeated request must get its payment, although the timelock has run on since.
-        if self
-            .wallet
-            .find_request(&self.payment.request)
-            .await?
-            .is_some()
-        {
-            return Ok(());
+    /// Refuses new payouts to recorded contracts that have a timelock. The queue may pay them at any later time.
+    pub async fn check_payouts(
+        &self,
+        payouts: &[NewPayout],
+        caller: &Caller,
+    ) -> Result<(), SpendError> {
+        let mut timed = self.recorded_at(&Vec::from_iter(payouts.iter().map(|it| &it.address)));
+        timed.retain(|it| it.branches().iter().any(Branch::is_refund));
+        for payout in payouts {
+            if !timed.iter().any(|it| it.address() == payout.address) {
+                continue;
+            }
+            let request = PayoutRow::new(payout.clone(), caller, 0).request;
+            if self.wallet.find_request(&request).await?.is_none() {
+                let reason = format!(
+                    "{} is a contract with a timelock, which can open while a payout is queued; pay it directly",
+                    payout.address
+                );
+                return Err(ContractError::WeakTimelock(reason).into());
+            }
         }
+        Ok(())
+    }
+
+    async fn check(&self, contract: &Contract) -> Result<(), SpendError> {
         let now = self.present(contract).await?;
         let mut branches = contract.branches().iter();
         let reason = contract
@@ -80,32 +128,62 @@ impl FundingCheck<'_> {
         let hash = claims
             .find_map(Branch::sha256)
             .filter(|it| !self.unpublished.is_kept_by(self.wallet.name(), *it))?;
-        let own = contract
-            .branches()
-            .iter()
-            .filter(|it| it.is_refund() && party.is_alone(it));
-        let own = own.filter_map(Branch::deadline).min()?;
-        let others = self.recorded("descriptor", |text| text.contains(&hash.to_string()));
-        let deadlines = others.iter().filter_map(|other| {
-            let party = ContractParty::new(other, &account);
-            let mut claims = other.branches().iter().filter(|it| party.has_part(it));
-            claims.find(|it| it.sha256() == Some(hash))?;
-            party.foreign_refunds().filter_map(Branch::deadline).min()
-        });
-        let theirs = deadlines.max().filter(|it| *it <= own)?;
+        let refunds = contract.branches().iter();
+        let refunds = refunds.filter(|it| it.is_refund() && party.is_alone(it));
+        let own = refunds
+            .map(Branch::deadline)
+            .reduce(|a, b| a.into_iter().chain(b).min())?;
+        // For each other contract of the swap, the time before which no other party has a refund, if that is fixed.
+        let openings = |files: Vec<Value>| {
+            let has_hash = |text: &str| text.contains(&hash.to_string());
+            let others = parse_with(files, "descriptor", has_hash).into_iter();
+            let others = others.filter(|it| it.address() != contract.address());
+            Vec::from_iter(others.filter_map(|other| {
+                let party = ContractParty::new(&other, &account);
+                party.foreign_refunds().map(Branch::deadline).min()
+            }))
+        };
+        // The party may claim with another wallet. What those have recorded never overrules this wallet's own records.
+        let mut theirs = openings(self.recorded());
+        if theirs.is_empty() {
+            theirs = openings(self.unpublished.contracts().collect());
+        }
+        let order = match (own, theirs.into_iter().max()?) {
+            (Some(own), Some(theirs)) if own < theirs => return None,
+            (Some(own), Some(theirs)) => format!(
+                "your refund opens at {}, and that of the other party's contract at {}",
+                utc(own),
+                utc(theirs)
+            ),
+            _ => "unless both contracts of a swap have deadlines, the other party's refund can open before yours".to_owned(),
+        };
         Some(format!(
-            "your refund opens at {}, and that of the other party's contract at {}: with the secret, that party can take its refund and still claim these coins",
-            utc(own),
-            utc(theirs)
+            "{order}: with the secret, that party can take its refund and still claim these coins"
         ))
     }
 
-    /// Returns the wallet's recorded contracts whose files have a wanted text in a field.
-    fn recorded(&self, field: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<Contract> {
-        let files = WalletName::parse(self.wallet.name()).and_then(|it| self.home.contracts(&it));
-        let files = files.unwrap_or_default().into_iter();
-        let files = files.filter(|it| it[field].as_str().is_some_and(&is_wanted));
-        let files = files.filter_map(|it| ContractFile::parse(&it.to_string()).ok());
-        files.map(|it| it.contract).collect()
+    /// Returns the wallet's recorded contracts that have one of some addresses.
+    fn recorded_at(&self, addresses: &[&Address]) -> Vec<Contract> {
+        let addresses = addresses.iter().filter(|it| it.script_pubkey().is_p2wsh());
+        let addresses = Vec::from_iter(addresses.map(ToString::to_string));
+        if addresses.is_empty() {
+            return Vec::new();
+        }
+        let is_paid = |text: &str| addresses.iter().any(|it| it == text);
+        parse_with(self.recorded(), "address", is_paid)
     }
+
+    /// Returns the wallet's contract files.
+    fn recorded(&self) -> Vec<Value> {
+        let files = WalletName::parse(self.wallet.name()).and_then(|it| self.home.contracts(&it));
+        files.unwrap_or_default()
+    }
+}
+
+/// Parses the contract files that have a wanted text in a field.
+fn parse_with(files: Vec<Value>, field: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<Contract> {
+    let files = files.into_iter();
+    let files = files.filter(|it| it[field].as_str().is_some_and(&is_wanted));
+    let files = files.filter_map(|it| ContractFile::parse(&it.to_string()).ok());
+    files.map(|it| it.contract).collect()
 }

@@ -105,10 +105,22 @@ pub fn read_contract(file: &str) -> Result<ContractFile, Failure> {
 /// When it is missing, too long, or no contract file.
 pub fn open_contract(session: &Session, file: &str) -> Result<ContractFile, Failure> {
     let file = read_contract(file)?;
-    for warning in session.home.record_contract(&file) {
+    for warning in record(session, &file) {
         eprintln!("warning: {warning}");
     }
     Ok(file)
+}
+
+/// Records a contract in the wallets of the directory and of the local network that have one of its keys. Returns warnings.
+fn record(session: &Session, file: &ContractFile) -> Vec<String> {
+    let mut warnings = session.home.record_contract(file);
+    warnings.extend(session.neighbors.iter().filter_map(|other| {
+        let public = other.public_wallet().ok()?;
+        other
+            .home
+            .record_in(&public.name, &public.descriptors, file)
+    }));
+    warnings
 }
 
 fn list(session: &Session) -> Result<Output, Failure> {

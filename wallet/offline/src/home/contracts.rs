@@ -2,9 +2,14 @@
 //!
 //! A contract's script cannot be derived from seed words, so `balance`, `delete` and `backup` know it from here only.
 
+use std::fs;
+
 use serde_json::Value;
 use synod_keyfile::{PrivateFileError, lock_private_file, read_private_file, replace_private_file};
-use synod_wallet_core::contract::{AccountKey, ContractFile, MAX_CONTRACT_FILE_BYTES};
+use synod_wallet_core::{
+    contract::{AccountKey, ContractFile, MAX_CONTRACT_FILE_BYTES},
+    descriptors::Descriptors,
+};
 
 use super::{CONTRACTS_ENDING, Home, WalletName};
 use crate::{
@@ -34,12 +39,14 @@ impl Home {
         })
     }
 
-    /// Finds a contract that any wallet of the directory has recorded.
-    pub(super) fn find_contract(&self, address: &str) -> Option<ContractFile> {
-        let wallets = self.wallets().ok()?.into_iter();
-        let mut files = wallets.flat_map(|(name, _)| self.contracts(&name).unwrap_or_default());
-        let file = files.find(|it| it["address"] == address)?;
-        ContractFile::parse(&file.to_string()).ok()
+    /// Returns the contract files of all wallets of the directory, also of those that have no other file in it.
+    pub(super) fn all_contracts(&self) -> Vec<Value> {
+        let entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let names = entries.filter_map(|entry| {
+            WalletName::parse(entry.file_name().to_str()?.strip_suffix(CONTRACTS_ENDING)?).ok()
+        });
+        let files = names.flat_map(|name| self.contracts(&name).unwrap_or_default());
+        files.collect()
     }
 
     /// Records a contract in every wallet of the directory that has one of its keys. Returns a warning for each wallet in
@@ -47,18 +54,24 @@ impl Home {
     pub fn record_contract(&self, file: &ContractFile) -> Vec<String> {
         let wallets = self.wallets().unwrap_or_default().into_iter();
         let sides = wallets.filter_map(|(name, kind)| read_public_wallet(self, name, kind).ok());
-        let parties = sides.filter(|public| {
-            let mut keys = file.contract.keys().values();
-            AccountKey::of(&public.descriptors).is_some_and(|own| keys.any(|key| own.has(key)))
-        });
-        let failures = parties.filter_map(|public| {
-            let failure = self.add_contract(&public.name, file.to_json()).err()?;
-            Some(format!(
-                "the contract was not recorded in wallet '{}', so its balance and backup omit it: {failure}",
-                public.name.as_str()
-            ))
-        });
+        let failures = sides.filter_map(|it| self.record_in(&it.name, &it.descriptors, file));
         failures.collect()
+    }
+
+    /// As [`Self::record_contract`], for one wallet, which needs no keystore.
+    pub fn record_in(
+        &self,
+        name: &WalletName,
+        descriptors: &Descriptors,
+        file: &ContractFile,
+    ) -> Option<String> {
+        let mut keys = file.contract.keys().values();
+        AccountKey::of(descriptors).filter(|own| keys.any(|key| own.has(key)))?;
+        let failure = self.add_contract(name, file.to_json()).err()?;
+        Some(format!(
+            "the contract was not recorded in wallet '{}', so its balance and backup omit it: {failure}",
+            name.as_str()
+        ))
     }
 
     fn add_contract(&self, name: &WalletName, contract: Value) -> Result<(), Failure> {

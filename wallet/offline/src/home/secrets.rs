@@ -60,7 +60,13 @@ impl Unpublished {
 
     /// Finds a contract that any wallet of these directories has recorded.
     pub fn find_contract(&self, address: &str) -> Option<ContractFile> {
-        self.0.iter().find_map(|home| home.find_contract(address))
+        let file = self.contracts().find(|it| it["address"] == address)?;
+        ContractFile::parse(&file.to_string()).ok()
+    }
+
+    /// Returns the contract files that the wallets of these directories have recorded.
+    pub fn contracts(&self) -> impl Iterator<Item = serde_json::Value> {
+        self.0.iter().flat_map(Home::all_contracts)
     }
 }
 

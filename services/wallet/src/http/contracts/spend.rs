@@ -35,6 +35,8 @@ pub(crate) struct SpendQuery {
     replace: bool,
     #[serde(default)]
     allow_unsafe_claim: bool,
+    #[serde(default)]
+    allow_weak_timelock: bool,
 }
 
 /// Spend a contract's coins
@@ -56,6 +58,7 @@ pub(crate) struct SpendQuery {
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
         ("replace" = Option<bool>, Query, description = "Also spends coins that unconfirmed transactions spend, replacing those; the fee must be higher than theirs."),
         ("allow_unsafe_claim" = Option<bool>, Query, description = "Publishes a secret that this service has made although the other party can still take the coins back (else 422 `contract-unsafe-claim`)."),
+        ("allow_weak_timelock" = Option<bool>, Query, description = "Pays another contract whose timelock is already open, or opens much sooner than it seems to (else 422 `weak-timelock`)."),
     ),
     request_body = SpendContract,
     responses(
@@ -93,6 +96,7 @@ pub(crate) async fn spend(
         fee_rate_sat_vb: body.fee_rate_sat_vb,
         is_replacing: query.replace,
         allows_unsafe_claim: query.allow_unsafe_claim,
+        allows_weak_timelock: query.allow_weak_timelock,
         is_dry_run,
     };
     let wallet = state.wallets.find(&name).await?;

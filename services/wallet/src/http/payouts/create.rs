@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use synod_api::wallet::{CreatePayout, Payout};
-use synod_service::{ApiError, Json, Path};
+use synod_service::{ApiError, Json, Path, Query};
 use synod_wallet_core::bitcoin::Amount;
 use synod_wallet_hot::{request::Caller, store::NewPayout};
 use synod_wallet_offline::commands::address::parse_address;
@@ -15,6 +15,7 @@ use synod_wallet_offline::commands::address::parse_address;
 use crate::{
     AppState,
     bodies::{idempotency_key, label, reference},
+    contracts::TimelockQuery,
     dry_run::SpendBody,
     error::{of_failure, of_hot},
     payouts::preview_batch,
@@ -35,6 +36,7 @@ use crate::{
     params(
         ("name" = String, Path, description = "The wallet's name."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."),
+        TimelockQuery,
     ),
     request_body = CreatePayout,
     responses(
@@ -49,6 +51,7 @@ pub(crate) async fn create(
     State(state): State<AppState>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
+    Query(timelocks): Query<TimelockQuery>,
     headers: HeaderMap,
     SpendBody(body, is_dry_run): SpendBody<CreatePayout>,
 ) -> Result<Response, ApiError> {
@@ -62,6 +65,9 @@ pub(crate) async fn create(
         reference: body.reference.as_deref().map(reference).transpose()?,
         metadata: body.metadata,
     };
+    timelocks
+        .check_payout(&state, &wallet, &request, &caller)
+        .await?;
     if is_dry_run {
         let explorer = state.wallets.explorer();
         let batch =

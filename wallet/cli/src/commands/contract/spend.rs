@@ -30,7 +30,7 @@ use super::{
         HotSession, explorer_failure, recipients,
         submit::{SubmitArgs, check},
     },
-    need_explorer, publication,
+    funding_check, need_explorer, publication,
 };
 use crate::{
     failure::{failure, operations::recovery_hint},
@@ -60,6 +60,9 @@ pub(crate) struct SpendArgs {
     /// Allow publishing a secret that was made here although the other party can still take the coins back
     #[arg(long)]
     allow_unsafe_claim: bool,
+    /// Allow paying another contract whose timed branch is already open, or opens much sooner than it seems to
+    #[arg(long)]
+    allow_weak_timelock: bool,
     #[command(flatten)]
     submit: SubmitArgs,
 }
@@ -101,6 +104,11 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let wallet = hot.wallet().await?;
     hot.unpublished().forget_learnt_by(wallet.name(), &secrets);
+    if !args.allow_weak_timelock {
+        let check = funding_check(hot, &wallet);
+        let checked = Box::pin(check.check_spend(&contract, &destination));
+        checked.await.map_err(failure)?;
+    }
     let fee_rate = hot.fee_rate(&wallet, given).await?;
     let draft = spender
         .draft(branch, (&destination, fee_rate), (&wallet, &hot.explorer))

@@ -17,7 +17,7 @@ use synod_wallet_offline::{
 };
 
 use crate::{
-    commands::{HotSession, payees, recipients},
+    commands::{HotSession, contract::funding_check, payees, recipients},
     failure::failure,
 };
 
@@ -52,6 +52,9 @@ pub(crate) struct AddArgs {
     /// Idempotency key: a request that is repeated with the same id is queued once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
+    /// Allow a payout to a contract whose timelock can open before it is paid
+    #[arg(long)]
+    allow_weak_timelock: bool,
 }
 
 fn parse_metadata(text: &str) -> Result<(String, String), &'static str> {
@@ -77,6 +80,20 @@ impl AddArgs {
             metadata: self.metadata.iter().cloned().collect(),
         })
     }
+
+    async fn check_contracts(
+        &self,
+        hot: &HotSession,
+        wallet: &HotWallet,
+        payouts: &[NewPayout],
+    ) -> Result<(), Failure> {
+        if self.allow_weak_timelock {
+            return Ok(());
+        }
+        let check = funding_check(hot, wallet);
+        let checked = check.check_payouts(payouts, &Caller::Operator).await;
+        checked.map_err(failure)
+    }
 }
 
 pub(super) async fn run(
@@ -90,6 +107,8 @@ pub(super) async fn run(
     let to = args.to.as_deref().unwrap_or_default();
     let request = args.payout(recipients::parse(hot, to).await?)?;
     hot.warn_all(recipients::link_note(to).filter(|_| args.reference.is_none()));
+    args.check_contracts(hot, wallet, std::slice::from_ref(&request))
+        .await?;
     let queued = wallet.payouts().enqueue(request, &Caller::Operator).await;
     let payout = queued.map_err(failure)?;
     Ok(Output::new(&payout, payout.id.to_string()).of_payment())
@@ -110,7 +129,8 @@ async fn add_file(
     let rows = payees::read(hot, file, &args.published)?;
     let (lines, rows): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
     let rows = rows.into_iter().map(|payee| args.payout(payee));
-    let rows = rows.collect::<Result<_, _>>()?;
+    let rows = rows.collect::<Result<Vec<_>, _>>()?;
+    args.check_contracts(hot, wallet, &rows).await?;
     let queued = Box::pin(wallet.payouts().enqueue_file(request_id, rows)).await;
     let queued = queued
         .map_err(failure)?

@@ -125,7 +125,7 @@ pub(super) fn run(session: &Session, args: &CompileArgs) -> Result<Output, Failu
         allows_weak_timelock: args.allow_weak_timelock,
     })?;
     let output = written(args, &file)?.warn_all(note);
-    Ok(output.warn_all(session.home.record_contract(&file)))
+    Ok(output.warn_all(super::record(session, &file)))
 }
 
 fn written(args: &CompileArgs, file: &ContractFile) -> Result<Output, Failure> {
