@@ -7,6 +7,8 @@ pub(crate) mod payments;
 use std::io::{ErrorKind, IsTerminal as _};
 use std::path::Path;
 
+use serde::{Serialize, de::DeserializeOwned};
+use synod_api::client::Method;
 use synod_api::payment_text::{BareNumber, PaymentTextError, Ticker, parse_amount};
 use synod_api::{AmountSat, LightningClient};
 use synod_service::Token;
@@ -55,6 +57,20 @@ impl Service {
         let node = self.client.node().await?;
         Ticker::select(node.ticker.and_then(|it| it.parse().ok()));
         Ok(self)
+    }
+
+    /// Posts a request that spends on-chain coins, under an idempotency key if there is one.
+    async fn spend<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+        request_id: Option<&str>,
+    ) -> Result<T, Failure> {
+        let body = serde_json::json!(body);
+        let sent = self
+            .client
+            .call(Method::POST, path, Some(&body), request_id);
+        Ok(serde_json::from_value(sent.await?).map_err(anyhow::Error::from)?)
     }
 }
 

@@ -60,6 +60,20 @@ def test_everything_is_sent_only_on_request(pair):
     assert alice.onchain() == 0
 
 
+def test_a_request_id_on_the_command_line_spends_once(pair):
+    alice, bob = pair
+    for field, line in ("txid", ("send", PAYEE, "100000sat")), ("id", ("open", bob.address, "1000000sat")):
+        first, again = (alice.json(*line, "--request-id", line[0])[field] for _ in range(2))
+        assert first == again
+    assert len(alice.channels()) == 1
+
+
+def test_an_address_that_anyone_can_spend_is_not_paid(pair):
+    alice, _ = pair
+    for address in "bcrt1zw508d6qejxtdg4y5r3zarvaryv2wuatf", "bcrt1pfeesnyr2tx":
+        assert alice.ask("POST", "onchain/payments", {"address": address, "amount_sat": 100_000}, status=422)["code"] == "bad-address"
+
+
 def test_payments_lists_more_than_one_page(pair):
     alice, _ = pair
     hashes = {alice.ask("POST", "invoices", {"amount_msat": 1000})["payment_hash"] for _ in range(1001)}

@@ -23,6 +23,9 @@ pub(crate) struct OpenArgs {
     /// Do not announce the channel, so that no payments are routed through it
     #[arg(long)]
     private: bool,
+    /// Idempotency key: a request that is repeated with the same id spends once
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
 }
 
 /// Options of `close`.
@@ -80,7 +83,8 @@ pub(crate) async fn open(service: &Service, args: &OpenArgs) -> Result<Answer, F
         push_sat: args.push.as_deref().map(amount).transpose()?,
         private: args.private,
     };
-    let channel = service.client.open_channel(&wanted).await?;
+    let key = args.request_id.as_deref();
+    let channel: LightningChannel = service.spend("/v1/channels", &wanted, key).await?;
     let text = line(&channel);
     Answer::new(channel, text)
 }

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use clap::Args;
-use synod_api::lightning::{LightningBalance, OnchainPayment, PendingBalance, PendingState};
+use synod_api::lightning::{
+    LightningBalance, OnchainPaid, OnchainPayment, PendingBalance, PendingState,
+};
 
 use super::{Service, amount, coins, coins_of_msat};
 use crate::answer::{Answer, Failure};
@@ -15,6 +17,9 @@ pub(crate) struct SendArgs {
     address: String,
     /// The amount, such as 0.1btc or 10000sat; `all` for everything but the reserve of open channels
     amount: String,
+    /// Idempotency key: a request that is repeated with the same id spends once
+    #[arg(long, value_name = "ID")]
+    request_id: Option<String>,
 }
 
 /// Shows what the node has.
@@ -99,7 +104,8 @@ pub(crate) async fn send(service: &Service, args: &SendArgs) -> Result<Answer, F
         amount_sat,
         all: amount_sat.is_none(),
     };
-    let paid = service.client.pay_onchain(&payment).await?;
+    let key = args.request_id.as_deref();
+    let paid: OnchainPaid = service.spend("/v1/onchain/payments", &payment, key).await?;
     let text = paid.txid.to_string();
     Answer::new(paid, text)
 }

@@ -4,6 +4,7 @@ use axum::Extension;
 use axum::extract::State as Extract;
 use axum::http::StatusCode;
 use ldk_node::NodeError;
+use ldk_node::bitcoin::AddressType::{P2pkh, P2sh, P2tr, P2wpkh, P2wsh};
 use ldk_node::bitcoin::address::NetworkUnchecked;
 use ldk_node::bitcoin::{Address, Network, Txid};
 use synod_api::lightning::{OnchainPaid, OnchainPayment};
@@ -46,6 +47,14 @@ pub(crate) async fn pay(
         .and_then(|it| it.require_network(Network::Regtest).ok());
     let detail = "The text is not an address of this network.";
     let address = address.ok_or_else(|| OnchainProblem::BadAddress.error(detail))?;
+    if !matches!(
+        address.address_type(),
+        Some(P2pkh | P2sh | P2wpkh | P2wsh | P2tr)
+    ) {
+        let detail =
+            "The address is of a witness program without an owner, so anyone could take the coins.";
+        return Err(OnchainProblem::BadAddress.error(detail));
+    }
     if wanted.all == wanted.amount_sat.is_some() {
         let detail = "Give either `amount_sat`, or `\"all\": true` to send everything.";
         return Err(OnchainProblem::BadAmount.error(detail));
