@@ -81,6 +81,10 @@ impl Authored {
 
     /// Proves it in a block with these txids, which the members with these seeds have signed.
     fn among(&self, leaves: &[[u8; 32]], height: u32, signers: &[u8]) -> Value {
+        self.under(&spec(), leaves, height, signers)
+    }
+
+    fn under(&self, spec: &ChainSpec, leaves: &[[u8; 32]], height: u32, signers: &[u8]) -> Value {
         let position = leaves.iter().position(|it| *it == self.leaf());
         let position = position.expect("it is in the block");
         let path = merkle::branch(leaves.to_vec(), position).into_iter();
@@ -89,7 +93,7 @@ impl Authored {
             ..*genesis_block().header()
         };
         let hash = header.block_hash();
-        let digest = Certificate::digest(&spec().chain_id().0, Height(height), 0, &hash);
+        let digest = Certificate::digest(&spec.chain_id().0, Height(height), 0, &hash);
         let sign = |seed: &u8| (member_key(*seed), member_signer(*seed).sign(digest));
         let mut signatures = Vec::from_iter(signers.iter().map(sign));
         signatures.sort_unstable();
@@ -300,6 +304,20 @@ fn the_members_may_change_between_the_grant_and_the_write() {
     let arguments = ["--owner", OWNER, "--inclusion-only", &keys[0], &keys[1]];
     assert_eq!(check_under(&spec(), &arguments, &response).0, 0);
     assert_eq!(check_under(&spec(), &arguments, &older).0, 1);
+}
+
+#[test]
+fn a_grant_of_a_single_former_member_is_not_blamed_on_missing_members() {
+    let (write, grant, _) = valid(QUORUM);
+    let founded = member_spec("bft", &[1], 10);
+    let written = write.under(&founded, &[[7; 32], write.leaf()], 9, &[5, 6]);
+    let granted = grant.under(&founded, &[[7; 32], grant.leaf()], 8, &[1]);
+    let response = write.response(WRITER, &written, &granted);
+    let keys = [5, 6].map(|seed| format!("--member={}", member_key(seed)));
+    let arguments = ["--owner", OWNER, "--inclusion-only", &keys[0], &keys[1]];
+    let (code, text) = check_under(&founded, &arguments, &response);
+    assert!(code == 3 && text.contains("not its grant"), "{text}");
+    assert!(!text.contains("--member"), "{text}");
 }
 
 #[test]
