@@ -42,6 +42,7 @@ mod row;
 mod schema;
 mod siblings;
 mod snapshot;
+mod spare_address;
 mod status;
 pub(crate) mod summaries;
 mod surplus;

@@ -22,7 +22,7 @@ pub(crate) enum AddressCommand {
         #[arg(long, value_name = "N")]
         min_index: Option<u32>,
     },
-    /// Show the first unused receiving address that has no label
+    /// Show a spare receiving address, which stays the same until it is paid or labelled
     Unused,
     /// List the generated receiving addresses
     List,
@@ -134,9 +134,7 @@ async fn new(
         .await
         .map_err(failure)?;
     let warning = issued.warning.take().map(|text| {
-        format!(
-            "{text}; `synod-wallet address unused` returns an earlier one, unless all have labels"
-        )
+        format!("{text}; `synod-wallet address unused` returns the same one until it is paid")
     });
     Ok(Output::new(&issued, &issued.address).warn_all(warning))
 }

@@ -111,6 +111,19 @@ fn an_address_past_the_gap_of_other_wallets_is_warned_about() {
 }
 
 #[test]
+fn the_unused_address_is_no_issued_one_and_stays_until_it_is_paid() {
+    let program = HotProgram::new();
+    program.ok(&["create", "shop"]);
+    let index = |command| program.ok(&["address", command])["index"].clone();
+    let indexes = ["new", "unused", "new", "unused"].map(index);
+    assert_eq!(indexes, [1, 2, 3, 2]);
+    let spare = program.ok(&["address", "unused"]);
+    let spare = crate::support::address(spare["address"].as_str().expect("text"));
+    program.mock.fund(&spare, &[50_000]);
+    assert_eq!(index("unused"), 4);
+}
+
+#[test]
 fn labels_are_shown_in_address_utxo_and_history_listings() {
     let program = HotProgram::funded(&[1_000_000]);
     let address = program.ok(&["address", "list"])[1]["address"]

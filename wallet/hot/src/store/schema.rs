@@ -200,5 +200,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "marker",
             include_str!("../../../../migrations/wallet/0040_marker.sql"),
         ),
+        (
+            41,
+            "spare address",
+            include_str!("../../../../migrations/wallet/0041_spare_address.sql"),
+        ),
     ],
 );

@@ -47,23 +47,6 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn unused_address(&self) -> Result<IndexedAddress, HotError> {
-        self.unused_address_except(None).await
-    }
-
-    /// As [`Self::unused_address`], but never the address that the wallet's name stands for.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn unused_address_for_payer(&self) -> Result<IndexedAddress, HotError> {
-        self.reserve_first_address().await?;
-        let first = self.descriptors.address_at(KeychainKind::External, 0).ok();
-        self.unused_address_except(first.as_ref()).await
-    }
-
-    async fn unused_address_except(
-        &self,
-        reserved: Option<&Address>,
-    ) -> Result<IndexedAddress, HotError> {
         self.check_not_retired().await?;
         let mut locked = self.lock_recent().await?;
         let mut candidates = Vec::from_iter(
@@ -76,7 +59,7 @@ impl HotWallet {
         let address = loop {
             let address = locked
                 .edit()
-                .unused_address(|it| Some(it) == reserved || labels.contains_key(&it.to_string()));
+                .unused_address(|it| labels.contains_key(&it.to_string()));
             // An address that was not revealed before can have a label too.
             candidates = vec![address.address.to_string()];
             match self.store.find_labels(&candidates).await?.pop_first() {
@@ -86,6 +69,38 @@ impl HotWallet {
         };
         self.save(&mut locked).await?;
         Ok(address)
+    }
+
+    /// Returns one address until it has a payment or a label, and then a new one. It is never one that was issued otherwise, or
+    /// that the wallet's name stands for.
+    ///
+    /// # Errors
+    /// As [`Self::new_address`].
+    pub async fn unused_address_for_payer(&self) -> Result<IndexedAddress, HotError> {
+        self.check_not_retired().await?;
+        self.reserve_first_address().await?;
+        let mut locked = self.lock_recent().await?;
+        let index = self.store.spare_address().await?;
+        let spare = index.and_then(|index| {
+            let address = self
+                .descriptors
+                .address_at(KeychainKind::External, index)
+                .ok()?;
+            let mut unused = locked.wallet().unused_addresses();
+            unused.find(|it| it.address == address)
+        });
+        if let Some(spare) = spare
+            && self.label(&spare.address.to_string()).await?.is_none()
+        {
+            return Ok(spare);
+        }
+        let mut new = self.reveal_address(&mut locked).await?;
+        if new.index == 0 {
+            new = self.reveal_address(&mut locked).await?;
+        }
+        self.save(&mut locked).await?;
+        self.store.set_spare_address(new.index).await?;
+        Ok(new)
     }
 
     /// Returns the key of one of the wallet's addresses.
