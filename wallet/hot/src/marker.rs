@@ -99,6 +99,13 @@ impl Marker {
         }
     }
 
+    /// Writes a marker if there is none. The subject must never have had one.
+    pub(crate) fn begin(&self) {
+        if matches!(self.read(), Ok(Evidence::Missing)) {
+            self.replace(0);
+        }
+    }
+
     fn write(&self, revision: i64) -> io::Result<()> {
         let (path, subject) = (self.path(), fs::metadata(&self.subject)?);
         let temporary = with_suffix(&path, ".new");

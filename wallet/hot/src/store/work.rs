@@ -6,6 +6,7 @@ use sqlx::{Connection, SqliteConnection, sqlite::SqliteConnectOptions};
 use synod_wallet_core::bitcoin::{OutPoint, Txid};
 
 use super::{Store, StoreError, row};
+use crate::marker::Marker;
 
 /// What a wallet needs done even if no request uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,7 +96,8 @@ pub struct Summary {
 }
 
 impl Store {
-    /// Reads the summary of a database without loading, creating or migrating it.
+    /// Reads the summary of a database without loading, creating or migrating it. One of a release without markers gets
+    /// its first, so that its copies are noticed even if it stays closed for long.
     ///
     /// # Errors
     /// When SQLite fails.
@@ -107,6 +109,10 @@ impl Store {
         let mut connection = SqliteConnection::connect_with(&options).await?;
         let height = "SELECT (SELECT coalesce(max(height), 0) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL";
         let height = find_number(&mut connection, height).await?;
+        let marked = "SELECT 1 FROM sqlite_schema WHERE name = 'marker'";
+        if find_number(&mut connection, marked).await?.is_none() {
+            Marker::of(path).begin();
+        }
         let mut work = Vec::new();
         for &(kind, query) in QUERIES {
             if find_number(&mut connection, query).await?.is_some() {
