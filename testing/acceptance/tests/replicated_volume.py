@@ -1,6 +1,7 @@
 """A model of a synchronously replicated volume: when its machine is lost, only what was synced survives.
 
 That includes directory entries. A synced file is lost unless its directory was synced too, and a deleted one can come back.
+Files and directories keep their inodes and birth times, as on a block device.
 """
 
 import os
@@ -30,13 +31,22 @@ class ReplicatedVolume:
         """Replaces the directories by what the replica has. Their programs must have ended."""
         built: dict[int, pathlib.Path] = {}
         for name in self.names:
-            shutil.rmtree(self.folder / name)
+            self.pin_directory(self.folder / name)
         for inode, mode, name in self.entries(self.folder.stat().st_ino):
             if name in self.names:
                 self.build(self.folder / name, inode, mode, built)
         shutil.rmtree(self.replica)
         self.replica.mkdir()
         self.sync(self.folder, *built.values())
+
+    def pin_directory(self, path: pathlib.Path) -> None:
+        """Empties a directory, and moves it to where the library keeps its links to the files."""
+        for entry in path.iterdir():
+            if entry.is_dir():
+                self.pin_directory(entry)
+            else:
+                entry.unlink()
+        path.rename(self.replica / f"{path.stat().st_ino}.pin")
 
     def synced(self, inode: int) -> bytes:
         record = self.replica / str(inode)
@@ -47,14 +57,16 @@ class ReplicatedVolume:
         return [(int(number), int(mode), name) for number, mode, name in lines if name not in (".", "..")]
 
     def build(self, path: pathlib.Path, inode: int, mode: int, built: dict[int, pathlib.Path]) -> None:
-        if inode in built:
-            os.link(built[inode], path)
-        elif stat.S_ISREG(mode):
+        pin = self.replica / f"{inode}.pin"
+        if stat.S_ISREG(mode):
             built[inode] = path
-            path.touch(stat.S_IMODE(mode))
+            os.link(pin, path)
             path.write_bytes(self.synced(inode))
         elif stat.S_ISDIR(mode):
             built[inode] = path
-            path.mkdir(stat.S_IMODE(mode))
+            if pin.is_dir():
+                pin.rename(path)
+            else:
+                path.mkdir(stat.S_IMODE(mode))
             for child, child_mode, name in self.entries(inode):
                 self.build(path / name, child, child_mode, built)

@@ -17,6 +17,7 @@ def test_the_model_keeps_only_synced_data_and_synced_entries(tmp_path):
     for name in "changed", "deleted", "renamed", "unsynced":
         (files / name).write_text("old")
     volume.sync(tmp_path, files, files / "changed", files / "deleted", files / "renamed")
+    inodes = {it: it.stat().st_ino for it in (files, *files.iterdir())}
     (files / "changed").write_text("new")
     (files / "deleted").unlink()
     (files / "renamed").rename(files / "moved")
@@ -26,6 +27,7 @@ def test_the_model_keeps_only_synced_data_and_synced_entries(tmp_path):
     for _ in range(2):
         volume.fail_over()
         assert {it.name: it.read_text() for it in files.iterdir()} == {"changed": "old", "deleted": "old", "renamed": "old", "unsynced": ""}
+        assert {it: it.stat().st_ino for it in inodes} == inodes
 
 
 @pytest.fixture
@@ -56,6 +58,7 @@ def test_a_failover_keeps_what_the_service_has_acknowledged(shop):
     valid, revoked = (wallet.call("POST", "/tokens", {"scope": "spend"}) for _ in range(2))
     wallet.call("DELETE", f"/tokens/{revoked['id']}")
     fail_over(shop)
+    assert "restored" not in wallet.payout_queue()
     assert shop.post("/payments", "paid")["txid"] == paid["txid"]
     assert {it["id"]: it["state"] for it in wallet.payouts()} == {queued: "queued", refunded: "cancelled"}
     assert wallet.call("POST", "/addresses", {})["index"] == index + 1

@@ -5,10 +5,11 @@
 
    For the files below $SYNOD_VOLUME, the directory $SYNOD_REPLICA has:
        INODE       a file's data, or a line "INODE MODE NAME" for each entry of a directory
-       INODE.pin   a link to a file, so that its number is not reused */
+       INODE.pin   a link to a file, so that its number is not reused and a failover can keep it */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdint.h>
@@ -37,19 +38,32 @@ static int is_on_volume(const char *link) {
     return strncmp(path, volume, length) == 0 && (path[length] == '/' || path[length] == 0);
 }
 
-/* This fails for a file that is pinned already, or deleted. */
-static void pin(int directory, const char *name, ino_t inode, int replica) {
-    char pinned[32];
+/* Returns 0 if the file is deleted and has no pin. */
+static int pin(int fd, ino_t inode, int replica) {
+    char link[32], pinned[32];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     snprintf(pinned, sizeof pinned, "%ju.pin", (uintmax_t)inode);
-    if (linkat(directory, name, replica, pinned, AT_SYMLINK_FOLLOW) != 0) return;
+    return linkat(AT_FDCWD, link, replica, pinned, AT_SYMLINK_FOLLOW) == 0 || errno != ENOENT;
+}
+
+/* Returns 0 if the name is gone. A file that is replaced meanwhile is looked up again. */
+static int pin_entry(int directory, const char *name, struct stat *status, int replica) {
+    for (int is_pinned = 0; !is_pinned;) {
+        /* Closing a descriptor of this kind releases no locks. */
+        int fd = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        if (fd < 0) return 0;
+        require(fstat(fd, status));
+        is_pinned = !S_ISREG(status->st_mode) || pin(fd, status->st_ino, replica);
+        close(fd);
+    }
+    return 1;
 }
 
 static void copy_entries(const char *link, int target, int replica) {
     DIR *directory = fdopendir(require(open(link, O_RDONLY | O_CLOEXEC)));
     for (struct dirent *entry; (entry = readdir(directory));) {
         struct stat status;
-        if (fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0) continue;
-        if (S_ISREG(status.st_mode)) pin(dirfd(directory), entry->d_name, status.st_ino, replica);
+        if (!pin_entry(dirfd(directory), entry->d_name, &status, replica)) continue;
         require(dprintf(target, "%ju %u %s\n", (uintmax_t)status.st_ino, status.st_mode, entry->d_name));
     }
     closedir(directory);
@@ -76,7 +90,7 @@ static int replicate(int fd, const char *function) {
     if (S_ISDIR(status.st_mode)) {
         copy_entries(link, target, replica);
     } else {
-        pin(AT_FDCWD, link, status.st_ino, replica);
+        pin(fd, status.st_ino, replica);
         copy_data(fd, link, target);
     }
     close(target);
