@@ -14,6 +14,7 @@ from embit.script import address_to_scriptpubkey
 from synod_client import WALLET_PASSPHRASE, ControlError, Network
 from synod_client.service import Service
 
+from copied_files import as_disk_snapshot
 from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, program
 from payment_references import data_script, references
 
@@ -376,6 +377,7 @@ def test_a_cancelled_request_cannot_name_a_spend_with_another_reference(network,
     network.mine()
     user.hot("sync")
     shutil.copytree(tmp_path / "hot", tmp_path / "copy")
+    as_disk_snapshot(tmp_path / "copy")
 
     def request(text):
         return ["send", OTHERS[0], "45000sat", "--reference", text, "--request-id", text, "--yes"]

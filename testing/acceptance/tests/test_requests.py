@@ -13,6 +13,7 @@ from embit.script import Script
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 from synod_client.service import Service
 
+from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import get, post, wait_for
@@ -48,10 +49,12 @@ class Shop:
         self.deposit = self.network.wallet("faucet").pay(self.wallet.new_address(), 5_000_000)
         self.network.mine()
 
-    def copy(self, source, target):
+    def copy(self, source, target, is_noticed=False):
         self.program.kill()
         shutil.rmtree(target, ignore_errors=True)
         shutil.copytree(source, target)
+        if not is_noticed:
+            as_disk_snapshot(target)
         self.program.start(*self.unlock_options)
 
     @contextlib.contextmanager

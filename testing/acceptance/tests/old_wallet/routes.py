@@ -7,6 +7,7 @@ from typing import Any
 
 from api_client import Api
 from api_scenario import COIN, RECIPIENT, UNBONDING_BLOCKS
+from copied_files import as_disk_snapshot
 from network import SOMEBODY, wait_for
 
 from .history import NAME, PASSPHRASE, PAYMENT_SAT, SEED_WORDS, address_of, payee
@@ -235,6 +236,7 @@ def as_test_wallet(run: Run) -> None:
     directory = run.folder / "hot"
     for file in directory.glob(f"{NAME}.sqlite*"):
         shutil.copy(file, directory / file.name.replace(NAME, "aged"))
+    as_disk_snapshot(directory)
     (directory / "aged.test.json").touch(0o600)
     (directory / "aged.test.json").write_text(json.dumps({"alias": "aged", "type": "wpkh", "seed_words": SEED_WORDS}))
     run.start()

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from api_client import Api
+from copied_files import as_disk_snapshot
 from network import PATIENCE_S, Network, Person, get, program
 
 from .history import NAME, NETWORK_OPTIONS, PASSPHRASE, Service
@@ -64,6 +65,7 @@ class Run:
         self.costs: dict[str, Cost] = {}
         for name in "data", "hot":
             shutil.copytree(history / name, folder / name)
+        as_disk_snapshot(folder / "hot")
         self.network = Network(folder, *NETWORK_OPTIONS)
         self.person = Person(folder, self.network, PASSPHRASE)
         self.person.environment["SYNOD_WALLET"] = NAME

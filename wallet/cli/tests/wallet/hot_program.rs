@@ -33,7 +33,7 @@ impl HotProgram {
         fs::write(self.path(name), bytes).expect("file");
     }
 
-    /// Replaces the directory `to` by a copy of `from`. No process may have them open.
+    /// Replaces the directory `to` by a copy of `from` that counts as the original. No process may have them open.
     pub(crate) fn copy_directory(&self, from: &str, to: &str) {
         let _ = fs::remove_dir_all(self.path(to));
         fs::create_dir(self.path(to)).expect("created");
@@ -43,6 +43,7 @@ impl HotProgram {
         {
             fs::copy(entry.path(), self.path(to).join(entry.file_name())).expect("copied");
         }
+        synod_wallet_hot::marker::accept_databases(&self.path(to)).expect("accepted");
     }
 
     pub(crate) fn command(&self, words: &[&str]) -> Command {

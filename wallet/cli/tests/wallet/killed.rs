@@ -13,7 +13,7 @@ use synod_api::{
     AmountSat, WalletClient,
     wallet::{PaymentRequest, Recipient},
 };
-use synod_faults::FaultyDisk;
+use synod_faults::{FaultyDisk, PowerCut};
 use synod_wallet_service::{Config, open_wallets};
 
 use crate::{hot_program::HotProgram, support::ELSEWHERE};
@@ -97,12 +97,7 @@ impl Prepared {
 
     /// Begins anew: the wallet as it was, and a network without payments.
     fn reset(&self) {
-        let (from, to) = (self.program.path("prepared"), self.program.path("wallets"));
-        let _ = fs::remove_dir_all(&to);
-        fs::create_dir(&to).expect("made");
-        for entry in fs::read_dir(from).expect("a directory").flatten() {
-            fs::copy(entry.path(), to.join(entry.file_name())).expect("copied");
-        }
+        self.program.copy_directory("prepared", "wallets");
         self.program.mock.lose_mempool();
         self.program.mock.chain().posted.clear();
     }
@@ -195,6 +190,35 @@ fn a_payment_is_neither_lost_nor_repeated_when_its_process_is_killed_at_any_writ
     ];
     let check = |context: &str| prepared.check(context);
     kill_at_writes(&prepared, &words, || prepared.reset(), check);
+}
+
+#[test]
+fn a_power_cut_at_any_write_makes_no_copy() {
+    let Some(disk) = FaultyDisk::build() else {
+        return;
+    };
+    let prepared = Prepared::new();
+    prepared.reset();
+    // Each run starts from what the cut before it has left.
+    for at in 1.. {
+        let mut command = prepared.command(&["--offline", "address", "new"]);
+        let cut = PowerCut {
+            at,
+            seed: at % 2 * at,
+            syncs_lie: false,
+        };
+        disk.cut_power(&mut command, &prepared.program.path("wallets"), cut);
+        let ended = command.status().expect("runs");
+        let queue = prepared.program.ok(&["--offline", "payout", "queue"]);
+        assert!(
+            queue["settings"].is_object() && queue["restored"].is_null(),
+            "{at}: {queue}"
+        );
+        if ended.code().is_some() {
+            assert!(ended.success() && at > 5, "{at}");
+            break;
+        }
+    }
 }
 
 /// K16: a keystore is written whole or not at all.
