@@ -33,7 +33,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use synod_service::{DataDir, Shutdown, logging};
 use tokio::sync::watch;
 
@@ -125,6 +125,11 @@ fn claim_directory(files: &NetworkFiles, args: &UpArgs) -> Result<DirectoryWatch
 /// Adds the options of the last start, and checks the result.
 fn complete_options(args: &mut UpArgs, data: &Path) -> Result<()> {
     remembered::restore(args, data)?;
+    // Wallets of earlier starts are open too, but are not revealed unless they are listed.
+    ensure!(
+        !args.name_wallets || !args.wallet.is_empty(),
+        "--name-wallets needs --wallet NAME for each wallet to show, also for an existing one"
+    );
     shared_port::check(args)?;
     lightning::check(args, data)
 }
@@ -137,7 +142,6 @@ fn open_network(args: &mut UpArgs, data: &DataDir) -> Result<Network> {
     args.coin = network.spec.ticker;
     shared_port::check_clock(args, &network)?;
     screen::warn_of_older_rules(&network.spec, args);
-    screen::warn_of_nothing_to_name(args);
     Ok(network)
 }
 

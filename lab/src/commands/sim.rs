@@ -93,7 +93,12 @@ fn find(args: &SearchArgs) -> Result<Output, CommandError> {
     } else {
         args.rules
     };
-    let rules = crate::fault_plans::has_stake(engine(&args.engine)).then_some(rules);
+    let has_stake = crate::fault_plans::has_stake(engine(&args.engine));
+    if !has_stake && rules != Rules::Current {
+        let message = "--rules and --amend are for --engine pos and dpos";
+        return Err(CommandError::Usage(message.to_owned()));
+    }
+    let rules = has_stake.then_some(rules);
     let start = Case {
         engine: engine(&args.engine),
         nodes: args.nodes,

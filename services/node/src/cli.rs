@@ -25,6 +25,8 @@ use arguments::{Cli, Command, NodeArgs, RunArgs, SnapshotCommand};
 
 /// The exit code of `check-record` and `check-finality` for a valid proof that shows too little.
 const INCLUSION_ONLY: u8 = 3;
+/// The default of `verify --blocks`.
+const RECONNECTED_BLOCKS: u32 = 6;
 
 /// Describes the command line, for man pages and completions.
 #[must_use]
@@ -143,13 +145,6 @@ pub async fn run() -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Loads the configuration of a command that needs no data directory.
-fn without_data(node: NodeArgs) -> Result<NodeConfig> {
-    let (config, origins) = node.load_with_origins(no_data())?;
-    settings::prepare(&config, &origins)?;
-    Ok(config)
-}
-
 fn no_data() -> Table {
     Table::from_iter([("data".to_owned(), Value::String(".".to_owned()))])
 }
@@ -181,6 +176,13 @@ async fn run_node(mut config: NodeConfig, origins: &Origins, run: &RunArgs) -> R
     }
     if !synod_sqlite::has_database(&config.data) {
         config.spec()?.check_rules_version()?;
+    }
+    if origins.of("payout") == Origin::CommandLine
+        && !config.spec()?.consensus.engine.kind().has_members
+    {
+        bail!(
+            "--payout is for bft, raft and paxos; on this network, give it to the miner or the validator"
+        );
     }
     if run.reindex {
         check_user(&config.data)?;
@@ -276,6 +278,9 @@ async fn create_network(node: NodeArgs, network: &NewNetwork, file: &Path) -> Re
             .error(clap::error::ErrorKind::ArgumentConflict, message)
             .exit();
     }
+    if !node.member.is_empty() && network.is_staked() {
+        bail!("--member is for bft, raft and paxos; name validators with --founder");
+    }
     // Scripts share their options, so this one may already name the file that is being created.
     if node
         .network
@@ -314,7 +319,11 @@ async fn recover(node: NodeArgs, changes: &Changes, file: &Path) -> Result<()> {
     Ok(())
 }
 
-async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
+async fn verify(node: NodeArgs, level: u8, blocks: Option<u32>) -> Result<ExitCode> {
+    if blocks.is_some() && level < 4 {
+        bail!("only level 4 connects blocks again; add --level 4, or remove --blocks");
+    }
+    let blocks = blocks.unwrap_or(RECONNECTED_BLOCKS);
     let level = tools::verify::Level::new(level).context("--level must be 1 to 4")?;
     let report = tools::verify::run(&node.load_to_read().await?, level, blocks).await?;
     outln!("{report}");
@@ -326,9 +335,17 @@ async fn verify(node: NodeArgs, level: u8, blocks: u32) -> Result<ExitCode> {
 
 /// Loads the configuration for the check of a proof.
 fn for_proofs(node: NodeArgs) -> Result<NodeConfig> {
+    if !node.trust_checkpoint.is_empty() {
+        bail!("a proof is not checked against --trust-checkpoint; remove it");
+    }
+    let has_data = node.data.is_some();
     // Security: in a node's file or environment, `member` lists its peers. Those include followers, and no former members.
     let signers = node.member.clone();
-    let mut config = without_data(node)?;
+    let (mut config, origins) = node.load_with_origins(no_data())?;
+    if has_data && origins.of("network") == Origin::Default {
+        bail!("a proof is not checked against --data; name the chain spec with --network");
+    }
+    settings::prepare(&config, &origins)?;
     config.member = signers;
     Ok(config)
 }

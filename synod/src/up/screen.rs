@@ -20,16 +20,6 @@ pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
     }
 }
 
-/// Warns if `--name-wallets` has no effect. Wallets of earlier starts are open too, but are not revealed unless they are listed.
-pub(super) fn warn_of_nothing_to_name(args: &UpArgs) {
-    if args.name_wallets && args.wallet.is_empty() {
-        let _ = writeln!(
-            std::io::stderr(),
-            "warning: --name-wallets has no effect without --wallet; add --wallet NAME for each wallet to show, also for an existing one"
-        );
-    }
-}
-
 /// Returns where the network is and what to do next. `link` authorizes a browser to operate the network.
 pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let (ends, flag) = (&all.services, data_flag(args));

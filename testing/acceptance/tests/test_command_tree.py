@@ -92,7 +92,8 @@ def test_no_command_uses_another_network_than_that_of_its_data_option(user, cont
             contacts.clear()
     # The --data of `serve` is the directory of its token.
     for command in sorted(set(leaves("synod-wallet")) - {"synod-wallet serve"}):
-        printed = user.run(f"{with_arguments(command)} -w shop --data trial --json", code=None)
+        wallet = "" if command.split()[1] in ("delete", "rename", "restore") else "-w shop"
+        printed = user.run(f"{with_arguments(command)} {wallet} --data trial --json", code=None)
         if contacts or "try '--help'" in printed:
             wrong[command] = printed
         contacts.clear()

@@ -68,11 +68,6 @@ def test_named_wallets_are_found_and_differ_from_those_of_the_demo(tmp_path):
         assert network.stop() == 0
 
 
-def test_naming_no_wallet_gives_a_warning(tmp_path):
-    assert Network(tmp_path, "--test", "--nodes", "1", "--name-wallets").stop() == 0
-    assert "--name-wallets has no effect without --wallet" in (tmp_path / "up.log").read_text()
-
-
 def test_the_newest_demo_payment_is_first_while_the_clock_is_frozen(tmp_path):
     network = Network(tmp_path, "--test", "--nodes", "1", "--time", "2026-02-01")
     try:

@@ -1,5 +1,7 @@
 //! What the command lines of both wallets share: global options, parsing and the list of exit codes.
 
+mod ineffective;
+
 use std::{ffi::OsString, process::ExitCode};
 
 use clap::{Args, Command, FromArgMatches};
@@ -78,7 +80,9 @@ pub fn parse<C: FromArgMatches>(
     };
     help::try_matches(command, words)
         .map_err(|error| help::suggest(error, words, |word| tip(&name, word).map(str::to_owned)))
-        .and_then(|matches| C::from_arg_matches(&matches))
+        .and_then(|matches| {
+            ineffective::check(&matches).and_then(|()| C::from_arg_matches(&matches))
+        })
         .map(|cli| (cli, as_json))
         .map_err(|error| {
             if as_json && error.use_stderr() {

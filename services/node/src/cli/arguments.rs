@@ -57,9 +57,9 @@ pub(super) enum Command {
         /// How much to check; each level includes those below it.
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=4))]
         level: u8,
-        /// How many blocks to connect again on level 4.
-        #[arg(long, default_value_t = 6)]
-        blocks: u32,
+        /// How many blocks to connect again on level 4 [default: 6].
+        #[arg(long)]
+        blocks: Option<u32>,
     },
     /// Write the coins at the tip into a file, or start a new node from one.
     #[command(subcommand)]

@@ -76,6 +76,11 @@ impl NewNetwork {
         synod_registry::find(&self.engine).is_some_and(|kind| !kind.is_sealed())
     }
 
+    /// Returns whether validators with stake seal its blocks.
+    pub(crate) fn is_staked(&self) -> bool {
+        synod_registry::staked().any(|kind| kind.name == self.engine)
+    }
+
     pub(crate) fn has_halving_without_emission(&self) -> bool {
         self.halving.is_some() && self.coin.emission.is_none()
     }

@@ -21,6 +21,11 @@ use crate::{NodeEndpoint, ValidatorConfig};
 pub(super) async fn run(settings: Settings) -> Result<()> {
     settings.http.init_logging()?;
     synod_service::reload_on_sighup()?;
+    if settings.remote_signer.is_none() && settings.remote_signer_token_file.is_some() {
+        bail!(
+            "--remote-signer-token-file needs --remote-signer; without it, the keys of --data would sign"
+        );
+    }
     let data = DataDir::open(&settings.data)?;
     // Open the keys first, so that key errors are reported without waiting for a token, and Ctrl-C
     // can still interrupt the passphrase prompt.

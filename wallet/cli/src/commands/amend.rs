@@ -15,7 +15,7 @@ use crate::resolve::TxidPrefix;
 #[derive(Debug, Clone, Args)]
 struct AmendArgs {
     /// Idempotency key: a request that is repeated with the same id is executed once
-    #[arg(long, value_name = "ID", conflicts_with_all = ["psbt", "output"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["psbt", "output", "encoding"])]
     request_id: Option<String>,
     #[command(flatten)]
     submit: SubmitArgs,

@@ -65,8 +65,8 @@ pub(crate) struct SyncArgs {
     /// Discard the chain data, for a recreated network that its explorer does not identify; keeps keys and labels
     #[arg(long)]
     new_network: bool,
-    /// Number of consecutive unused addresses after which a full scan stops, and later syncs too [default: 500, or 50 with a
-    /// plain Esplora server]
+    /// Number of consecutive unused addresses after which a scan stops, and later syncs too; implies --full [default: 500, or 50
+    /// with a plain Esplora server]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     gap_limit: Option<u32>,
 }
@@ -198,13 +198,13 @@ async fn list(hot: &HotSession, with_references: bool) -> Result<Output, Failure
 
 pub(crate) async fn sync(hot: &HotSession, args: &SyncArgs) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
-    let is_scan = args.full || args.new_network;
+    let is_scan = args.full || args.new_network || args.gap_limit.is_some();
     let gap = match is_scan {
         true => wallet.choose_gap_limit(&hot.explorer, args.gap_limit).await,
         false => wallet.gap_limit_with(&hot.explorer).await,
     };
     let gap = gap.map_err(failure)?;
-    let scope = match (args.new_network, args.full) {
+    let scope = match (args.new_network, is_scan) {
         (true, _) => SyncScope::NewNetwork(gap),
         (false, true) => SyncScope::Everything(gap),
         (false, false) => SyncScope::Incremental,

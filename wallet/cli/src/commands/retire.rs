@@ -53,7 +53,7 @@ pub(crate) struct RetireArgs {
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
     /// Let the wallet issue addresses again; nothing is moved back
-    #[arg(long, conflicts_with_all = ["to", "fee_rate", "output"])]
+    #[arg(long, conflicts_with_all = ["to", "fee_rate", "output", "encoding"])]
     undo: bool,
     #[command(flatten)]
     output: OutputArgs,

@@ -49,10 +49,10 @@ pub(crate) struct PaymentArgs {
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
     /// Send the whole spendable balance to one recipient; with --from, all of those coins
-    #[arg(long)]
+    #[arg(long, conflicts_with = "reference_column")]
     max: bool,
     /// With --max: spend only this many coins, the largest confirmed ones first; splits a transaction that is too large
-    #[arg(long, value_name = "N", requires = "max", conflicts_with_all = ["from", "unconfirmed"], value_parser = clap::value_parser!(u16).range(1..=1000))]
+    #[arg(long, value_name = "N", requires = "max", conflicts_with_all = ["from", "unconfirmed", "payees", "reference_column"], value_parser = clap::value_parser!(u16).range(1..=1000))]
     max_inputs: Option<u16>,
     #[command(flatten)]
     funding: FundingArgs,

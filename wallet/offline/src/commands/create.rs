@@ -51,7 +51,8 @@ pub struct CreateArgs {
     #[arg(long)]
     pub recover: bool,
     /// File with the seed words to recover from, - for standard input
-    #[arg(long, value_name = "FILE", requires = "recover")]
+    // Clap waives `requires` when the required option conflicts with another, so this one repeats those conflicts.
+    #[arg(long, value_name = "FILE", requires = "recover", conflicts_with_all = ["words", "watch_only"])]
     pub seed_file: Option<String>,
     /// The BIP39 passphrase of the seed words, if they have one.
     #[command(flatten)]

@@ -27,6 +27,17 @@ use crate::{
     output::Output,
 };
 
+/// The options that a multisig wallet does not take. Each of its own names them, because clap waives `requires` when the
+/// required option conflicts with another.
+const NOT_SHARED: [&str; 6] = [
+    "recover",
+    "seed_file",
+    "words",
+    "bip39",
+    "watch_only",
+    "account",
+];
+
 /// What a wallet without keys is made of.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PublicArgs {
@@ -38,13 +49,13 @@ pub struct PublicArgs {
     #[arg(long, requires = "watch_only")]
     pub allow_weak_timelock: bool,
     /// Create a multisig wallet that requires M signatures, such as 2 or 2-of-3
-    #[arg(long, value_name = "M", value_parser = parse_threshold, requires = "key", conflicts_with_all = ["recover", "words", "bip39", "watch_only", "account"])]
+    #[arg(long, value_name = "M", value_parser = parse_threshold, requires = "key", conflicts_with_all = NOT_SHARED)]
     pub multisig: Option<(usize, Option<usize>)>,
     /// A signer's key, repeated for each signer: the output of `export key`, or [FINGERPRINT/PATH]KEY
-    #[arg(long, value_name = "FILE|KEY", requires = "multisig")]
+    #[arg(long, value_name = "FILE|KEY", requires = "multisig", conflicts_with_all = NOT_SHARED)]
     pub key: Vec<String>,
     /// The keys after the first in `--key *.key`. If the option took several values, it would take a name that follows it.
-    #[arg(index = 2, value_name = "KEY", requires = "key", hide = true, value_hint = clap::ValueHint::FilePath)]
+    #[arg(index = 2, value_name = "KEY", requires = "key", conflicts_with_all = NOT_SHARED, hide = true, value_hint = clap::ValueHint::FilePath)]
     more_keys: Vec<String>,
 }
 
