@@ -42,17 +42,20 @@ class Owner(Person):
         descriptor.write_text(f"wpkh([{root.my_fingerprint.hex()}/84h/1h/0h]{root.derive('m/84h/1h/0h').to_public()}/<0;1>/*)")
         self.environment |= {"WALLET": str(program("synod-wallet")), "DESCRIPTOR": str(descriptor)}
 
+    def execute(self, command: list[str]) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(command, env=self.environment, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S)
+
     def script(self, text: str, *prefix: str) -> list[bool]:
         """Runs a script, and returns the results of its calls of `is_copy`."""
         command = [*prefix, "sh", "-ec", FUNCTIONS + text]
-        done = subprocess.run(command, env=self.environment, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        done = self.execute(command)
         assert done.returncode == 0, done.stderr
         assert "error" not in done.stderr, done.stderr
         return [it == "1" for it in done.stdout.split()]
 
     def require_mount(self, options: str) -> None:
         probe = [*NAMESPACE, "sh", "-c", f"mkdir -p lower upper work root && mount {options} root"]
-        if not shutil.which("unshare") or subprocess.run(probe, cwd=self.folder, capture_output=True, timeout=PATIENCE_S, check=False).returncode:
+        if not shutil.which("unshare") or self.execute(probe).returncode:
             pytest.skip(f"not allowed here: mount {options}")
 
 
@@ -85,12 +88,15 @@ def tool(request: pytest.FixtureRequest) -> str:
 
 
 def test_files_are_a_copy_in_a_new_directory_and_over_the_old_ones(owner: Owner, tool: str) -> None:
-    script = "create live; copy live saved; use live; is_copy live; copy saved new; is_copy new; copy saved live; is_copy live; is_copy live"
+    script = """create live; copy live saved; use live; is_copy live
+        copy saved new; is_copy new
+        copy saved live; is_copy live; is_copy live"""
     assert owner.script(tool + script) == [False, True, True, True]
 
 
 @pytest.mark.parametrize(
-    "restore", ["rm -r live; cp -a saved live", "cp saved/shop.sqlite live", "rm -r live; mkdir live; cp -p saved/*.json saved/*.sqlite live"],
+    "restore",
+    ["rm -r live; cp -a saved live", "cp saved/shop.sqlite live", "rm -r live; mkdir live; cp -p saved/*.json saved/*.sqlite live"],
     ids=["same-path", "database-alone", "without-marker"],
 )
 def test_files_are_a_copy_however_they_are_put_back(owner: Owner, restore: str) -> None:
@@ -209,7 +215,8 @@ def test_wallets_that_go_back_with_their_chain_are_no_copies(tmp_path: Path) -> 
 
     # The command line opens a copy before its network does.
     command = [program("synod"), "wallet", "-w", "shop", "--offline", "payout", "queue", "--json"]
-    queue = subprocess.run(command, env={"SYNOD_DATA": str(third / "data"), "HOME": str(tmp_path)}, capture_output=True, timeout=PATIENCE_S, check=True)
+    variables = {"SYNOD_DATA": str(third / "data"), "HOME": str(tmp_path)}
+    queue = subprocess.run(command, env=variables, capture_output=True, timeout=PATIENCE_S, check=True)
     assert "restored" not in json.loads(queue.stdout)["data"]
 
     shutil.copytree(first, second, dirs_exist_ok=True)
