@@ -287,6 +287,21 @@ mod tests {
     }
 
     #[test]
+    fn a_key_opens_with_the_file_whose_byte_order_mark_or_nul_is_in_its_passphrase() {
+        let key = SealingKey::from_secrets(&[7; 64], 100).expect("a key");
+        for (stored, saved) in [("\u{feff}ab", "\u{feff}ab\r\n"), ("a\0b\0", "a\0b\0\n\0")] {
+            let folder = tempfile::tempdir().expect("a folder");
+            let path = KeyFile::create(folder.path(), &key, stored).expect("created");
+            let passphrase = synod_keyfile::first_line(saved.as_bytes()).expect("a line");
+            let file = KeyFile::read(&path).expect("readable");
+            assert_eq!(
+                file.open(&passphrase).expect("opens").public(),
+                key.public()
+            );
+        }
+    }
+
+    #[test]
     fn a_key_file_requires_its_passphrase_and_owner_only_permissions() {
         let (folder, path, key) = created();
         let mode = fs::metadata(&path).expect("a file").permissions().mode();
