@@ -6,6 +6,7 @@ import secrets
 
 import pytest
 from nodes import LightningNode, fund, open_channels, wait_for
+from unknown_names import check_every_route
 
 REFUSED = 5
 IN_FLIGHT = 8
@@ -170,6 +171,10 @@ def test_a_payment_that_has_gone_back_by_itself_cannot_be_settled(regtest, shop)
     assert refusal(shop.node, "settle", invoice.hash, stdin=invoice.secret) == "not-held"
     invoice.wait_for_payer("failed")
     assert invoice.state() == "unpaid"
+
+
+def test_every_route_refuses_an_unknown_parameter_and_an_unknown_field(shop):
+    check_every_route({"url": f"http://127.0.0.1:{shop.node.port}", "token": (shop.node.data / "token").read_text().strip()})
 
 
 def test_an_unknown_hash_is_refused(shop):

@@ -20,7 +20,7 @@ MAX_CHAIN = 25
 # Making a wallet busy starts background work, which can outlast several steps.
 BUSY_SAMPLES = 16
 BODY = {"recipients": [{"address": SOMEBODY, "amount_sat": 10_000}]}
-WAIT = {"Prefer": "handling=strict, wait=40"}
+WAIT = {"Prefer": "respond-async, wait=40"}
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""The explorer's CSV files take the filters of their JSON routes, and report or refuse other parameters."""
+"""The explorer's CSV files take the filters of their JSON routes, and refuse other parameters."""
 
 import re
 
@@ -6,7 +6,6 @@ import pytest
 from network import ROOT, SOMEBODY, get
 from synod_client import Network
 
-STRICT = {"Prefer": "handling=strict"}
 # The master key of BIP32's first test vector.
 XPUB = "tpubD6NzVbkrYhZ4XgiXtGrdW5XDAPFCL9h7we1vwNCpn8tGbBcgfVYjXyhWo4E1xkh56hjod1RhGjxbaTLV3X4FyWuejifB9jusQ46QzG87VKp"
 OWNER = "751e76e8199196d454941c45d1b3a323f1433bd6"
@@ -36,18 +35,16 @@ def network(tmp_path_factory):
         yield network
 
 
-def fetch(network, path, headers=None):
-    return get(network.endpoints["explorer"]["url"] + path, headers=headers)
+def fetch(network, path):
+    return get(network.endpoints["explorer"]["url"] + path)
 
 
-def test_every_file_reports_an_unknown_name_and_keeps_its_status(network):
-    routed = re.findall(r'"(/\w+\.csv)"', (ROOT / "services/explorer/src/pages.rs").read_text())
+def test_every_file_refuses_an_unknown_name(network):
+    routed = re.findall(r'"(/\w+\.(?:csv|jsonl))"', (ROOT / "services/explorer/src/pages.rs").read_text())
     assert "/tips.csv" in routed
     others = [*routed, "/reorg/1/payments.csv", f"/tx/{'1' * 64}/inputs.csv", f"/scripthash/{'1' * 64}/history.csv"]
     for file in *JSON_ROUTES, *(f"{it}?" for it in others):
-        response = fetch(network, f"{file}adress=x")
-        assert (response.status, response.headers["Ignored-Parameters"]) == (fetch(network, file).status, "adress"), file
-        refused = fetch(network, f"{file}adress=x", STRICT)
+        refused = fetch(network, f"{file}adress=x")
         assert (refused.status, refused.json["field"]) == (400, "adress"), file
 
 
@@ -56,8 +53,8 @@ def test_every_file_takes_the_filters_of_its_json_route(network):
     for file, route in JSON_ROUTES.items():
         names = {it["name"] for it in paths[route]["get"].get("parameters", []) if it["in"] == "query"}
         for name in names - PAGING - {"q"}:
-            assert fetch(network, f"{file}{name}={FILTERS[name]}", STRICT).status == 200, file + name
-        takes_period = fetch(network, f"{file}since=2001").headers["Ignored-Parameters"] is None
+            assert fetch(network, f"{file}{name}={FILTERS[name]}").status == 200, file + name
+        takes_period = fetch(network, f"{file}since=2001").status != 400
         assert takes_period == bool(names & {"since", "from"}), file
 
 
@@ -70,7 +67,7 @@ def test_the_spellings_of_the_json_routes_select_the_same_rows(network):
 
 
 @pytest.mark.parametrize(
-    ("path", "ignored"),
+    ("path", "refused"),
     [
         ("/blocks.csv?limit=1", "limit"),
         ("/charts.csv?span=week", "span"),
@@ -79,6 +76,6 @@ def test_the_spellings_of_the_json_routes_select_the_same_rows(network):
         (f"/address/{SOMEBODY}/history.csv?since=2099", None),
     ],
 )
-def test_a_known_name_is_reported_where_it_has_no_effect(network, path, ignored):
+def test_a_known_name_is_refused_where_it_has_no_effect(network, path, refused):
     response = fetch(network, path)
-    assert (response.status, response.headers["Ignored-Parameters"]) == (200, ignored)
+    assert (response.json["field"] == refused) if refused else (response.status == 200)

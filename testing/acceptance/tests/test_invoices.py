@@ -260,7 +260,7 @@ def exports(network, clerk, address, option):
     for it in "", "statement=true&":
         files.append(get(f"{service['url']}/v1/wallets/books/history/export?{it}{query}", headers=bearer(service["token"])).text)
     for it in f"/payments.csv?address={address}&", f"/address/{address}/unspent.csv?":
-        files.append(get(explorer + it + query, headers={"Prefer": "handling=strict"}).text)
+        files.append(get(explorer + it + query).text)
     return files
 
 

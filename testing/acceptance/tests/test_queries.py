@@ -1,4 +1,4 @@
-"""Query parameters are applied, refused or reported, and new routes spell their names as docs/api.md says."""
+"""Query parameters and body fields are applied or refused, and new routes spell their names as docs/api.md says."""
 
 import json
 import re
@@ -6,12 +6,23 @@ import re
 import pytest
 from api_client import operations, resolve
 from network import ROOT, SOMEBODY, bearer, request
+from newcomer import Newcomer
 from synod_client import Network
+from unknown_names import TOLERANT_TAGS, check_every_route
 
 PAYMENT = {"recipients": [{"address": SOMEBODY, "amount_sat": 5000}]}
 ALICE = "/v1/wallets/alice"
+PERIODS_BY_FROM_AND_TO = [
+    "/v1/blocks",
+    "/v1/transactions",
+    *(f"/v1/owners/{{owner}}/{it}" for it in ("events", "income", "rewards")),
+    *(f"/v1/validators/{{validator}}/{it}" for it in ("blocks", "events", "income", "missed-slots", "slashings")),
+]
 RELEASED_SPELLINGS = {
-    *((path, "from") for path in ("/p2p/v1/member", "/v1/chain/blocks", "/v1/chain/headers", "/v1/test-wallets/{name}/journal")),
+    ("/faucet", "amount"),
+    ("/v1/transactions", "status"),
+    *((path, name) for path in PERIODS_BY_FROM_AND_TO for name in ("from", "to")),
+    *((path, "from") for path in ("/v1/chain/blocks", "/v1/chain/headers", "/v1/test-wallets/{name}/journal")),
     *((path, "before") for path in ("/v1/reorgs", "/v1/webhooks/{id}/deliveries", "/v1/wallets/{name}/webhooks/{id}/deliveries")),
 }
 
@@ -34,124 +45,84 @@ def refused_field(response):
     return response.json["field"]
 
 
-def test_a_write_whose_query_contradicts_its_body_has_no_effect(network):
-    [key] = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
-    network.wallet("alice").delegate(key, 30 * 10**8)
-    network.mine()
-    for target, body in [
-        (f"wallet {ALICE}/payments?dry_run=true", PAYMENT),
-        (f"wallet {ALICE}/payments?dryRun=true", PAYMENT),
-        (f"wallet {ALICE}/payments?dry-run=true", PAYMENT),
-        (f"wallet {ALICE}/payments?dry_run", PAYMENT),
-        (f"wallet {ALICE}/payments?dry_run=true", PAYMENT | {"dry_run": False, "metadata": {"dry_run": "true"}}),
-        (f"wallet {ALICE}/payments?fee_rate_sat_vb=2&fee_rate_sat_vb=3", PAYMENT | {"fee_rate_sat_vb": 2}),
-        (f"wallet {ALICE}/payments?amount_sat=6000", PAYMENT),
-        (f"wallet {ALICE}/stake/unbond?amount_sat=1000000000", {"delegate": key}),
-        (f"wallet {ALICE}/stake/psbts?amount_sat=1000000000", {"unbond": {"delegate": key}}),
-        (f"wallet {ALICE}/payout-queue/flush?dry_run=true", None),
-        (f"wallet {ALICE}/contracts/keys?dry_run=true", {"dry_run": True}),
-        ("explorer /faucet?dry_run=true", {"address": SOMEBODY, "amount_sat": 5000}),
-    ]:
-        assert refused_field(send(network, f"POST {target}", body)) == re.split("[?=]", target)[1]
+@pytest.mark.parametrize("service", ["nodes", "validators", "explorer", "wallet", "control"])
+def test_every_route_refuses_an_unknown_parameter_and_an_unknown_field(network, service):
+    endpoint = network.endpoints[service]
+    token = {"token": network.endpoints["control"]["token"]}
+    check_every_route(token | (endpoint[0] if isinstance(endpoint, list) else endpoint))
+
+
+def test_so_does_every_route_of_a_miner(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes", "1") as network:
+        check_every_route(network.endpoints["miner"])
+
+
+def test_only_the_routes_of_other_protocols_have_a_tolerant_tag():
+    for file in (ROOT / "openapi").glob("*.json"):
+        for it in operations(json.loads(file.read_text())).values():
+            is_foreign = it["path"].startswith("/p2p/") or (it["path"].startswith("/api/") and it["tags"] != ["synod"])
+            assert is_foreign == bool(TOLERANT_TAGS & set(it["tags"])), it["path"]
+
+
+@pytest.mark.parametrize(
+    ("line", "body", "nearest"),
+    [
+        ("GET explorer /v1/blocks?limt=1", None, "`limit`"),
+        (f"GET wallet {ALICE}/payments?requestId=1", None, "`request_id`"),
+        (f"GET wallet {ALICE}/history?until=2001", None, "takes `cursor`, `limit`"),
+        (f"PUT wallet {ALICE}/payout-queue?restore=true", {"max_age_s": 1}, "`restored`"),
+        (f"POST wallet {ALICE}/payments?idempotency_key=1", PAYMENT, "header `Idempotency-Key`"),
+        (f"POST wallet {ALICE}/payments?dry_run=true", PAYMENT, "field `dry_run`"),
+        (f"POST wallet {ALICE}/payments?recipients[0][amountSat]=5000", PAYMENT, "field `amount_sat`"),
+        (f"POST wallet {ALICE}/stake/unbond?amount=1", {}, "field `amount_sat`"),
+        (f"POST wallet {ALICE}/payments", PAYMENT | {"lable": "a"}, "`label`"),
+        (f"POST wallet {ALICE}/payments", PAYMENT | {"dryRun": True}, "`dry_run`"),
+        (f"POST wallet {ALICE}/payments", {"recipients": [{"adress": SOMEBODY}]}, "`address`"),
+        (f"POST wallet {ALICE}/payout-queue/flush", {"dry-run": True}, "`dry_run`"),
+        ("POST control /control/v1/members/changes", {"leave": "1" * 64}, "`leaves`"),
+    ],
+)
+def test_a_refusal_names_the_nearest_and_has_no_effect(network, line, body, nearest):
+    pending = network.explorer.mempool()["count"]
+    response = send(network, line, body)
+    assert response.status in (400, 422) and nearest in response.json["hint"], response.text
+    assert network.explorer.mempool()["count"] == pending
+
+
+@pytest.mark.parametrize("body", [None, "{}", "null", "\n"])
+def test_a_route_without_a_body_accepts_an_empty_one(network, body):
+    assert send(network, f"POST wallet {ALICE}/contracts/secrets", body).status < 300
+
+
+def test_peers_and_esplora_ignore_unknown_names(network):
+    for target in "explorer /api/blocks/tip/height", "explorer /api/v1/fees/recommended":
+        assert send(network, f"GET {target}?unheard=1").status == 200
+    for it in operations(send(network, "GET node /openapi.json").json).values():
+        if it["path"].startswith("/p2p/"):
+            response = send(network, f"{it['method'].upper()} node {it['path'].format(hash='1' * 64)}?unheard=1")
+            assert "unheard" not in response.text, it["path"]
+
+
+def test_a_broadcast_refuses_a_dry_run_and_ignores_other_names(network, tmp_path):
+    wallet = network.create_wallet("broadcasts", 10**8)
+    signed = wallet.call("POST", "/psbts/sign", {"psbt": wallet.call("POST", "/psbts", PAYMENT)["psbt"]})["psbt"]
+    (tmp_path / "signed.psbt").write_text(signed)
+    raw = Newcomer(tmp_path).run("synod-wallet-cold psbt finalize signed.psbt")
+    for path, body in ("/api/tx", raw), ("/api/v1/tx", raw), ("/api/txs/package", [raw]):
+        for query in "dry_run=true", "dryRun=1", "x=1&dry-run":
+            response = send(network, f"POST explorer {path}?{query}", body)
+            assert response.status == 400 and "/txs/test" in response.text, response.text
     assert network.explorer.mempool()["count"] == 0
+    assert send(network, "POST explorer /api/tx?unheard=1", raw).status == 200
 
 
-@pytest.mark.parametrize("query", ["amount=1000000000", "preview=true", "preview", "request_id=order-17", "requestId=order-17"])
-def test_no_spend_ignores_an_amount_a_preview_or_a_key(network, query):
-    document = json.loads((ROOT / "openapi/wallet.json").read_text())
-    targets = ["wallet /v1/psbts/finalize", "control /control/v1/faucet", "explorer /faucet"]
-    for it in operations(document).values():
-        body = it.get("requestBody", {}).get("content", {}).get("application/json", {})
-        if "dry_run" in resolve(document, body.get("schema", {})).get("properties", {}):
-            targets.append("wallet " + it["path"].format(name="alice", txid="1" * 64, mending="bump", payout=1, store="cargo"))
-    assert len(targets) >= 25
-    for target in targets:
-        assert refused_field(send(network, f"POST {target}?{query}", {"dry_run": False})) == query.split("=")[0], target
-
-
-def test_a_spend_only_reports_those_names_beside_the_real_amount_dry_run_or_key(network):
-    [key] = (it["delegate"] for it in network.explorer.call("GET", "/v1/validators")["validators"])
-    network.create_wallet("carol", 41 * 10**8).delegate(key, 40 * 10**8)
-    for target, body, correction, headers, hint in [
-        ("stake/unbond?amount=10", {"delegate": key, "amount_sat": None}, {"amount_sat": 10**9}, {}, "amount_sat"),
-        ("payments?preview=true", PAYMENT, {"dry_run": True}, {}, "dry_run"),
-        ("payments?request_id=17", PAYMENT, {}, {"Idempotency-Key": "17"}, "Idempotency-Key"),
-    ]:
-        network.mine()
-        line = f"POST wallet /v1/wallets/carol/{target}"
-        refused = send(network, line, body)
-        assert network.explorer.mempool()["count"] == 0
-        assert hint in refused.json["hint"]
-        accepted = send(network, line, body | correction, **headers)
-        assert (accepted.status < 300, accepted.headers["Ignored-Parameters"]) == (True, refused_field(refused)), accepted.text
-
-
-def test_those_names_are_only_reported_where_they_cost_nothing(network):
-    for target, body, ignored in [
-        (f"wallet {ALICE}/payments?preview=false&amount=5000", PAYMENT, "preview, amount"),
-        (f"wallet {ALICE}/addresses?amount=1&preview=true&request_id=1", {"label": "a"}, "amount, preview, request_id"),
-        (f"wallet {ALICE}/payout-queue/flush?trace=1", None, "trace"),
-        ("control /control/v1/faucet?amount=5000", {"address": SOMEBODY, "amount": 5000}, "amount"),
-    ]:
-        response = send(network, f"POST {target}", body)
-        assert (response.status < 300, response.headers["Ignored-Parameters"]) == (True, ignored), response.text
-    network.mine()
-
-
-@pytest.mark.parametrize("body", [None, {}])
-def test_a_query_beside_an_empty_body_does_not_run_with_the_defaults(network, body):
-    assert refused_field(send(network, "POST control /control/v1/mine?count=5", body)) == "count"
-    assert refused_field(send(network, f"POST wallet {ALICE}/addresses?customer=7", body)) == "customer"
-
-
-@pytest.mark.parametrize("name", ["amountSat", "AMOUNT-SAT", "recipients[]", "recipients[0][amount_sat]", "options[dry_run]"])
-def test_a_field_is_recognized_in_other_spellings(network, name):
-    assert refused_field(send(network, f"POST wallet {ALICE}/payments?{name}=6000", PAYMENT | {"dry_run": True})) == name
-
-
-def test_other_spellings_may_agree_with_the_body(network):
-    preview = PAYMENT | {"dry_run": True}
-    [coin] = network.create_wallet("bob", 10**8).call("POST", "/payments", preview)["inputs"]
-    line = f"POST wallet /v1/wallets/bob/payments?recipients[0][amountSat]=5000&from[]={coin}"
-    response = send(network, line, preview | {"from": [coin]})
-    assert response.status == 200, response.text
-
-
-@pytest.mark.parametrize(("amounts", "status"), [((5000, 5000), 200), ((5000, 7000), 400), ((7000, 5000), 400)])
-def test_a_query_must_agree_with_every_recipient(network, amounts, status):
-    addresses = SOMEBODY, network.wallet("alice").call("POST", "/addresses", {})["address"]
-    recipients = [{"address": address, "amount_sat": amount} for address, amount in zip(addresses, amounts, strict=True)]
-    response = send(network, f"POST wallet {ALICE}/payments?amount_sat=5000", {"recipients": recipients, "dry_run": True})
-    assert response.status == status, response.text
-
-
-def test_a_query_that_agrees_with_the_body_is_only_reported(network):
-    line = f"POST wallet {ALICE}/payments?label=a+b&fee_rate_sat_vb=2.0&dry_run=false&trace=1"
-    body = PAYMENT | {"label": "a b", "fee_rate_sat_vb": 2}
-    assert refused_field(send(network, line, body, Prefer="handling=strict")) == "label"
-    paid = send(network, line, body)
-    assert (paid.status, paid.headers["Ignored-Parameters"]) == (201, "label, fee_rate_sat_vb, dry_run, trace")
-
-
-@pytest.mark.parametrize("target", [f"wallet {ALICE}/coins", "explorer /v1/blocks", "node /v1/peers", "control /control/v1/nodes"])
-def test_a_released_route_names_what_it_ignores(network, target):
-    response = send(network, f"GET {target}?limit=1&&limt=1&limt=2&a%0D%2C=")
-    assert (response.status, response.headers["Ignored-Parameters"]) == (200, "limt, a%0D%2C")
-    assert refused_field(send(network, f"GET {target}?limt=1", Prefer='wait=1, Handling = "strict"')) == "limt"
-    response = send(network, f"GET {target}?limit=1", Prefer="handling=strict")
-    assert (response.status, response.headers["Ignored-Parameters"]) == (200, None)
-
-
-def test_new_routes_refuse_unknown_names_and_so_do_those_that_always_have(network):
-    for target in f"wallet {ALICE}/history/statement", f"wallet {ALICE}/events", "explorer /v1/reorgs", "explorer /api/state":
-        assert refused_field(send(network, f"GET {target}?x=1", Prefer="handling=lenient")) == "x"
-    assert refused_field(send(network, f"DELETE wallet {ALICE}/payout-queue/sweep?x=1")) == "x"
-    assert refused_field(send(network, "GET node /v1/chain/headers?since=1")) == "since"
-
-
-def test_esplora_ignores_unknown_names_silently(network):
-    response = send(network, "GET explorer /api/blocks/tip/height?x=1", Prefer="handling=strict")
-    assert (response.status, response.headers["Ignored-Parameters"]) == (200, None)
+def test_a_page_shows_its_form_and_names_the_filter_that_it_does_not_know(network):
+    for path in "/transactions", "/payments", "/blocks", "/reorgs":
+        page = send(network, f"GET explorer {path}?untill=2001&lang=en")
+        assert page.status == 200 and 'type="date"' in page.text
+        assert re.search('id="unknown-filter".*“untill”.*“until”', page.text), path
+        assert "unknown-filter" not in send(network, f"GET explorer {path}?since=2001&until=2099&lang=en").text
+    assert "<b>" not in send(network, "GET explorer /transactions?%3Cb%3E=1").text.split("unknown-filter")[1].split("</p>")[0]
 
 
 def test_wallet_and_explorer_accept_each_others_filters(network):
@@ -159,7 +130,7 @@ def test_wallet_and_explorer_accept_each_others_filters(network):
     txid = network.wallet("alice").pay(SOMEBODY, 7000)
 
     def listed(target):
-        return [it["txid"] for it in send(network, f"GET {target}", Prefer="handling=strict").json["items"]]
+        return [it["txid"] for it in send(network, f"GET {target}").json["items"]]
 
     for query in "state=pending", "status=pending", "state=unconfirmed", "status=unconfirmed":
         assert listed(f"explorer /v1/transactions?{query}") == listed(f"wallet {ALICE}/payments?{query}") == [txid]
@@ -191,19 +162,11 @@ def test_wallet_and_explorer_read_the_dates_of_javascript_and_python(network, re
             assert (response.status, txid in response.text) == (200, is_listed), f"{target}?{query}"
 
 
-def exemptions():
-    """Returns the handling of each operation that is not strict, by its package and id."""
-    lines = [it.split() for it in (ROOT / "openapi/query-exemptions.txt").read_text().splitlines() if it[:1].isalpha()]
-    return {(package, name): handling for handling, package, *names in lines for name in names if handling != "spend"}
-
-
 def strict_operations():
-    """Yields all new operations and the released ones that were strict, each with its document."""
-    exempt = exemptions()
+    """Yields the operations for users, each with its document."""
     for file in (ROOT / "openapi").glob("*.json"):
-        package = {"control": "synod", "wallet": "synod-wallet-service"}.get(file.stem, f"synod-{file.stem}")
         document = json.loads(file.read_text())
-        yield from ((document, it) for name, it in operations(document).items() if (package, name) not in exempt)
+        yield from ((document, it) for it in operations(document).values() if not TOLERANT_TAGS & set(it["tags"]))
 
 
 def test_new_routes_use_the_documented_spellings():
@@ -219,7 +182,3 @@ def test_new_routes_use_the_documented_spellings():
             names += [(it["path"], name) for name in fields]
     misspelled = {(path, name) for path, name in names if name in avoided or not re.fullmatch("[a-z][a-z0-9_]*", name)}
     assert misspelled == RELEASED_SPELLINGS
-
-
-def test_no_route_becomes_lenient():
-    assert list(exemptions().values()).count("lenient") == 258

@@ -65,7 +65,7 @@ fn every_sync_of_a_copy_looks_past_the_default_gap_and_a_given_one_stays() {
         for options in [&[][..], &["--full"]] {
             assert_eq!(sync(&program, options), json!([7_000, gap, 3 * gap + 31]));
         }
-        let scanned = sync(&program, &["--full", "--gap-limit", &wider.to_string()]);
+        let scanned = sync(&program, &["--gap-limit", &wider.to_string()]);
         assert_eq!(scanned, json!([15_000, wider, far + 1 + wider]));
         assert_eq!(sync(&program, &[])[1], if gap == 50 { 50 } else { 501 });
     }

@@ -8,7 +8,8 @@ use reqwest::{Client, Url};
 const MAX_PAGES: usize = 500;
 
 /// Requests everything that is linked from `root`, and returns the paths below it. Each link and redirect must stay below
-/// `root` and lead to a successful response without unfilled placeholders. The client must not follow redirects.
+/// `root` and lead to a successful response without unfilled placeholders or unknown filters. The client must not follow
+/// redirects.
 pub(crate) async fn crawl(client: &Client, root: &str, unlinked: &[&str]) -> BTreeSet<String> {
     let start = |path| (format!("{root}{path}"), "the start".to_owned());
     let mut waiting: Vec<_> = unlinked.iter().chain(&[""]).map(start).collect();
@@ -34,6 +35,7 @@ pub(crate) async fn crawl(client: &Client, root: &str, unlinked: &[&str]) -> BTr
                     true => {
                         let html = response.text().await.expect("a page");
                         assert_eq!(placeholder(&html), None, "{url}");
+                        assert!(!html.contains("unknown-filter"), "{url}, from {referrer}");
                         links(&html)
                     }
                     false => Vec::new(),
