@@ -8,7 +8,7 @@ use axum::{
     RequestExt as _,
     body::{Body, HttpBody as _},
     extract::{MatchedPath, RawPathParams, Request, State},
-    http::StatusCode,
+    http::{Method, StatusCode},
     middleware::{Next, from_fn_with_state},
     response::Response,
 };
@@ -21,7 +21,7 @@ use synod_service::{
 use synod_wallet_hot::request::Caller;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::{Wallets, wallets::tokens::PREFIX};
+use crate::{Wallets, error::of_hot, problems::ScopeProblem, wallets::tokens::PREFIX};
 
 /// Lets only authorized requests through to some routes, each with its [`Caller`] as an extension.
 pub(crate) fn protect(
@@ -50,8 +50,9 @@ async fn authorize(
         log_refusal(&request);
         return Err(refusal);
     }
-    let grant = match wallet_name(&mut request).await {
-        Some(name) => wallets.authenticate(&name, &secret).await?,
+    let name = wallet_name(&mut request).await;
+    let grant = match &name {
+        Some(name) => wallets.authenticate(name, &secret).await?,
         None => None,
     };
     let Some(grant) = grant else {
@@ -65,9 +66,25 @@ async fn authorize(
         ));
     };
     scopes::check(&grant, request.method(), route.as_str())?;
+    if !matches!(*request.method(), Method::GET | Method::HEAD)
+        && let Some((name, token)) = name.zip(grant.caller.token())
+    {
+        check_confirmed(&wallets, &name, &token.id).await?;
+    }
 
     request.extensions_mut().insert(grant.caller);
     run_until(&grant.ended, request, next).await
+}
+
+/// Refuses a token that a copy of the wallet has brought back, since it may have been revoked.
+async fn check_confirmed(wallets: &Wallets, name: &str, id: &str) -> Result<(), ApiError> {
+    let wallet = wallets.find(name).await?;
+    if wallet.hot().is_token_held(id).await.map_err(of_hot)? {
+        let detail = "The wallet is a copy, so this token can only read until the operator has confirmed it.";
+        let hint = "With the operator's token, GET /v1/wallets/{name}/reconciliation lists the open steps.";
+        return Err(ScopeProblem::Unconfirmed.error(detail).with_hint(hint));
+    }
+    Ok(())
 }
 
 /// Returns the wallet in the path, decoded as the handler will see it.

@@ -13,6 +13,7 @@ mod payments;
 mod payouts;
 mod psbts;
 mod raw;
+mod reconciliation;
 mod reserves;
 mod signers;
 mod stake;
@@ -108,6 +109,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
 pub(crate) fn long_reads() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(wallets::rescan))
+        .routes(routes!(reconciliation::show, reconciliation::answer))
         .routes(routes!(history::export))
         .routes(routes!(history::statement))
         .routes(routes!(labels::export))

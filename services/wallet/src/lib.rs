@@ -26,6 +26,7 @@ mod idempotency;
 mod listings;
 mod payouts;
 mod problems;
+mod reconciliation;
 mod records;
 mod settings;
 mod signers;
@@ -54,6 +55,7 @@ pub use self::settings::Settings;
 pub use self::wallets::{
     CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
     attempts::PASSPHRASE_ATTEMPTS, files::is_wallet_file, restart::SuspendedWallets,
+    tokens::token_names,
 };
 
 /// Name of the token's file in the data directory.

@@ -54,25 +54,6 @@ pub(crate) async fn describe_queue(
     Ok(queue)
 }
 
-/// Syncs a restored wallet and the target of its sweep, and starts its queue.
-pub(crate) async fn finish_reconciliation(
-    state: &AppState,
-    wallet: &OpenWallet,
-) -> Result<(), ApiError> {
-    let (payouts, explorer) = (wallet.hot().payouts(), state.wallets.explorer());
-    wallet.refresh(explorer).await?;
-    let target = match payouts.queue().await.map_err(of_hot)?.sweep {
-        // Without the target, its sweeps stay unexplained.
-        Some(sweep) => state.wallets.find(&sweep.to).await.ok(),
-        None => None,
-    };
-    if let Some(target) = &target {
-        target.refresh(explorer).await?;
-    }
-    let target = target.as_deref().map(OpenWallet::hot);
-    payouts.finish_reconciliation(target).await.map_err(of_hot)
-}
-
 /// Gives the stored response to a flush or a retry the current state of its batch.
 pub(crate) fn update_batch<'a>(
     wallet: &'a OpenWallet,

@@ -67,6 +67,8 @@ synod_service::problems! {
     ScopeProblem {
         /// The wallet token's scope does not include this route
         Insufficient = 403 => "insufficient-scope",
+        /// The wallet is a copy, and its operator has not confirmed the token
+        Unconfirmed = 403 => "token-restored",
     }
 
     /// Why a backup is not restored.
@@ -125,6 +127,16 @@ synod_service::problems! {
     RestoredPaymentProblem {
         /// A spend that no stored request explains has the same recipients
         MaybePaid = 409 => "payment-restored",
+        /// The wallet is a copy, and the request waits for a step of its restore
+        RestoreOpen = 409 => "restore-open",
+    }
+
+    /// Why a restore does not end.
+    RestoreProblem {
+        /// A step of the restore is open
+        Open = 409 => "restore-open",
+        /// The wallet or the chain shows that the copy is not the newest
+        NotNewest = 409 => "not-newest",
     }
 
     /// Why an unexplained spend is not dismissed.

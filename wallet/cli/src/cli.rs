@@ -16,8 +16,8 @@ use synod_wallet_offline::{
 
 use crate::commands::{
     HotSession, address, amend, backup, consolidate, contract, create, export, history, label,
-    manage, money, payout, psbt, record, reserves, retire, send, serve, stake, stamp, sweep,
-    treasury, tx,
+    manage, money, payout, psbt, reconcile, record, reserves, retire, send, serve, stake, stamp,
+    sweep, treasury, tx,
 };
 use crate::{
     failure::NO_EXPLORER,
@@ -121,6 +121,8 @@ enum Command {
     /// Queue payments, and send them in batches
     #[command(subcommand)]
     Payout(payout::PayoutCommand),
+    /// List and settle the open steps of a restore
+    Reconcile(reconcile::ReconcileArgs),
     /// Manage a wallet service's tokens, approvals and sweep to a cold wallet
     Treasury(treasury::TreasuryArgs),
     /// Show, broadcast and track transactions
@@ -376,6 +378,7 @@ async fn dispatch(hot: HotSession, command: Command) -> Result<Output, Failure> 
         Command::Contract(command) => contract::run(&hot, &command).await,
         Command::Stamp(args) => stamp::run(&hot, &args).await,
         Command::Payout(command) => payout::run(&hot, command).await,
+        Command::Reconcile(args) => reconcile::run(&hot, &args).await,
         Command::Treasury(args) => treasury::run(&hot, args).await,
         Command::Tx(command) => tx::run(&hot, &command).await,
         Command::Serve(args) => serve::run(&hot, &args, hot.local.clone()).await,

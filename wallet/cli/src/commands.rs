@@ -17,6 +17,7 @@ pub(crate) mod payees;
 pub(crate) mod payout;
 pub(crate) mod psbt;
 mod recipients;
+pub(crate) mod reconcile;
 pub(crate) mod record;
 pub(crate) mod recover;
 pub(crate) mod reserves;

@@ -36,7 +36,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "create", "list", "info", "rename", "retire", "delete", "passwd",
         ],
     ),
-    ("Back up", &["backup", "restore", "seed", "export"]),
+    (
+        "Back up",
+        &["backup", "restore", "reconcile", "seed", "export"],
+    ),
     (
         "Sign and prove",
         &["psbt", "signer", "message", "reserves", "stamp"],

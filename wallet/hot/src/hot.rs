@@ -51,6 +51,7 @@ pub use self::{
         Batch, BatchOptions, Conditions, FileError, PayoutError, Payouts, QueuedFile, Remedy,
         Rescue, Surplus,
     },
+    restore::steps::Surroundings,
     sending::{backlog::Backlog, delivery::Deliveries, payment_id::unsigned_txid},
     spending::{
         amend::{AmendRequest, MAX_ANCESTORS},

@@ -36,6 +36,7 @@ pub(crate) mod recipient_labels;
 mod requests;
 mod responses;
 pub(crate) mod restore;
+pub(crate) mod restored_copy;
 mod retirement;
 mod revert;
 mod row;

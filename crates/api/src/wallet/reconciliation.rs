@@ -93,4 +93,6 @@ pub struct Reconcile {
     pub dismiss_before: Option<String>,
     /// Skips the move of all coins. A transaction that the old machine has signed can then pay a request a second time.
     pub waive_move: bool,
+    /// Ends the restore at once, because the original was not used after the copy, as in a planned move to another disk.
+    pub nothing_newer: bool,
 }

@@ -51,7 +51,7 @@ pub fn of_hot(error: HotError) -> ApiError {
         HotError::Payout(PayoutError::AddressesRestored) => {
             return AddressProblem::Restored.error(text);
         }
-        HotError::Payout(PayoutError::DuplicateSpend(..)) => {
+        HotError::Payout(PayoutError::DuplicateSpend(..) | PayoutError::PaidPayout(..)) => {
             return DismissalProblem::Duplicate.error(text);
         }
         HotError::Payout(PayoutError::AddressIndex(_)) => {

@@ -104,10 +104,17 @@ pub(crate) async fn create(
         .get("authorization")
         .map(HeaderValue::as_bytes)
         .unwrap_or_default();
+    // Opening a copy begins its restore, which must come before the confirmation.
+    let wallet = state.wallets.find(&name).await?;
     let token = state
         .wallets
         .create_token(&name, body, key, credentials)
         .await?;
+    wallet
+        .hot()
+        .confirm_token(&token.id)
+        .await
+        .map_err(of_hot)?;
     Ok((StatusCode::CREATED, Json(token)))
 }
 

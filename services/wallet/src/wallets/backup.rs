@@ -81,6 +81,13 @@ impl Wallets {
             self.insert_backup(name, backup, token_file).await?;
         }
         let wallet = self.find(name).await?;
+        if !is_repeat {
+            wallet
+                .hot()
+                .mark_restored()
+                .await
+                .map_err(WalletsError::from)?;
+        }
         warnings.extend(self.catch_up(&wallet).await?);
         Ok((wallet, warnings))
     }
@@ -125,7 +132,7 @@ impl Wallets {
     async fn catch_up(&self, wallet: &OpenWallet) -> Result<Vec<String>, WalletsError> {
         let unsent = wallet.hot().unsent().await?;
         let mut warnings = Vec::from_iter(unsent.iter().map(|txid| {
-            format!("payment {txid} was not sent when the backup was made, and is sent now")
+            format!("payment {txid} was not sent when the backup was made, and is not sent until its request is repeated, or you approve it")
         }));
         wallet.hot().mark_used_elsewhere().await?;
         let _scanning = wallet.begin_scan().await;

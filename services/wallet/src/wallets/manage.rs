@@ -99,6 +99,9 @@ impl Wallets {
         if is_new && let Err(error) = wallet.hot.mark_new_keys().await {
             tracing::warn!(wallet = name.as_str(), %error, "cannot store the gap limit of a new wallet");
         }
+        if !is_new {
+            wallet.hot.mark_recovered().await?;
+        }
         if !is_new && let Err(error) = wallet.scan_recovered(&self.explorer).await {
             // With a given type or account the wallet is made without the explorer too.
             if found.is_some() {

@@ -6,7 +6,7 @@
 
 pub(super) mod creation;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use synod_api::wallet::{CreateWalletToken, TokenLimits, TokenName, TokenScope, WalletToken};
@@ -288,17 +288,7 @@ impl Wallets {
     }
 
     fn read_tokens(&self, name: &str) -> Result<TokenFile, ApiError> {
-        let path = self.tokens_path(name);
-        match read_private_file(&path, MAX_FILE_BYTES) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
-                ApiError::internal(format!(
-                    "{} is damaged ({error}); delete it and create new tokens",
-                    path.display()
-                ))
-            }),
-            Err(PrivateFileError::NotFound(_)) => Ok(TokenFile::default()),
-            Err(error) => Err(ApiError::internal(error)),
-        }
+        read_file(&self.tokens_path(name)).map_err(ApiError::internal)
     }
 
     /// Correctness: this blocks. On another thread the write could outlast a dropped request's lock, and undo a revocation.
@@ -312,6 +302,31 @@ impl Wallets {
 
     fn tokens_path(&self, name: &str) -> PathBuf {
         self.home.dir().join(format!("{name}{TOKENS_ENDING}"))
+    }
+}
+
+/// Lists the tokens of the wallet with this name and checksum of its descriptors, without a service.
+///
+/// # Errors
+/// With a message, when their file cannot be read.
+pub fn token_names(directory: &Path, name: &str, checksum: &str) -> Result<Vec<TokenName>, String> {
+    let file = read_file(&directory.join(format!("{name}{TOKENS_ENDING}")))?;
+    let tokens = file.tokens.iter().filter(|_| file.wallet == checksum);
+    Ok(tokens
+        .map(|it| TokenName::new(it.id(), it.label.clone()))
+        .collect())
+}
+
+fn read_file(path: &Path) -> Result<TokenFile, String> {
+    match read_private_file(path, MAX_FILE_BYTES) {
+        Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
+            format!(
+                "{} is damaged ({error}); delete it and create new tokens",
+                path.display()
+            )
+        }),
+        Err(PrivateFileError::NotFound(_)) => Ok(TokenFile::default()),
+        Err(error) => Err(error.to_string()),
     }
 }
 

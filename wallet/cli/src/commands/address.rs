@@ -18,7 +18,7 @@ pub(crate) enum AddressCommand {
         /// Label of the address; payments to it inherit the label
         #[arg(long, value_name = "TEXT", value_parser = parse_label)]
         label: Option<String>,
-        /// Skip the addresses below this index, such as those issued after a restored backup
+        /// Skip the addresses below this index, such as those issued after the copy that was restored
         #[arg(long, value_name = "N")]
         min_index: Option<u32>,
     },
@@ -129,6 +129,9 @@ async fn new(
     hot.show_notices(&wallet).await;
     wallet.skip_labelled_addresses().await.map_err(failure)?;
     let label = label.filter(|it| !it.is_empty());
+    if label.is_some() {
+        wallet.check_addresses_known().await.map_err(failure)?;
+    }
     let mut issued = wallet
         .issue_address(label, None, false)
         .await

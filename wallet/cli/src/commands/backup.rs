@@ -22,20 +22,12 @@ pub(crate) async fn run(hot: &HotSession, args: &BackupArgs) -> Result<Output, F
 pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Output, Failure> {
     let restored = offline::restore(&hot.session, args)?;
     let public = &restored.public;
-    let name = public.name.as_str();
     let wallet = hot
         .open(&public.name, &public.descriptors, public.birthday)
         .await?;
+    wallet.mark_restored().await.map_err(failure)?;
     wallet.mark_used_elsewhere().await.map_err(failure)?;
-    let unsent = wallet.unsent().await.map_err(failure)?;
-    let warnings = unsent.iter().map(|txid| {
-        format!(
-            "payment {txid} was unsent when the backup was made, and the next sync sends it; if it was abandoned since, run `synod-wallet tx drop {txid} -w {name}` first"
-        )
-    });
-    // A sync would send those payments before the user can drop them.
-    let explorer = hot.network().filter(|_| unsent.is_empty());
-    let unscanned = scan_restored(explorer, &wallet).await;
+    let unscanned = scan_restored(hot.network(), &wallet).await;
     hot.show_notices(&wallet).await;
-    Ok(offline::restored_output(&restored).warn_all(warnings.chain(unscanned)))
+    Ok(offline::restored_output(&restored).warn_all(unscanned))
 }

@@ -12,8 +12,7 @@ use synod_wallet_hot::{
     store::PayoutFilter,
 };
 use synod_wallet_offline::{
-    commands::read_public_wallet,
-    exit::{Exit, Failure},
+    exit::Failure,
     home::WalletKind,
     output::{Output, sentence_for, shown_amount},
 };
@@ -111,10 +110,10 @@ pub(crate) struct QueueArgs {
     /// Let the service pay batches when they are due
     #[arg(long, conflicts_with = "pause")]
     resume: bool,
-    /// Stop the queue as a restore does, so that repeated requests find the payouts that were paid since the backup
+    /// Declare that the wallet is a copy that it cannot notice, such as a snapshot of a disk, and begin a restore
     #[arg(long)]
     restored: bool,
-    /// Confirm that the payouts and cancellations since the backup were repeated; the queue then pays what is unpaid
+    /// End the restore, unless `reconcile` lists another step; the queue then pays what is unpaid
     #[arg(long)]
     reconciled: bool,
     /// Declare that an unexplained spend has paid no request, which releases those that it blocks; can be repeated
@@ -262,7 +261,7 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
             .map_err(failure)?;
     }
     if let Some(explorer) = hot.network()
-        && (args.restored || args.reconciled)
+        && (args.restored || !dismissed.is_empty())
         && wallet.payouts().queue().await.map_err(failure)?.restored
     {
         wallet.refresh(explorer).await.map_err(failure)?;
@@ -273,19 +272,7 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
         wallet.dismiss_spend(txid).await.map_err(failure)?;
     }
     if args.reconciled {
-        if hot.network().is_none() && wallet.payouts().queue().await.map_err(failure)?.restored {
-            return Err(Failure::new(
-                Exit::Refused,
-                "payouts-restored",
-                "the payouts that were paid after the backup cannot be found offline; repeat this without --offline",
-            ));
-        }
-        let target = sweep_target(hot, wallet).await?;
-        wallet
-            .payouts()
-            .finish_reconciliation(target.as_ref())
-            .await
-            .map_err(failure)?;
+        Box::pin(super::reconcile::end(hot, wallet)).await?;
     }
     let queue = wallet
         .payouts()
@@ -299,24 +286,6 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
     Ok(Output::new(&queue, format_queue(&queue))
         .warn_all(queue.error)
         .warn_all(warnings))
-}
-
-/// Opens and syncs the wallet that gets the surplus, if the directory has it.
-async fn sweep_target(hot: &HotSession, wallet: &HotWallet) -> Result<Option<HotWallet>, Failure> {
-    let (home, queue) = (
-        &hot.session.home,
-        wallet.payouts().queue().await.map_err(failure)?,
-    );
-    let found = queue.sweep.and_then(|it| home.find(Some(&it.to)).ok());
-    let Some(((name, kind), explorer)) = found.zip(hot.network()) else {
-        return Ok(None);
-    };
-    let public = read_public_wallet(home, name, kind)?;
-    let target = hot
-        .open(&public.name, &public.descriptors, public.birthday)
-        .await?;
-    target.refresh(explorer).await.map_err(failure)?;
-    Ok(Some(target))
 }
 
 pub(super) fn format_payout(payout: &Payout) -> String {

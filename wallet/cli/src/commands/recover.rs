@@ -60,6 +60,10 @@ pub(crate) async fn finish(
             "{error}; `synod-wallet sync --full --gap-limit {gap} -w {name}` finds its coins"
         ));
     }
+    // A later sync would take the first deposit for a history, and so the wallet for a copy.
+    if search.is_some() && !is_used {
+        let _ = wallet.refresh(&hot.explorer).await;
+    }
     let Some(search) = search else {
         return output;
     };

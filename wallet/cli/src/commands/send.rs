@@ -247,6 +247,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         .order(hot, &wallet, args.request_id.clone())
         .await?;
     order.request.is_single = args.no_retry;
+    order.is_repetition = args.restored;
     let fee_from_amount = args.payment.funding.fee_from_amount;
     if let Some(prefix) = &args.paid_by {
         let txid = prefix.in_wallet(&wallet).await?;

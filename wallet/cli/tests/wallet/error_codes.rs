@@ -185,6 +185,10 @@ fn payout_errors_keep_their_codes() {
             (E::OverLimit(1, text()).into(), "payout-over-limit", 5, 409),
             (E::Foreign(1).into(), "insufficient-scope", 5, 403),
             (E::Restored.into(), "payouts-restored", 5, 409),
+            (E::RestoreOpen(text()).into(), "restore-open", 5, 409),
+            (E::NotNewest(text()).into(), "not-newest", 5, 409),
+            (E::PaidPayout(txid(), 1).into(), "duplicate-spend", 5, 409),
+            (E::Date.into(), "date-malformed", 2, 422),
             (E::NotRestored.into(), "not-restored", 5, 409),
             (
                 E::DuplicateSpend(txid(), txid()).into(),

@@ -104,12 +104,31 @@ pub enum PayoutError {
     /// A limited token was to cancel the payout of another caller.
     #[error("payout {0} was not requested by this token; a limited token cancels only its own")]
     Foreign(i64),
-    /// The wallet was restored from a backup, and its queue is not reconciled yet.
+    /// The queue of a copy was to pay before the end of its restore.
     #[error(
-        "the wallet was restored from a backup, and lacks later payouts and cancellations; repeat the payouts that you have \
-         not cancelled, then the cancellations, and then run `synod-wallet payout queue --reconciled` or PUT /v1/wallets/{{name}}/payout-queue?reconciled=true"
+        "the wallet is a copy, and pays no payout until its restore has ended; `synod-wallet reconcile` or GET \
+         /v1/wallets/{{name}}/reconciliation lists the open steps"
     )]
     Restored,
+    /// A request has to wait for a step of the restore, for this reason.
+    #[error(
+        "the wallet is a copy, and its restore has not ended: {0}; `synod-wallet reconcile` or GET /v1/wallets/{{name}}/reconciliation \
+         lists the open steps"
+    )]
+    RestoreOpen(String),
+    /// A copy was declared to be the newest state of its wallet, which is false for this reason.
+    #[error(
+        "the wallet cannot be taken for the newest copy, because {0}; follow the steps of its restore"
+    )]
+    NotNewest(String),
+    /// A batch that was to be dismissed has the output of this payout.
+    #[error(
+        "transaction {0} cannot be dismissed, because it has paid payout {1}; repeat or approve that payout"
+    )]
+    PaidPayout(Txid, i64),
+    /// A date cannot be read.
+    #[error("expected a UTC date or time, such as 2026-12-21 or 2026-12-21T20:32")]
+    Date,
     /// A payment was repeated with `restored=true`, although the wallet is not being reconciled.
     #[error(
         "the wallet is not being reconciled; begin with PUT /v1/wallets/{{name}}/payout-queue?restored=true"
@@ -159,7 +178,10 @@ impl PayoutError {
             Self::Foreign(_) => "insufficient-scope",
             Self::Restored => "payouts-restored",
             Self::NotRestored => "not-restored",
-            Self::DuplicateSpend(..) => "duplicate-spend",
+            Self::RestoreOpen(_) => "restore-open",
+            Self::NotNewest(_) => "not-newest",
+            Self::Date => "date-malformed",
+            Self::DuplicateSpend(..) | Self::PaidPayout(..) => "duplicate-spend",
             Self::AddressesRestored => "addresses-restored",
             Self::AddressIndex(_) => "address-index",
             Self::BatchSize => "batch-size",
@@ -173,13 +195,17 @@ impl PayoutError {
             Self::Address | Self::Dust(_) | Self::Metadata => ErrorKind::InvalidData,
             Self::Undecided => ErrorKind::Unsent,
             Self::NotFound(_) => ErrorKind::NotFound,
-            Self::AddressIndex(_) | Self::BatchSize | Self::FeeRate => ErrorKind::Usage,
+            Self::AddressIndex(_) | Self::BatchSize | Self::FeeRate | Self::Date => {
+                ErrorKind::Usage
+            }
             Self::Batched(_)
             | Self::NotFailed(_)
             | Self::NotHeld(_)
             | Self::OverLimit(..)
             | Self::PartlyPaid(_)
             | Self::Restored
+            | Self::RestoreOpen(_)
+            | Self::NotNewest(_)
             | Self::NotRestored => ErrorKind::Conflict,
             Self::QueueFull
             | Self::ChainFull
@@ -187,6 +213,7 @@ impl PayoutError {
             | Self::Reference(_)
             | Self::Foreign(_)
             | Self::DuplicateSpend(..)
+            | Self::PaidPayout(..)
             | Self::AddressesRestored => ErrorKind::Refused,
         }
     }
@@ -320,6 +347,10 @@ impl Payouts<'_> {
         let row = self.recovered_row(id).await?;
         if caller.limits().is_some() && row.request.token != caller.token() {
             return Err(PayoutError::Foreign(id).into());
+        }
+        if !row.is_cancelled && !Box::pin(self.hot.is_moved(explorer)).await? {
+            let reason = "the old machine may have signed a batch with this payout, so it is cancelled only after the move of all coins";
+            return Err(PayoutError::RestoreOpen(reason.to_owned()).into());
         }
         self.hot
             .store

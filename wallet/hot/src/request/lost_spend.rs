@@ -14,6 +14,7 @@ pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
 
 /// A spend of the wallet's coins that no attempt from before the restore has made.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct LostSpend {
     pub(crate) txid: Txid,
     pub(crate) payment_id: Txid,
@@ -27,6 +28,8 @@ pub(crate) struct LostSpend {
     pub(crate) is_displaced: bool,
     /// Whether it creates or spends stake.
     pub(crate) is_stake: bool,
+    /// Whether it is known to have paid payouts: by its mark, by the operator's word, or because it has a `batch`.
+    pub(crate) is_batch: bool,
     /// Whether `outputs` has only those that no payout has claimed.
     pub(crate) is_remainder: bool,
     /// The batch that it counts as, with its number: because it looks like a fee bump of it, or payouts have claimed it.

@@ -15,6 +15,7 @@ use synod_wallet_core::{
 
 use super::{
     Batch, NewPayment, PaymentRow, Store, StoreError, approvals, payments, requests,
+    restored_copy::{Confirmation, confirm},
     row::{json, signed, unsigned},
 };
 use crate::{
@@ -319,7 +320,7 @@ pub(super) async fn admit_all(
     Ok(admissions)
 }
 
-/// Returns the stored payout that one repeats, or else inserts it and counts it as `queued`; `None` if the queue is full.
+/// Returns the stored payout that one repeats, and releases it during a restore; or else inserts it and counts it as `queued`; `None` if the queue is full.
 ///
 /// Correctness: a restored wallet does not know the ids that were issued after its backup, so it counts on from the time in
 /// microseconds. That stays below 2^53, which JavaScript represents exactly.
@@ -333,6 +334,9 @@ async fn admit(
     if let Some(stored) = requests::find(connection, request).await? {
         if (&stored.label, &stored.metadata) != (&request.label, &request.metadata) {
             return Err(StoreError::RequestIdTaken);
+        }
+        if let Some(number) = stored.number {
+            confirm(connection, Confirmation::Request(number)).await?;
         }
         let query = sqlx::query(select!("WHERE request = ?")).bind(stored.number);
         return read(&query.fetch_one(connection).await?).map(Some);

@@ -1,9 +1,7 @@
 //! What a wallet knows about being a restored copy, and the assignment of requests to the spends that it has forgotten.
 
-use std::path::Path;
-
 use serde_json::json;
-use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
+use sqlx::SqliteConnection;
 use synod_wallet_core::{
     bitcoin::{Address, Script, Txid, hashes::Hash as _},
     wallet::ChangeSet,
@@ -23,7 +21,7 @@ use crate::request::{BatchRequest, Payee, Purpose, Request, lost_spend::LostSpen
 pub(crate) struct Restore {
     /// Whether the wallet comes from a backup, or was told so, and has not been reconciled.
     pub(crate) is_declared: bool,
-    /// Whether the queue is stopped, and payouts claim the spends that have paid them.
+    /// Whether a restore is open.
     pub(crate) is_reconciling: bool,
     /// Whether it has not been told which addresses were issued.
     pub(crate) lacks_addresses: bool,
@@ -31,7 +29,8 @@ pub(crate) struct Restore {
     pub(crate) is_detected: bool,
     /// Whether one of those suggests a further restore: it is not merely kept because it has blocked a repeated request.
     pub(crate) is_suspected: bool,
-    /// Spends up to this height precede the first sync, and are never unexplained; `None` until that has ended.
+    /// Spends up to this height precede the first sync, and are never unexplained; `None` until that has ended, and
+    /// throughout a restore that began before it.
     pub(crate) watched_from: Option<u32>,
 }
 
@@ -65,13 +64,6 @@ impl Store {
         })
     }
 
-    /// Correctness: a backup without payouts may be of a recovered wallet, and then has batches among its own transactions.
-    pub(crate) async fn begin_reconciliation(&self) -> Result<(), StoreError> {
-        let update = "UPDATE restore SET is_reconciling = 1, lacks_addresses = 1, \
-             backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
-        self.execute(update).await
-    }
-
     /// Records that a spend may have paid the request of an attempt, which is then examined again.
     pub(crate) async fn suspect_payer(&self, attempt: Txid, spend: Txid) -> Result<(), StoreError> {
         sqlx::query("UPDATE payments SET suspected_payer = ?, is_closed = 0 WHERE txid = ?")
@@ -91,27 +83,24 @@ impl Store {
         Ok(())
     }
 
-    /// For a backup, this also ends the holds of the unclaimed spends, unless payouts had no chance to claim them.
-    /// Presumed sweeps, spends that have blocked a repeated request, and those in `kept` stay unexplained.
+    /// An earlier release can have left a backup without an open restore. For that one, this also ends the holds of the
+    /// unclaimed spends, except presumed sweeps, spends that have blocked a repeated request, and those in `kept`.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
-             AND (is_reconciling OR NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued')) FROM restore) \
+             AND NOT is_reconciling AND NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued') FROM restore) \
              AND swept_to IS NULL AND NOT has_blocked AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
-             UPDATE restore SET is_backup = 0, is_reconciling = 0";
+             UPDATE restore SET is_backup = 0, is_reconciling = 0, \
+             watched_from = coalesce(watched_from, (SELECT (SELECT max(height) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL))";
         let query = sqlx::query(update).bind(txid_list(kept));
         query.execute(&mut *self.connection().await?).await?;
         Ok(())
     }
 
-    pub(crate) async fn mark_addresses_known(&self) -> Result<(), StoreError> {
-        self.execute("UPDATE restore SET lacks_addresses = 0 WHERE lacks_addresses")
-            .await
-    }
-
     /// Records that a sync has ended, so that later spends are new. A reverted chain lowers the height.
     pub(crate) async fn watch_spends(&self) -> Result<(), StoreError> {
+        self.cancel_needless_recovery().await?;
         let update = "UPDATE restore SET watched_from = tip FROM (SELECT max(height) AS tip FROM blocks) \
-             WHERE watched_from IS NULL OR watched_from > tip";
+             WHERE watched_from IS NULL AND NOT is_reconciling OR watched_from > tip";
         self.execute(update).await
     }
 
@@ -138,13 +127,10 @@ impl Store {
         Ok(())
     }
 
-    pub(crate) async fn dismiss_spend(&self, txid: Txid) -> Result<(), StoreError> {
-        let query =
-            sqlx::query("REPLACE INTO unexplained_spends (txid, status) VALUES (?, 'dismissed')");
-        query
-            .bind(&txid[..])
-            .execute(&mut *self.connection().await?)
-            .await?;
+    pub(crate) async fn dismiss_spends(&self, txids: &[Txid]) -> Result<(), StoreError> {
+        let replace = "REPLACE INTO unexplained_spends (txid, status) SELECT unhex(value), 'dismissed' FROM json_each(?)";
+        let query = sqlx::query(replace).bind(txid_list(txids));
+        query.execute(&mut *self.connection().await?).await?;
         Ok(())
     }
 
@@ -366,7 +352,8 @@ async fn reopen(connection: &mut SqliteConnection, request: &Request) -> Result<
 pub(super) fn record_spends(batch: &mut Batch, spends: &[NewSpend]) {
     let statement = (
         "INSERT OR IGNORE INTO unexplained_spends (txid, status) SELECT column1, 'open' FROM restore, (",
-        ") WHERE coalesce(column3, 1 << 32) > watched_from AND NOT EXISTS (SELECT 1 FROM payments WHERE txid IN (column1, column2)) \
+        ") WHERE coalesce(column3, 1 << 32) > coalesce(watched_from, iif(is_reconciling, -1, NULL)) \
+         AND NOT EXISTS (SELECT 1 FROM payments WHERE txid IN (column1, column2)) \
          AND NOT EXISTS (SELECT 1 FROM unexplained_spends WHERE txid = column2)",
     );
     batch.add_rows(statement, spends, |row, spend| {
@@ -392,18 +379,4 @@ pub(super) fn record_bump(batch: &mut Batch, bumped: Txid, bump: Txid) {
         .push_bind(&bump[..])
         .push(", status, swept_to, has_blocked FROM unexplained_spends WHERE txid = ")
         .push_bind(&bumped[..]);
-}
-
-/// Stops the queue in a copy of the database, which will not learn which payouts the original pays. If the wallet keeps
-/// customers' accounts, the copy also issues no addresses.
-pub(super) async fn mark_backup(path: &Path) -> Result<(), sqlx::Error> {
-    let options = SqliteConnectOptions::new().pragma("synchronous", "OFF");
-    let mut connection = SqliteConnection::connect_with(&options.filename(path)).await?;
-    let update = "UPDATE restore SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), \
-         is_backup = 1, is_reconciling = (EXISTS (SELECT 1 FROM payouts) OR settings ->> 'max_fee_rate_sat_vb' OR settings ->> 'retry_failed') IS TRUE \
-         FROM payout_queue WHERE NOT is_reconciling; \
-         UPDATE restore SET lacks_addresses = 1 WHERE EXISTS (SELECT 1 FROM account_entries) \
-         OR EXISTS (SELECT 1 FROM webhooks WHERE topics != 'payment')";
-    sqlx::query(update).execute(&mut connection).await?;
-    connection.close().await
 }

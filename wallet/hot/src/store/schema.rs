@@ -196,6 +196,11 @@ pub(super) static SCHEMA: Schema = Schema::new(
             include_str!("../../../../migrations/wallet/0038_finality.sql"),
         ),
         (
+            39,
+            "restored copy",
+            include_str!("../../../../migrations/wallet/0039_restored_copy.sql"),
+        ),
+        (
             40,
             "marker",
             include_str!("../../../../migrations/wallet/0040_marker.sql"),

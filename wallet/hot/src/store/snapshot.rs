@@ -28,7 +28,7 @@ impl Store {
         let copied = vacuum.execute(&mut connection).await;
         connection.close().await?;
         copied?;
-        Ok(super::restore::mark_backup(target).await?)
+        Ok(super::restored_copy::mark_backup(target).await?)
     }
 
     /// Merges the WAL into the database file so that it can be moved. Returns `false` while another process has it open.

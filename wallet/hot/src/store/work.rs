@@ -60,6 +60,11 @@ const QUERIES: &[(Work, &str)] = &[
     ),
     (Work::Payouts, "SELECT 1 FROM surplus_sweep"),
     (Work::Payouts, "SELECT 1 FROM restore WHERE is_reconciling"),
+    // The first sync of a wallet from seed words shows whether it is a copy.
+    (
+        Work::Sync,
+        "SELECT 1 FROM restore, restored_copy, wallet WHERE is_reconciling AND origin = 'seed' AND synced_at IS NULL",
+    ),
     (Work::Payouts, "SELECT 1 FROM ended_attempts LIMIT 1"),
     // An older schema lacks that view until the wallet is opened.
     (

@@ -116,6 +116,7 @@ pub(crate) async fn create(
     let mut order = Box::pin(payment_order(&wallet, explorer, payment)).await;
     if let Ok(order) = &mut order {
         order.ignores_restore = query.restored == Some(false);
+        order.is_repetition = query.restored == Some(true);
     }
     spend.respond(order, is_dry_run).await
 }

@@ -13,17 +13,18 @@ use utoipa::IntoParams;
 use crate::{
     AppState,
     error::of_hot,
-    payouts::{describe_queue, finish_reconciliation},
-    problems::{DismissalProblem, WalletProblem},
+    payouts::describe_queue,
+    problems::{DismissalProblem, RestoreProblem, WalletProblem},
+    reconciliation::Restoring,
 };
 
 /// Options of a new configuration.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ConfigureQuery {
-    /// Stops the queue as a restore does, so that repeated requests find the payouts that were paid since the backup.
+    /// Declares that the wallet is a copy, and begins a restore. Only a copy that the wallet cannot notice needs this.
     restored: Option<bool>,
-    /// Confirms that the payouts and cancellations since the backup were repeated. The queue then pays what is unpaid.
+    /// Ends the restore, unless `GET /v1/wallets/{name}/reconciliation` lists another step. The queue then pays what is unpaid.
     reconciled: Option<bool>,
     /// Declares that this one of the `unexplained_spends` has paid no request, which releases those that it blocks.
     dismiss: Option<HashHex>,
@@ -47,6 +48,7 @@ pub(crate) struct ConfigureQuery {
         (status = 200, description = "The queue.", body = PayoutQueue),
         WalletProblem,
         DismissalProblem,
+        RestoreProblem,
     ),
 )]
 pub(crate) async fn configure(
@@ -68,7 +70,8 @@ pub(crate) async fn configure(
         hot.review_stake(state.wallets.explorer()).await;
     }
     if query.reconciled == Some(true) && hot.needs_reconciliation().await.map_err(of_hot)? {
-        Box::pin(finish_reconciliation(&state, &wallet)).await?;
+        let restoring = Box::pin(Restoring::load(&state, &wallet)).await?;
+        restoring.end().await?;
     }
     let queue = describe_queue(&state, &wallet).await?;
     state.payouts.wake(name).await;

@@ -18,21 +18,20 @@ impl HotWallet {
     /// # Errors
     /// When the database fails.
     pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
+        self.check_not_retired().await?;
+        self.check_addresses_known().await?;
         let mut locked = self.lock_recent().await?;
         let new = self.reveal_address(&mut locked).await?;
         self.save(&mut locked).await?;
         Ok(new)
     }
 
-    /// As [`Self::new_address`], without saving the address.
+    /// As [`Self::new_address`], without saving the address, and also in a copy that may have issued it before.
     pub(in crate::hot) async fn reveal_address(
         &self,
         locked: &mut LockedWallet<'_, RecentWallet>,
     ) -> Result<IndexedAddress, HotError> {
         self.check_not_retired().await?;
-        if self.store.restore().await?.lacks_addresses {
-            return Err(PayoutError::AddressesRestored.into());
-        }
         let elsewhere = self.store.revealed_elsewhere().await?;
         let mut new = locked.edit().new_address();
         while Some(new.index) <= elsewhere || self.label(&new.address.to_string()).await?.is_some()

@@ -12,7 +12,7 @@ use crate::{
 /// # Errors
 /// When the database fails.
 impl Payouts<'_> {
-    /// Approves a payout, which exempts it from its token's limits, or rejects and cancels a held one. Repeating a decision has
+    /// Approves a payout, which exempts it from its token's limits and releases it in a copy, or rejects and cancels a held one. Repeating a decision has
     /// no effect; a decision that is no longer possible fails.
     pub async fn decide(
         self,
@@ -26,6 +26,9 @@ impl Payouts<'_> {
         decision.decided_by = caller.token();
         if approved {
             self.hot.store.limit_revoked(id).await?;
+            self.hot
+                .release_stored(&self.row(id).await?.request)
+                .await?;
             self.hot.store.withdraw_approvals(&[id]).await?;
         }
         self.hot.store.decide(id, &decision).await?;

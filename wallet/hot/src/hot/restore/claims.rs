@@ -13,6 +13,7 @@ use synod_wallet_core::{
 use synod_wallet_offline::home::WATCH_ONLY_ENDING;
 
 use super::{
+    batch_mark::is_marked,
     matching::{match_payment, suspect},
     rules::{Record, find_payer},
     unexplained::same_payment,
@@ -26,7 +27,7 @@ use crate::{
         Instruction, Purpose, Request,
         lost_spend::{LostSpend, Wanted, wanted},
     },
-    store::PaymentState,
+    store::{PaymentState, restored_copy::Confirmation},
 };
 
 /// What the candidates for lost spends have turned out to be.
@@ -237,7 +238,7 @@ impl HotWallet {
         }
         let restore = self.store.restore().await?;
         let wanted = wanted(order.request.purpose.payees());
-        let since_backup = restore.is_declared && !wanted.is_empty() && !self.is_watch_only();
+        let since_backup = restore.is_declared && !wanted.is_empty();
         let script = common_script(&wanted, since_backup);
         match (since_backup, restore.is_detected) {
             (true, _) => self.lost_spends(script, true).await,
@@ -305,6 +306,9 @@ impl HotWallet {
                 ..describe(wallet, txid, transaction.clone())
             };
             let record = self.load_record(wallet, &mut spend).await?;
+            spend.is_batch = spend.is_batch
+                || spend.batch.is_some()
+                || is_restored && self.store.is_confirmed(Confirmation::Batch(txid)).await?;
             match (record.is_lost(since_backup), spend.is_displaced) {
                 (true, true) => {
                     displaced.push((spend, Attempt::new(wallet, transaction, Vec::new())));
@@ -418,7 +422,7 @@ pub(super) fn common_script(wanted: &[Wanted], as_whole: bool) -> Option<&Script
 pub(in crate::hot) fn describe(wallet: &Wallet, txid: Txid, transaction: Transaction) -> LostSpend {
     let fee = Amount::from_sat(wallet.progress(txid, &transaction).fee_sat.unwrap_or(0));
     let is_displaced = wallet.is_displaced(&transaction);
-    let is_stake = is_stake_transaction(&transaction);
+    let (is_stake, is_batch) = (is_stake_transaction(&transaction), is_marked(&transaction));
     let (mut outputs, mut incidental) = (HashMap::<_, Vec<_>>::new(), Vec::new());
     let references = references::by_address(&transaction);
     for output in transaction
@@ -443,6 +447,7 @@ pub(in crate::hot) fn describe(wallet: &Wallet, txid: Txid, transaction: Transac
         fee,
         is_displaced,
         is_stake,
+        is_batch,
         is_remainder: false,
         batch: None,
     }

@@ -18,7 +18,7 @@ pub(crate) fn match_payment<'s>(
     let fitting = unclaimed.filter_map(|it| Some((it.deviation(wanted, fee_from_amount)?, it)));
     Some(
         fitting
-            .min_by_key(|(deviation, it)| (it.is_displaced, *deviation))?
+            .min_by_key(|(deviation, it)| (it.is_displaced, it.is_batch, *deviation))?
             .1,
     )
 }

@@ -1,6 +1,6 @@
 //! Finding the payouts that were paid after a backup.
 //!
-//! A restored wallet sees later batches as spends without a request. Each of their outputs pays at most one payout with its
+//! A restored wallet sees later batches as spends without a request. Each output of a batch pays at most one payout with its
 //! address, amount and reference, which from then on has that transaction as its batch.
 
 use std::collections::HashMap;
@@ -9,10 +9,10 @@ use futures_util::future::BoxFuture;
 use synod_api::{AmountSat, wallet::UnclaimedOutput};
 use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
 
-use super::{claims::held_by, matching::match_payout, rules::claim};
+use super::{claims::held_by, matching::match_payout, rules::claim, steps::Surroundings};
 use crate::{
     hot::{
-        HotError, HotWallet, Payouts,
+        HotError, PayoutError, Payouts,
         payouts::status::BatchStatus,
         sending::attempts::{Attempt, current},
     },
@@ -28,27 +28,22 @@ const MAX_UNCLAIMED_LISTED: usize = 1000;
 
 /// # Errors
 /// When the database fails.
-impl Payouts<'_> {
-    /// Stops the queue until it is reconciled, as restoring a backup with payouts does.
+impl<'w> Payouts<'w> {
+    /// Declares that the wallet is a copy, and so begins a restore unless one is open.
     pub async fn begin_reconciliation(self) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
-        self.hot.store.begin_reconciliation().await?;
-        Box::pin(self.hot.record_returned_payments()).await?;
+        self.hot.store.declare_restored().await?;
+        Box::pin(self.hot.record_overlooked_spends()).await?;
         // Otherwise the first repeated request would do this, while other payments wait for their turn.
         Ok(self.hot.store.index_scripts().await?)
     }
 
-    /// Finds the paid payouts and the sweeps of a restored queue, and starts it. The caller has synced the wallet, and the
-    /// wallet that the queue's sweep names.
-    pub async fn finish_reconciliation(
-        self,
-        sweep_target: Option<&HotWallet>,
-    ) -> Result<(), HotError> {
+    /// Ends a restore, unless a step is open. This records the sweeps of the old machine, and starts the queue.
+    pub async fn finish_reconciliation(self, around: Surroundings<'w>) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
-        // A spend that payouts have claimed no longer counts as the fee bump of another batch. That batch's payouts are then
-        // unpaid, so a second pass matches them.
-        if self.hot.store.restore().await?.is_reconciling && self.recover_all().await? {
-            self.recover_all().await?;
+        if let Some(step) = self.open_steps(around).await?.first() {
+            let reason = format!("this step is open: {}", step.detail.trim_end_matches('.'));
+            return Err(PayoutError::RestoreOpen(reason).into());
         }
         let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
         // Correctness: spends outside `kept` stop blocking new requests. If one of them may have paid a rejected request, that is
@@ -58,7 +53,7 @@ impl Payouts<'_> {
                 self.hot.store.suspect_payer(attempt, spend).await?;
             }
         }
-        if let Some(target) = sweep_target {
+        if let Some(target) = around.sweep_target {
             self.recover_sweeps(target, &kept).await?;
         }
         // A spend that has blocked one request may have been claimed by another since.
@@ -96,7 +91,7 @@ impl Payouts<'_> {
     }
 
     /// Returns whether any payout was found to be paid.
-    async fn recover_all(self) -> Result<bool, HotError> {
+    pub(super) async fn recover_all(self) -> Result<bool, HotError> {
         let mut has_changed = false;
         // Of equal payouts, the oldest was paid first.
         for row in self.unpaid().await?.iter().rev() {
@@ -106,7 +101,7 @@ impl Payouts<'_> {
     }
 
     /// Returns the payouts that are neither cancelled nor in the network, newest first.
-    async fn unpaid(self) -> Result<Vec<PayoutRow>, HotError> {
+    pub(super) async fn unpaid(self) -> Result<Vec<PayoutRow>, HotError> {
         let (mut filter, mut unpaid) = (PayoutFilter::default(), Vec::new());
         loop {
             let (rows, mut batches) =
@@ -133,6 +128,10 @@ impl Payouts<'_> {
         payout: &'a PayoutRow,
     ) -> BoxFuture<'a, Result<bool, HotError>> {
         Box::pin(async move {
+            // Correctness: it may have been refunded and replaced, and would then take the output of its successor.
+            if self.hot.is_request_held(&payout.request).await? {
+                return Ok(false);
+            }
             let _turn = self.hot.turn().await?;
             let batch = match payout.attempt {
                 Some(attempt) => Some(self.batch_status(attempt).await?),
@@ -153,7 +152,7 @@ impl Payouts<'_> {
             }
             let (lost, differing): (Vec<_>, Vec<_>) = lost
                 .into_iter()
-                .partition(|it| it.has_references_of(&payout.request));
+                .partition(|it| it.is_batch && it.has_references_of(&payout.request));
             let mut claims = Vec::new();
             for attempt in self.hot.store.attempts_of_equal_payouts(payout.id).await? {
                 claims.extend(
@@ -165,7 +164,7 @@ impl Payouts<'_> {
                 );
             }
             let Some(spend) = claim(&lost, &output, &claims, payout.attempt) else {
-                // For example, another program has bumped the fee of its batch and dropped the references.
+                // For example, another program has bumped the fee of its batch, and dropped the references or the mark.
                 self.hot.keep_blocking(&differing).await?;
                 return Ok(false);
             };

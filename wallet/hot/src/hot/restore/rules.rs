@@ -120,6 +120,7 @@ mod tests {
                 fee: Amount::from_sat(5),
                 is_displaced: text.starts_with('!'),
                 is_stake: text.contains('s'),
+                is_batch: false,
                 is_remainder: true,
                 batch: None,
             }

@@ -16,6 +16,7 @@ use synod_wallet_core::{
 
 use super::{
     claims::outputs,
+    holds::HELD_BACK,
     matching::{is_contested, match_payment, match_payout},
     rules::find_payer,
 };
@@ -40,24 +41,6 @@ use crate::{
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl HotWallet {
-    /// Declares that an unexplained spend has paid none of the wallet's requests.
-    ///
-    /// # Errors
-    /// When the spend repeats a stored transaction, or the database fails.
-    pub async fn dismiss_spend(&self, txid: Txid) -> Result<(), HotError> {
-        if self.store.find_listed(txid).await?.is_none() {
-            return Err(HotError::NotFound(format!("transaction {txid}")));
-        }
-        if let Some(&stored) = self.duplicate_spends(true).await?.get(&txid) {
-            return Err(PayoutError::DuplicateSpend(txid, stored).into());
-        }
-        let mut locked = self.lock_recent().await?;
-        self.store.dismiss_spend(txid).await?;
-        // The new revision makes the account index examine the suspended withdrawals again.
-        locked.committed(Some(self.store.save(None).await?));
-        Ok(())
-    }
-
     /// Returns the unexplained spends that pay the same as a blocked or ended transaction, each with the txid of that
     /// transaction. `with_closed` includes rejected and closed payments.
     ///
@@ -143,9 +126,9 @@ impl HotWallet {
         sync: impl Future,
     ) -> Result<(), HotError> {
         let txid = unsigned_txid(transaction.clone());
+        let is_checked = !self.is_watch_only() || self.store.restored_copy().await?.is_some();
         let Some(row) = self.newest_row(txid).await?.filter(|it| {
-            matches!(it.state, PaymentState::Draft | PaymentState::Released)
-                && !self.is_watch_only()
+            is_checked && matches!(it.state, PaymentState::Draft | PaymentState::Released)
         }) else {
             return Ok(());
         };
@@ -178,10 +161,21 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Fails if an unexplained spend blocks a PSBT or an undelivered transaction.
+    /// Fails if an unexplained spend or an open restore blocks a PSBT or an undelivered transaction.
     pub(in crate::hot) async fn check_not_held(&self, txid: Txid) -> Result<(), HotError> {
-        let payer = self.holding_spends(txid).await?.pop();
-        payer.map_or(Ok(()), |it| Err(HotError::MaybePaid(it)))
+        if let Some(payer) = self.holding_spends(txid).await?.pop() {
+            return Err(HotError::MaybePaid(payer));
+        }
+        if Box::pin(self.is_held_back(txid)).await?
+            && self
+                .read_about(&[txid], |it| {
+                    it.is_undelivered(txid) || !it.is_canonical(txid)
+                })
+                .await?
+        {
+            return Err(PayoutError::RestoreOpen(HELD_BACK.to_owned()).into());
+        }
+        Ok(())
     }
 
     /// Returns the unexplained spends that block a transaction which the network lacks, because they may have paid its request.

@@ -75,9 +75,9 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Records the payments to change addresses as possible spends, when the wallet is declared restored. Its earlier syncs took
-    /// them for incoming payments.
-    pub(in crate::hot) async fn record_returned_payments(&self) -> Result<(), HotError> {
+    /// Records what earlier syncs did not take for unexplained spends, when the wallet is declared restored: payments to change
+    /// addresses, and in a watch-only wallet every spend without a request.
+    pub(in crate::hot) async fn record_overlooked_spends(&self) -> Result<(), HotError> {
         let mut from = i64::MAX;
         loop {
             let listed = self.store.payment_list(from, STEP).await?;
@@ -85,16 +85,28 @@ impl HotWallet {
                 return Ok(());
             };
             from = last.position - 1;
-            let txids = self
-                .possibly_returned(&Vec::from_iter(listed.iter().map(|it| it.txid)))
-                .await?;
+            let mut txids = Vec::from_iter(listed.iter().map(|it| it.txid));
+            let is_watch_only = self.is_watch_only();
+            if !is_watch_only {
+                txids = self.possibly_returned(&txids).await?;
+            }
             if txids.is_empty() {
                 continue;
             }
             let mut locked = self.lock_about(&txids).await?;
-            let mut returned = locked.wallet().returned_payments();
-            returned.retain(|it| txids.contains(&it.compute_txid()));
-            let spends = self.select_spends(locked.wallet(), returned).await?;
+            let wallet = locked.wallet();
+            let found = if is_watch_only {
+                Vec::from_iter(
+                    txids
+                        .iter()
+                        .filter_map(|it| wallet.transaction(*it).map(Arc::new)),
+                )
+            } else {
+                let mut returned = wallet.returned_payments();
+                returned.retain(|it| txids.contains(&it.compute_txid()));
+                returned
+            };
+            let spends = self.select_spends(wallet, found).await?;
             if !spends.is_empty() {
                 locked.committed(Some(self.store.save_spends(None, &spends).await?));
             }
@@ -136,7 +148,9 @@ impl HotWallet {
         if found.is_empty() || self.is_watch_only() {
             return Ok(());
         }
-        let Some(watched_from) = self.store.restore().await?.watched_from else {
+        let restore = self.store.restore().await?;
+        let Some(watched_from) = restore.watched_from.or(restore.is_reconciling.then_some(0))
+        else {
             return Ok(());
         };
         found.retain(|(_, height)| height.is_none_or(|it| it > watched_from));
@@ -172,8 +186,9 @@ impl HotWallet {
         if transactions.is_empty() {
             return Ok(Vec::new());
         }
-        if self.is_watch_only() {
-            // A watch-only wallet has no unexplained spends, except those that have blocked a repeated request, and their fee
+        let restore = self.store.restore().await?;
+        if self.is_watch_only() && !restore.is_reconciling {
+            // Outside a restore, a watch-only wallet has no unexplained spends, except those that have blocked a repeated request, and their fee
             // bumps.
             let blocking = self.store.find_candidates(None, false).await?;
             transactions.retain(|it| {
@@ -183,8 +198,7 @@ impl HotWallet {
                         .any(|it| blocking.contains(it))
             });
         }
-        let is_restored = self.store.restore().await?.is_declared;
-        transactions.retain(|it| wallet.origin(it).is_spend(is_restored));
+        transactions.retain(|it| wallet.origin(it).is_spend(restore.is_declared));
         let describe = |it: &Arc<Transaction>| {
             new_spend(wallet, it, wallet.progress(it.compute_txid(), it).height)
         };

@@ -14,7 +14,10 @@ use synod_wallet_core::{
 use super::{attempts::Attempt, tracking::ConfirmedAt};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    hot::{HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, restore::claims::held_by},
+    hot::{
+        HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn,
+        restore::{claims::held_by, holds::HELD_BACK},
+    },
     request::delivery::{Refusal, Step, Undelivered},
     store::Ending,
 };
@@ -22,7 +25,7 @@ use crate::{
 /// The result of one submission.
 enum Delivery {
     Accepted,
-    /// Blocked by an unexplained spend, or temporarily refused, for this reason.
+    /// Blocked by an unexplained spend or a restore, or temporarily refused, for this reason.
     Deferred(String),
     /// Not submitted, because this parent is not delivered.
     Waiting(Txid),
@@ -210,7 +213,10 @@ impl Deliveries<'_> {
                 Submission::First { .. } => self.withhold(explorer, transaction, None).await?,
                 Submission::Repeated => {
                     let payer = self.hot.holding_spends(txid).await?.pop();
-                    self.withhold(explorer, transaction, payer).await?
+                    match self.withhold(explorer, transaction, payer).await? {
+                        None => self.hold_back(transaction).await?,
+                        obstructed => obstructed,
+                    }
                 }
             };
             let is_first = submission != Submission::Repeated;
@@ -240,6 +246,18 @@ impl Deliveries<'_> {
             self.hot.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
         })
+    }
+
+    /// Returns the result for a transaction of a copy that may have been abandoned since. Like a blocked one, it becomes unsent.
+    async fn hold_back(self, transaction: &Transaction) -> Result<Option<Delivery>, HotError> {
+        let txid = transaction.compute_txid();
+        if !Box::pin(self.hot.is_held_back(txid)).await? {
+            return Ok(None);
+        }
+        let mut locked = self.hot.lock_undelivered(txid).await?;
+        self.requeue(&mut locked, transaction).await?;
+        let reason = format!("{HELD_BACK}; see `synod-wallet reconcile`");
+        Ok(Some(Delivery::Deferred(reason)))
     }
 
     /// Returns the result for a transaction that cannot be submitted now.

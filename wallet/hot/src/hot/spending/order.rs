@@ -20,11 +20,14 @@ use crate::{
 };
 
 /// A transaction to be built. An order holds no lock and no coins, so it can be built any number of times.
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Order {
     /// What the caller has asked for.
     pub request: Request,
     /// Whether it is paid although an unexplained spend may have paid it.
     pub ignores_restore: bool,
+    /// Whether its caller has repeated it after a restore, and no spend has matched it.
+    pub is_repetition: bool,
     /// Whether it raises a fee that no caller has asked for, so that the limits of tokens apply.
     pub is_automatic: bool,
     /// Whether it fails with [`ChainFull`](crate::hot::HotError::ChainFull) before it is signed, if nodes would refuse it until
@@ -135,6 +138,7 @@ impl Order {
         Self {
             request,
             ignores_restore: false,
+            is_repetition: false,
             is_automatic: false,
             can_wait: false,
             max_data_bytes: None,

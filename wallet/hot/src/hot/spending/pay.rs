@@ -71,6 +71,7 @@ impl HotWallet {
         let Some(paid) = self.find_paid(request).await? else {
             return Ok(None);
         };
+        self.release_repeated(request).await?;
         let updated = async {
             if paid.unsent.is_none() {
                 return Ok(Some(paid.clone().look_up(Some(explorer)).await));
@@ -251,6 +252,7 @@ impl HotWallet {
         deadline: impl Future<Output = ()>,
     ) -> Result<Paid, HotError> {
         let mut deadline = pin!(deadline);
+        self.release_payment(transaction.compute_txid()).await?;
         let turn = tokio::select! {
             turn = self.begin_spend(Some(explorer)) => turn?,
             () = &mut deadline => return Err(HotError::Busy),

@@ -11,8 +11,8 @@ use super::ancestors::has_full_chain;
 use crate::{
     explorer::Explorer,
     hot::{
-        HotError, HotWallet, LockedWallet, Order, Paid, Turn,
-        restore::claims::check_unpaid,
+        HotError, HotWallet, LockedWallet, Order, Paid, PayoutError, Turn,
+        restore::{batch_mark, claims::check_unpaid},
         sending::attempts::{Attempt, RequestOutcome, newest},
     },
     request::{Request, lost_spend::LostSpend},
@@ -64,6 +64,14 @@ impl Ready<'_> {
     }
 }
 
+/// What can keep an unpaid request from being paid after a restore.
+struct Doubts {
+    /// The spends that may have paid it.
+    suspects: Vec<LostSpend>,
+    /// Why it has to wait even if none has.
+    refusal: Option<&'static str>,
+}
+
 /// What a request needs next.
 enum NextAttempt {
     /// Nothing, because it is paid.
@@ -99,7 +107,7 @@ impl HotWallet {
 
     /// As [`Self::prepare`], for a transaction that is signed here or, if `is_psbt`, elsewhere.
     ///
-    /// Locks: takes the turn. `suspects` may take and release the state lock; after that it is held except during requests to
+    /// Locks: takes the turn. `Doubts` are loaded without the state lock; after that it is held except during requests to
     /// the explorer. [`Ready`] keeps both, and a repeat releases both.
     pub(super) fn prepare_as<'w>(
         &'w self,
@@ -109,17 +117,19 @@ impl HotWallet {
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
             let turn = self.turn().await?;
-            let suspects = self.suspects(order).await?;
+            let doubts = Doubts {
+                suspects: self.suspects(order).await?,
+                refusal: Box::pin(self.restore_refusal(order, is_psbt, explorer)).await?,
+            };
             let request = &Request {
                 is_psbt,
                 ..order.request.clone()
             };
+            self.release_repeated(request).await?;
             let mut locked = self
                 .lock_after_deliveries(&turn, explorer, order, request)
                 .await?;
-            let mut next = self
-                .next_attempt(&locked, order, request, &suspects)
-                .await?;
+            let mut next = self.next_attempt(&locked, order, request, &doubts).await?;
             let mut is_chain_full = false;
             if let (Some(explorer), NextAttempt::Built(preview, _)) = (explorer, &next)
                 && let chains = order.chains_to_check(locked.wallet(), &preview.review)
@@ -129,9 +139,7 @@ impl HotWallet {
                 is_chain_full = has_full_chain(explorer, chains, preview.review.size_vb).await;
                 // A sync may have changed the wallet while it was unlocked.
                 locked = self.lock_request(request, &order.exposed_txids()).await?;
-                next = self
-                    .next_attempt(&locked, order, request, &suspects)
-                    .await?;
+                next = self.next_attempt(&locked, order, request, &doubts).await?;
             }
             match next {
                 NextAttempt::Paid(paid) => {
@@ -172,7 +180,7 @@ impl HotWallet {
         self.lock_request(request, &order.exposed_txids()).await
     }
 
-    /// Finds the payment of a request, or else builds its next attempt. Fails if one of the `suspects` may have paid it.
+    /// Finds the payment of a request, or else builds its next attempt. Fails if it may have been paid elsewhere.
     ///
     /// Locks: none; the caller has the turn and the state lock.
     async fn next_attempt(
@@ -180,7 +188,7 @@ impl HotWallet {
         locked: &LockedWallet<'_>,
         order: &Order,
         request: &Request,
-        suspects: &[LostSpend],
+        doubts: &Doubts,
     ) -> Result<NextAttempt, HotError> {
         let earlier = match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Paid(paid) => return Ok(NextAttempt::Paid(paid)),
@@ -188,7 +196,15 @@ impl HotWallet {
         };
         let built = self.build(locked, order, &earlier).await;
         // Correctness: this precedes an error of the build, because a suspect may have spent the funds that are missing.
-        check_unpaid(suspects, order, locked.wallet(), built.as_ref().ok())?;
+        check_unpaid(
+            &doubts.suspects,
+            order,
+            locked.wallet(),
+            built.as_ref().ok(),
+        )?;
+        if let Some(reason) = doubts.refusal {
+            return Err(PayoutError::RestoreOpen(reason.to_owned()).into());
+        }
         Ok(NextAttempt::Built(Box::new(built?), earlier))
     }
 
@@ -301,6 +317,11 @@ impl HotWallet {
             exposed.retain(|it| it.is_exposed(wallet, finality));
         }
         let mut psbt = self.build_attempt(locked, order, earlier, &exposed).await?;
+        let purpose = &order.request.purpose;
+        let bumped = purpose.bumped().and_then(|it| wallet.transaction(it));
+        if purpose.batch().is_some() || bumped.as_ref().is_some_and(batch_mark::is_marked) {
+            batch_mark::mark(&mut psbt.unsigned_tx);
+        }
         self.make_distinct(wallet, order, &mut psbt.unsigned_tx)
             .await?;
         self.descriptors.add_global_xpubs(&mut psbt);

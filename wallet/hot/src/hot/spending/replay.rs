@@ -16,7 +16,8 @@ use crate::{
 
 impl HotWallet {
     /// Reveals a new receiving address, in one commit with its label and its idempotency key. The first address
-    /// stands for the wallet's name, so it is skipped unless `may_be_first`.
+    /// stands for the wallet's name, so it is skipped unless `may_be_first`. For an address that identifies a payer, call
+    /// [`Self::check_addresses_known`] first.
     ///
     /// # Errors
     /// When the database fails.

@@ -1,0 +1,157 @@
+//! `reconcile`: the open steps of a restore.
+
+use clap::Args;
+use synod_api::{
+    HashHex,
+    wallet::{Reconcile, Reconciliation, TokenName},
+};
+use synod_wallet_hot::{
+    explorer::Explorer,
+    hot::{HotWallet, Surroundings},
+    responses::txid_hex,
+};
+use synod_wallet_offline::{
+    commands::read_public_wallet,
+    exit::{Exit, Failure},
+    output::Output,
+};
+
+use super::HotSession;
+use crate::{failure::failure, resolve::TxidPrefix};
+
+/// Options of `reconcile`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ReconcileArgs {
+    /// Confirm that a token was not revoked; can be repeated
+    #[arg(long, value_name = "ID")]
+    confirm_token: Vec<String>,
+    /// Let an unsent payment or a PSBT of the copy be sent; can be repeated
+    #[arg(long, value_name = "TXID")]
+    approve_payment: Vec<TxidPrefix>,
+    /// Let a payout of the copy claim its batch, or else be paid; can be repeated
+    #[arg(long, value_name = "ID")]
+    approve_payout: Vec<i64>,
+    /// Declare that a transaction without the mark of a batch has paid payouts; can be repeated
+    #[arg(long, value_name = "TXID")]
+    batch: Vec<TxidPrefix>,
+    /// Declare that no application will repeat what an unexplained spend has paid; can be repeated
+    #[arg(long, value_name = "TXID")]
+    dismiss: Vec<TxidPrefix>,
+    /// Dismiss all spends that were confirmed before this UTC date or time, such as 2026-12-21
+    #[arg(long, value_name = "DATE")]
+    dismiss_before: Option<String>,
+    /// Skip the move of all coins, although a transaction that the old machine has signed could then pay a request again
+    #[arg(long)]
+    waive_move: bool,
+    /// End the restore at once, because the original was not used after the copy, as in a planned move to another disk
+    #[arg(long)]
+    nothing_newer: bool,
+}
+
+/// What the restore of a synced wallet depends on.
+struct Restoring<'a> {
+    explorer: &'a Explorer,
+    sweep_target: Option<HotWallet>,
+    tokens: Vec<TokenName>,
+}
+
+pub(crate) async fn run(hot: &HotSession, args: &ReconcileArgs) -> Result<Output, Failure> {
+    let wallet = hot.wallet().await?;
+    let mut answers = Reconcile::default();
+    answers.nothing_newer = args.nothing_newer;
+    // Seed words that are used nowhere else can be put into service before their network runs.
+    if hot.offline && args.nothing_newer && wallet.awaits_history().await.map_err(failure)? {
+        Box::pin(wallet.reconcile(&answers, &[]))
+            .await
+            .map_err(failure)?;
+        return Ok(output(hot, &Reconciliation::default()));
+    }
+    let restoring = Box::pin(Restoring::load(hot, &wallet)).await?;
+    answers.confirm_tokens.clone_from(&args.confirm_token);
+    answers.approve_payments = txids(&args.approve_payment, &wallet).await?;
+    answers.approve_payouts.clone_from(&args.approve_payout);
+    answers.batches = txids(&args.batch, &wallet).await?;
+    answers.dismiss = txids(&args.dismiss, &wallet).await?;
+    answers.dismiss_before.clone_from(&args.dismiss_before);
+    answers.waive_move = args.waive_move;
+    let answered = wallet.reconcile(&answers, &restoring.tokens);
+    Box::pin(answered).await.map_err(failure)?;
+    let list = wallet.payouts().reconciliation(restoring.around()).await;
+    Ok(output(hot, &list.map_err(failure)?))
+}
+
+/// Ends the restore of a wallet, if it has one.
+pub(super) async fn end(hot: &HotSession, wallet: &HotWallet) -> Result<(), Failure> {
+    if !wallet.needs_reconciliation().await.map_err(failure)? {
+        return Ok(());
+    }
+    let restoring = Box::pin(Restoring::load(hot, wallet)).await?;
+    let ended = wallet.payouts().finish_reconciliation(restoring.around());
+    Box::pin(ended).await.map_err(failure)
+}
+
+impl<'a> Restoring<'a> {
+    async fn load(hot: &'a HotSession, wallet: &HotWallet) -> Result<Self, Failure> {
+        let Some(explorer) = hot.network() else {
+            let message = "what was paid after the copy cannot be found offline; repeat this without --offline";
+            return Err(Failure::new(Exit::Refused, "payouts-restored", message));
+        };
+        wallet.refresh(explorer).await.map_err(failure)?;
+        let (home, queue) = (&hot.session.home, wallet.payouts().queue().await);
+        let queue = queue.map_err(failure)?;
+        if queue.restored {
+            wallet.review_stake(explorer).await;
+        }
+        let mut sweep_target = None;
+        if let Some((name, kind)) = queue.sweep.and_then(|it| home.find(Some(&it.to)).ok()) {
+            let public = read_public_wallet(home, name, kind)?;
+            let target = hot
+                .open(&public.name, &public.descriptors, public.birthday)
+                .await?;
+            target.refresh(explorer).await.map_err(failure)?;
+            sweep_target = Some(target);
+        }
+        let checksum = wallet.descriptors().checksum();
+        let tokens = synod_wallet_service::token_names(home.dir(), wallet.name(), &checksum)
+            .map_err(|message| Failure::new(Exit::Internal, "tokens-unreadable", message))?;
+        Ok(Self {
+            explorer,
+            sweep_target,
+            tokens,
+        })
+    }
+
+    fn around(&self) -> Surroundings<'_> {
+        Surroundings {
+            explorer: self.explorer,
+            sweep_target: self.sweep_target.as_ref(),
+            tokens: &self.tokens,
+        }
+    }
+}
+
+async fn txids(prefixes: &[TxidPrefix], wallet: &HotWallet) -> Result<Vec<HashHex>, Failure> {
+    let mut txids = Vec::new();
+    for prefix in prefixes {
+        txids.push(txid_hex(prefix.in_wallet(wallet).await?));
+    }
+    Ok(txids)
+}
+
+fn output(hot: &HotSession, list: &Reconciliation) -> Output {
+    let mut lines = Vec::new();
+    for (number, step) in (1_u32..).zip(&list.steps) {
+        lines.push(format!("{number}. {}", step.detail));
+        for request in &step.requests {
+            let command = hot
+                .invocation
+                .complete_text(&format!("`{}`", request.command));
+            lines.extend(request.when.iter().map(|it| format!("   If {it}:")));
+            lines.push(format!("      {}", command.trim_matches('`')));
+        }
+    }
+    if lines.is_empty() {
+        lines.push("No restore is open.".to_owned());
+    }
+    Output::new(list, lines.join("\n"))
+}
