@@ -110,6 +110,8 @@ pub(crate) enum Event {
     Outage,
     /// This many voters are partitioned from the others.
     Partition(usize),
+    /// A voter is slashed. The next voter's delegation had backed it, so that loses the penalty and stays where it is.
+    Slash,
 }
 
 impl Event {
@@ -151,6 +153,9 @@ impl Event {
 
     /// Returns whether the event can change who votes.
     pub(crate) fn changes_voters(self) -> bool {
-        matches!(self, Self::Join { .. } | Self::Stop | Self::Unbond)
+        matches!(
+            self,
+            Self::Join { .. } | Self::Stop | Self::Unbond | Self::Slash
+        )
     }
 }

@@ -8,6 +8,7 @@ mod network;
 mod node;
 mod run;
 mod search;
+mod slashing;
 mod withheld;
 
 use synod_engine_dpos::DelegatedStake;

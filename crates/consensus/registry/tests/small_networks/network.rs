@@ -11,6 +11,8 @@ use crate::keys::{KEYS, Voting, index_of};
 use crate::node::{Message, Node, START, UNBONDING_BLOCKS};
 
 const COIN: i64 = 100_000_000;
+/// What a slashing leaves of a delegation of one coin.
+pub(crate) const REST_SAT: i64 = COIN / 100 * 95;
 const COMMISSION_PERCENT: u8 = 10;
 /// The block from which amended seats count.
 const AMENDMENT_HEIGHT: Height = Height(4);
@@ -32,6 +34,9 @@ pub(crate) struct Candidate {
     /// Whether the key has ever been flaky, down outside a common outage, or cut off from a quorum.
     /// Only then may it be jailed.
     pub(crate) has_failed: bool,
+    is_guilty: bool,
+    /// Whether its delegation is what a slashing for another key has left.
+    has_rest: bool,
     coins: i64,
     renewals: u32,
     node: usize,
@@ -83,11 +88,20 @@ impl<E: Engine + Clone> Network<E> {
         self.keys[index].renewals += 1;
     }
 
+    /// Proves a key guilty, and slashes the delegation that has moved from it to `successor`.
+    pub(crate) fn slash(&mut self, offender: usize, successor: usize) {
+        self.keys[offender].is_guilty = true;
+        self.keys[offender].is_bonded = false;
+        self.keys[successor].has_rest = true;
+    }
+
     /// Passes changes of the keys on to the nodes.
     pub(crate) fn update(&mut self) {
         let keys = || self.keys.iter().enumerate();
         for (at, node) in self.nodes.iter_mut().enumerate() {
             node.bonds = keys().flat_map(|(index, key)| key.bonds(index)).collect();
+            let guilty = keys().filter(|(_, key)| key.is_guilty);
+            node.guilty = guilty.map(|(index, _)| KEYS[index].delegate).collect();
             let own = keys().filter(|(_, key)| key.node == at && key.conduct != Conduct::Down);
             node.input(Input::Keys(
                 own.map(|(index, _)| KEYS[index].public).collect(),
@@ -223,6 +237,8 @@ impl Candidate {
             voting: Voting::Always,
             is_bonded: true,
             has_failed: conduct != Conduct::Reliable,
+            is_guilty: false,
+            has_rest: false,
             coins,
             renewals: 0,
             node: 0,
@@ -255,8 +271,15 @@ impl Candidate {
         };
         let owner = OwnerHash(key.delegate.0);
         let registration = output(1 + self.renewals, owner, self.coins, Some(key.anchor));
-        let delegation = output(0, OwnerHash([7; 20]), 1, None);
-        std::iter::once(delegation).chain(self.is_bonded.then_some(registration))
+        let mut delegation = output(0, OwnerHash([7; 20]), 1, None);
+        if self.has_rest {
+            delegation.0.vout = u32::MAX;
+            delegation.1.amount = Amount::from_sat(REST_SAT);
+        }
+        let delegation = (!self.is_guilty).then_some(delegation);
+        delegation
+            .into_iter()
+            .chain(self.is_bonded.then_some(registration))
     }
 }
 

@@ -9,7 +9,9 @@ use synod_engine::{
     BranchEnd, Connected, Engine, Input, Millis, Output, Proposal, RequestId, StoredBlock, TimerId,
 };
 use synod_primitives::{Block, BlockHash, Height, OutPoint, PeerId, Work};
-use synod_seal::{HistoryChange, Mode, Seal, SealKey, Sections, Slot, StakeChange, StakeCoin};
+use synod_seal::{
+    DelegateHash, HistoryChange, Mode, Seal, SealKey, Sections, Slot, StakeChange, StakeCoin,
+};
 
 use crate::keys::{KEYS, Key, Voting, block, index_of};
 
@@ -29,6 +31,7 @@ pub(crate) struct Node<E> {
     pub(crate) engine: E,
     /// The bonded outputs after this node's next block. That block fills in their heights.
     pub(crate) bonds: BTreeMap<OutPoint, StakeCoin>,
+    pub(crate) guilty: Vec<DelegateHash>,
     pub(crate) tip: BranchEnd,
     pub(crate) outbox: Vec<Message>,
     pub(crate) now: Millis,
@@ -47,6 +50,7 @@ impl<E: Engine> Node<E> {
         let mut node = Self {
             engine,
             bonds,
+            guilty: Vec::new(),
             tip: end(genesis, Height::GENESIS, 0),
             outbox: Vec::new(),
             now: Millis::from_seconds(START.into()),
@@ -154,6 +158,12 @@ impl<E: Engine> Node<E> {
                 )
             })),
             spent: Vec::from_iter(spent.map(|(it, _)| *it)),
+            guilty: Vec::from_iter(
+                self.guilty
+                    .iter()
+                    .copied()
+                    .filter(|it| !table.is_guilty(it)),
+            ),
             history: self.has_history.then(|| HistoryChange {
                 height,
                 bootstrap_height: Height(1),

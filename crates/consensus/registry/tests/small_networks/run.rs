@@ -134,6 +134,10 @@ impl<E: Engine + Clone> Run<E> {
                 self.stop_for(&voters[..1], rounds);
             }
             Event::Unbond => self.network.keys[voters[0]].is_bonded = false,
+            Event::Slash => {
+                self.fail(&voters[..1], Conduct::Down);
+                self.network.slash(voters[0], voters[1]);
+            }
             Event::Slow => {
                 self.network.is_slow = true;
                 self.run(SLOW_ROUNDS);
