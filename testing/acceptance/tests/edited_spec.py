@@ -7,7 +7,10 @@ from network import Network
 
 
 def write_spec(folder, settings, *arguments):
-    """Prepares the data directory of a network with other values for some settings of its spec; None removes a setting."""
+    """Prepares the data directory of a network with other values for some settings of its spec; None removes a setting.
+
+    With an older `rules_version`, or with `amendments` set to None, the network has no terms, as earlier releases made it.
+    """
     draft, data = folder / "draft", folder / "data"
     draft.mkdir()
     data.mkdir(mode=0o700)
@@ -18,7 +21,11 @@ def write_spec(folder, settings, *arguments):
         shutil.copy(draft / "data/faucet.seed", data)
     finally:
         assert network.stop() == 0
+    if "amendments" in settings or settings.get("rules_version", 3) != 3:
+        spec = spec.partition("[[amendments]]")[0]
     for name, value in settings.items():
+        if name == "amendments":
+            continue
         spec, count = re.subn(rf"(?m)^{name} = .*$", "" if value is None else f"{name} = {value}", spec)
         assert count == 1, name
     (data / "network.toml").write_text(spec)

@@ -77,7 +77,7 @@ def check_payees(network):
 def test_a_running_network_adopts_the_terms_and_grows(tmp_path, monkeypatch, engine):
     options = ["--mine", "manual", "--engine", engine, "--nodes", "2", "--validators", "7"]
     options += ["--epoch-slots", "3"] if engine == "pos" else []
-    settings = {"max_validators" if engine == "pos" else "seats": 4, "initial_sat": SUBSIDY}
+    settings = {"max_validators" if engine == "pos" else "seats": 4, "initial_sat": SUBSIDY, "amendments": None}
     with monkeypatch.context() as earlier:
         if "SYNOD_EARLIER_BIN" in os.environ:
             earlier.setenv("SYNOD_BIN", os.environ["SYNOD_EARLIER_BIN"])

@@ -12,8 +12,6 @@ from test_operator_mistakes import founded
 from test_replace_machine import extended, restore
 from test_restarts import STAKED, call, doctor
 
-RECOMMENDED = ["--terms", "recommended"]
-
 
 def metric(url, name):
     """Returns the value of a series, or None."""
@@ -29,7 +27,7 @@ def listed(founder):
 @pytest.mark.ci_engines("pos", "paxos")
 @pytest.mark.parametrize("engine", TOLERATES_ONE)
 def test_doctor_passes_a_healthy_founded_network(tmp_path, engine):
-    with founded(tmp_path, engine, 2 if engine == "paxos" else 1, *RECOMMENDED * (engine in ["pow", *STAKED])) as network:
+    with founded(tmp_path, engine, 2 if engine == "paxos" else 1) as network:
         founder, listen = network.all[0], f"127.0.0.1:{free_port()}"
         options = ["--data", tmp_path / "explorer", "--node", founder.url, "--listen", listen, "--esplora-listen", "127.0.0.1:0"]
         explorer = Process([program("synod-explorer"), *options], tmp_path / "explorer.log")
@@ -52,7 +50,7 @@ def test_doctor_passes_a_healthy_founded_network(tmp_path, engine):
 
 
 def test_a_restart_with_spare_seats_jails_no_delegate_and_shows_in_its_missed_slots(tmp_path):
-    with founded(tmp_path, "dpos", 2, *RECOMMENDED, "--seats", 101) as network:
+    with founded(tmp_path, "dpos", 2, "--seats", 101) as network:
         network.settle()
         founder = network.all[1]
         founder.validator.stop()
@@ -70,7 +68,7 @@ def test_a_restart_with_spare_seats_jails_no_delegate_and_shows_in_its_missed_sl
 @pytest.mark.ci_engines("dpos")
 @pytest.mark.parametrize("engine", STAKED)
 def test_doctor_names_a_fast_clock_and_the_wait_after_a_restart(tmp_path, engine):
-    with founded(tmp_path, engine, 2, *RECOMMENDED) as network:
+    with founded(tmp_path, engine, 2) as network:
         alice, bob = network.all
         wait_for("blocks of both", lambda: alice.status()["sealed"] and bob.status()["sealed"])
         network.sign_with_fast_clock(bob, 8 * 3600 + 1800)
@@ -85,7 +83,7 @@ def test_doctor_names_a_fast_clock_and_the_wait_after_a_restart(tmp_path, engine
 @extended
 @pytest.mark.parametrize("engine", STAKED)
 def test_a_key_is_restored_after_one_seat_has_grown_to_nine(tmp_path, engine):
-    with founded(tmp_path, engine, 9, "--seats", 1) as network:
+    with founded(tmp_path, engine, 9, "--seats", 1, "--terms", "none") as network:
         network.amend("seats=9", late=[])
         lost = network.all[0]
         wait_for("a block of each", lambda: all(it.status()["sealed"] for it in network.all))

@@ -17,6 +17,8 @@ SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SYNOD_OPERATOR_SEEDS"
 # With stake, or with faults that take time to be reported, a plan takes minutes on the real clock.
 IS_EXTENDED = "SYNOD_OPERATOR_SEEDS" in os.environ
 ENGINES = ["pow", "raft", *[*STAKED, "bft", "paxos"] * IS_EXTENDED]
+# These networks adopt the recommended terms later.
+WITHOUT_TERMS = ["--terms", "none"]
 
 
 @contextlib.contextmanager
@@ -67,7 +69,7 @@ def random_plan(engine, seed):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_mistakes_end_in_a_working_network(tmp_path, engine, seed):
     count, plan = random_plan(engine, seed)
-    with founded(tmp_path, engine, count) as network:
+    with founded(tmp_path, engine, count, *WITHOUT_TERMS) as network:
         network.settle()
         for step, *arguments in plan:
             print(step, *arguments)
@@ -76,7 +78,7 @@ def test_random_mistakes_end_in_a_working_network(tmp_path, engine, seed):
 
 
 def test_a_quorum_that_misses_an_amendment_keeps_its_final_blocks_unless_it_insists(tmp_path):
-    with founded(tmp_path, "dpos", 2) as network:
+    with founded(tmp_path, "dpos", 2, *WITHOUT_TERMS) as network:
         network.amend("recommended", late=[0, 1])
         assert network.followed == ["a later height"]
         network.settle()
@@ -90,7 +92,7 @@ def test_a_quorum_that_misses_an_amendment_keeps_its_final_blocks_unless_it_insi
 
 
 def test_a_delegate_that_discarded_its_blocks_is_told_how_to_resume_sealing(tmp_path):
-    with founded(tmp_path, "dpos", 2) as network:
+    with founded(tmp_path, "dpos", 2, *WITHOUT_TERMS) as network:
         network.settle()
         alice, bob = network.all
         # Without Alice's blocks, the chain cannot overtake Bob's branch by chance.

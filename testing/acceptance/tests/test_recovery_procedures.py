@@ -179,7 +179,7 @@ def options(engine, validators=1):
 @extended
 @pytest.mark.parametrize("engine", STAKED)
 def test_a_network_of_synod_up_continues_with_renewed_keys(tmp_path, own, engine):
-    network = own(network_with(tmp_path, {"rules_version": None}, *options(engine)))
+    network = own(network_with(tmp_path, {"rules_version": 1}, *options(engine)))
     network.control.mine(3)
     height = get(f"{network.node()}/v1/chain").json["height"]
     network.stop()

@@ -41,7 +41,7 @@ def allow(seconds, condition):
 class Cluster:
     """Four nodes, each with its own validator or member key. The public methods are the steps of a plan."""
 
-    def __init__(self, folder, engine):
+    def __init__(self, folder, engine, *more):
         self.engine, self.data, self.finals = engine, folder / "data", {}
         options = ["--engine", engine, "--mine", "manual", "--seed", "restarts"]
         if engine in STAKED:
@@ -49,7 +49,7 @@ class Cluster:
         else:
             options += ["--nodes", "4"]
         options += {"pos": ["--epoch-slots", str(EPOCH)], "pow": ["--preset", "regtest"]}.get(engine, [])
-        self.network = Network(folder, *options)
+        self.network = Network(folder, *options, *more)
 
     def _control(self, method, path, body=None):
         response = call(self.network.endpoints["control"], f"/control/v1/{path}", body, method)
@@ -304,7 +304,9 @@ def random_plan(engine, seed):
 
 
 def play(folder, engine, plan, *afterwards):
-    cluster = Cluster(folder, engine)
+    # A plan with an amendment begins without the terms that it adopts.
+    is_amended = any(step[0] == "amend" for step in plan)
+    cluster = Cluster(folder, engine, *["--terms", "none"] * is_amended)
     try:
         for step, *arguments in [("begin",), *plan, ("check",), *afterwards]:
             print(step, *arguments)
@@ -397,7 +399,8 @@ def test_doctor_names_the_cause_and_the_remedy(tmp_path):
 
 
 def test_doctor_passes_a_node_with_stake_rules_version_1(tmp_path):
-    node = Node(tmp_path, "sealed", "--trust-checkpoint", "tip")
+    (tmp_path / "old.toml").write_text('base = "sealed"\n[pos]\nrules_version = 1\n')
+    node = Node(tmp_path, tmp_path / "old.toml", "--trust-checkpoint", "tip")
     try:
         assert "stake rules version 1" in node.chain()["warnings"][0]
         assert doctor("--node", node.url)[0] == 0

@@ -206,10 +206,12 @@ def test_a_proof_takes_a_key_back_and_the_displaced_wallet_is_notified(tmp_path)
         assert network.stop() == 0
 
 
-def test_a_node_whose_spec_has_no_rules_version_warns_at_start(tmp_path):
+def test_a_node_whose_spec_has_no_rules_version_keeps_its_chain_and_warns_at_start(tmp_path):
+    (tmp_path / "old.toml").write_text('base = "sealed"\n[pos]\nrules_version = 1\n')
+    Node(tmp_path, tmp_path / "old.toml", "--trust-checkpoint", "tip").stop()
     Node(tmp_path, "sealed", "--trust-checkpoint", "tip").stop()
     log = (tmp_path / "node.log").read_text()
-    assert "the default without rules_version" in log
+    assert "stake rules version 1" in log
     assert "`amendment_height = HEIGHT` under [pos]" in log
 
 

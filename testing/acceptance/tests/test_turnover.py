@@ -29,9 +29,9 @@ def warning_with(stakers, words):
     return wait_for("a warning", lambda: next((it for it in stakers.chain()["warnings"] if words in it), None))
 
 
-@pytest.mark.parametrize("terms", ["recommended", "jail_outliers_only"])
+@pytest.mark.parametrize("terms", ["", "none,jail_outliers_only,"])
 def test_candidates_that_never_start_are_jailed_or_reported(tmp_path, terms):
-    options = ["--engine", "dpos", "--nodes", "1", "--validators", "4", "--terms", f"{terms},seats=7"]
+    options = ["--engine", "dpos", "--nodes", "1", "--validators", "4", "--terms", f"{terms}seats=7"]
     with stakers_on(tmp_path, *options, bob="102btc") as stakers:
         command = ["synod-validator", "key", "new", *stakers.key_options, "other", "--node", stakers.network.node()]
         other = dict(line.split(maxsplit=1) for line in Person(tmp_path, stakers.network).run(*command).splitlines())
@@ -40,7 +40,7 @@ def test_candidates_that_never_start_are_jailed_or_reported(tmp_path, terms):
             stakers.send("bob", "bond", amount_sat=50 * COIN, delegate=key["key"], anchor=key["anchor"], name=name)
         stakers.mine(160)
         states = [validators(stakers)[it]["state"] for it in absent]
-        if terms == "recommended":
+        if not terms:
             assert (states, stakers.chain()["warnings"]) == (["jailed", "jailed"], [])
         else:
             assert states == ["active", "active"]
@@ -68,7 +68,7 @@ def test_a_delegator_keeps_its_share_when_its_validator_unbonds(tmp_path, engine
 
 
 def test_a_node_without_the_term_reports_lost_rewards(tmp_path):
-    with stakers_on(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "2", bob="11btc") as stakers:
+    with stakers_on(tmp_path, "--engine", "pos", "--nodes", "1", "--validators", "2", "--terms", "none", bob="11btc") as stakers:
         leaver = next(iter(validators(stakers)))
         stakers.send("bob", "delegate", delegate=leaver, amount_sat=10 * COIN)
         stakers.send("faucet", "unbond", delegate=leaver)

@@ -222,7 +222,7 @@ def test_a_peer_with_another_setting_is_named_and_stays_connected(tmp_path, sett
 
 
 @pytest.mark.skipif(not os.environ.get("SYNOD_RESTORED_DELEGATE"), reason="it takes minutes; run ./test.sh --sweep restored-delegate")
-@pytest.mark.parametrize("terms", ["orderly_turnover", "recommended"])
+@pytest.mark.parametrize("terms", ["none,orderly_turnover", "recommended"])
 def test_finality_resumes_when_a_delegate_returns_beside_a_restored_one(tmp_path, terms):
     options = ["--engine", "dpos", "--nodes", "1", "--slot-time", "1s", "--terms", terms, "--seed", "restored"]
     write_spec(tmp_path, {"time": int(time.time()) - 3600}, *options)
