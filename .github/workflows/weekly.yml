@@ -48,6 +48,7 @@ jobs:
       - uses: ./.github/actions/rust
         with:
           save-cache: ${{ matrix.mode == '--all' }}
+      - run: testing/vectors.sh
       - run: ./test.sh ${{ matrix.mode }}
         env:
           SYNOD_STEP_TIMEOUT: 14400

@@ -1,13 +1,15 @@
-"""Each set of release data is looked up on its own, and a clone always has one."""
+"""Each set of release data is looked up on its own, and a clone always has one. Core's vectors can be downloaded."""
 
+import http.server
 import os
 import subprocess
 import sys
+import threading
 
 import pytest
 
 import released
-from network import PATIENCE_S
+from network import PATIENCE_S, ROOT
 
 
 @pytest.mark.parametrize(
@@ -32,3 +34,25 @@ def test_every_committed_set_is_listed_and_the_two_newest_are_opened():
     versions = sorted((path.name for path in released.COMMITTED.iterdir()), key=lambda name: list(map(int, name.split("."))))
     assert [name for name in released.SETS if "." in name] == versions
     assert {"82bae49", *versions[-2:]} <= set(released.releases())
+
+
+@pytest.mark.parametrize("fault", [None, "changed", "absent"])
+def test_cores_vectors_are_downloaded_whole_or_not_at_all(fault, tmp_path):
+    if not (released.VECTORS / "script_tests.json").exists():
+        pytest.skip("the server needs Bitcoin Core's vectors")
+
+    class Source(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            is_last = self.path == "/src/bench/data/block413567.raw"
+            self.send_response(404 if is_last and fault == "absent" else 200)
+            self.end_headers()
+            self.wfile.write((released.VECTORS / os.path.basename(self.path)).read_bytes() + (b" " if is_last and fault else b""))
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Source) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        command = [ROOT / "testing/vectors.sh", f"http://127.0.0.1:{server.server_port}", tmp_path / "vectors"]
+        done = subprocess.run(command, env=os.environ | {"no_proxy": "*"}, capture_output=True, text=True, timeout=PATIENCE_S)
+        server.shutdown()
+    files = [it for it in tmp_path.rglob("*") if it.is_file()]
+    assert (done.returncode == 0, len(files)) == ((False, 0) if fault else (True, 11)), done.stderr
+    assert all(it.read_bytes() == (released.VECTORS / it.name).read_bytes() for it in files)

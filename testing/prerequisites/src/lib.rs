@@ -50,7 +50,8 @@ pub fn missing(reason: &str) {
     skip(reason);
 }
 
-/// Reads a file of test vectors from `$SYNOD_VECTORS`, else from `shared/vectors` beside the checkout.
+/// Reads a file of test vectors from `$SYNOD_VECTORS`, else from `shared/vectors` beside the checkout, else from
+/// `target/vectors`, which `testing/vectors.sh` fills.
 ///
 /// Returns `None`, after calling [`skip`], if the file's set is absent. Each subfolder is a set, and so are Bitcoin Core's files.
 ///
@@ -58,7 +59,9 @@ pub fn missing(reason: &str) {
 /// The set is present but the file cannot be read, or the named folder does not exist.
 #[must_use]
 pub fn vectors(name: &str) -> Option<Vec<u8>> {
-    let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let shared = Some(root.join("../shared")).filter(|it| it.join("vectors").exists());
+    let shared = shared.unwrap_or_else(|| root.join("target"));
     let named = std::env::var_os("SYNOD_VECTORS").filter(|folder| !folder.is_empty());
     read_vectors(named.map(PathBuf::from), &shared, name)
 }
@@ -69,7 +72,7 @@ fn read_vectors(named: Option<PathBuf>, shared: &Path, name: &str) -> Option<Vec
     let set = name.split_once('/').map_or(CORE_SET, |(set, _)| set);
     if !is_misspelled && !folder.join(set).exists() {
         skip(&format!(
-            "the test vectors lack {set}; SYNOD_VECTORS names their folder"
+            "the test vectors lack {set}; testing/vectors.sh downloads those of Bitcoin Core, and SYNOD_VECTORS names another folder"
         ));
         return None;
     }
