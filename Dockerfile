@@ -29,8 +29,9 @@ ENV SYNOD_DATA=/data/network
 VOLUME /data
 # The shared HTTP port, Electrum and ZMQ.
 EXPOSE 9300 9329 9338
-# Tests wait for the first success, so the interval is short. Docker before 25 has no --start-interval.
-HEALTHCHECK --interval=2s --timeout=10s --start-period=5m --retries=5 CMD ["synod", "health", "http://127.0.0.1:9300"]
+# Tests wait for the first success, so the interval is short. The retries allow five minutes for the start: during a
+# --start-period, current Docker checks only every five seconds, and Docker before 25 refuses --start-interval.
+HEALTHCHECK --interval=2s --timeout=10s --retries=150 CMD ["synod", "health", "http://127.0.0.1:9300"]
 ENTRYPOINT ["synod-testnet"]
 
 # The last stage is what a build without --target gives.
