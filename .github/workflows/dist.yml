@@ -37,6 +37,14 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update
           apt-get install -y jq
+      - if: runner.os == 'macOS'
+        name: Install a protoc that raft-proto's build accepts
+        working-directory: ${{ runner.temp }}
+        run: |
+          curl -fsSLo protoc.zip https://github.com/protocolbuffers/protobuf/releases/download/v21.12/protoc-21.12-osx-aarch_64.zip
+          shasum -a 256 -c <<<"96839af0caed64352442fc8236f4bdf7c1cd6efcfaa98fa5db37307a73fc7c70  protoc.zip"
+          unzip -q protoc.zip -d protoc
+          echo "PROTOC=$PWD/protoc/bin/protoc" >>"$GITHUB_ENV"
       - run: rustup toolchain install
       - run: cargo xtask dist
       - name: Make a payment with each file
