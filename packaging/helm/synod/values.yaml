@@ -26,6 +26,11 @@ allowedHosts: []
 storageClass: ""
 accessMode: ReadWriteOnce
 
+# Sets no user and no group, for a cluster that assigns them, such as OpenShift. Otherwise both are 10001.
+clusterAssignsUser: false
+# Listens on [::] instead of 0.0.0.0, for a cluster whose pods have IPv6 addresses.
+ipv6: false
+
 nodeSelector: {}
 tolerations: []
 

@@ -175,3 +175,14 @@ def test_each_node_announces_its_own_name():
     for values in "nodes.announce=http://$(POD).example.com:9340", "nodes.count=1,nodes.announce=http://example.com:9340":
         [container] = workloads(render(RAFT, values))["node"]["template"]["spec"]["containers"]
         assert f"--announce={values.split('=')[-1]}" in container["args"]
+
+
+@pytest.mark.parametrize("values", [network("pow"), network("dpos"), TESTNET], ids=["pow", "dpos", "testnet"])
+def test_the_cluster_may_assign_the_user_and_have_only_ipv6(values):
+    for workload in workloads(render(values)).values():
+        assert workload["template"]["spec"]["securityContext"]["runAsUser"] == 10001
+    for name, workload in workloads(render(values, "clusterAssignsUser=true,ipv6=true")).items():
+        pod = workload["template"]["spec"]
+        assert pod["securityContext"]["runAsNonRoot"]
+        assert not {"runAsUser", "runAsGroup", "fsGroup"} & set(pod["securityContext"])
+        assert set(re.findall(r"listen=(\[::\]|[\d.]+)", str(pod["containers"]))) == {"[::]"}, name

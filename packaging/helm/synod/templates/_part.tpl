@@ -17,13 +17,23 @@
 {{- ge (int ($.Values.voters | default (last .))) (has $.Values.engine (list "raft" "paxos") | ternary 3 4) | ternary 1 0 }}
 {{- end }}
 
+{{- /* The address on which the pods listen. */}}
+{{- define "synod.address" }}{{ .Values.ipv6 | default false | ternary "[::]" "0.0.0.0" }}{{ end }}
+
 {{- /* What every pod has, for the "restricted" Pod Security Standard. */}}
 {{- define "synod.pod" -}}
 automountServiceAccountToken: false
 {{- /* The variables of a Service named synod-node would be read as settings. */}}
 enableServiceLinks: false
 securityContext:
-  {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+  runAsNonRoot: true
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+  {{- if not .Values.clusterAssignsUser }}
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  {{- end }}
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}

@@ -16,8 +16,8 @@ spare: 1
 command: [synod-explorer]
 args:
   - --data=/data
-  - --listen=0.0.0.0:9332
-  - --esplora-listen=0.0.0.0:9335
+  - --listen={{ include "synod.address" $ }}:9332
+  - --esplora-listen={{ include "synod.address" $ }}:9335
   - --token-file=/secrets/explorer.token
   {{- include "synod.nodeOptions" . }}
 {{- end }}

@@ -4,7 +4,7 @@ ports: {http: 9331}
 command: [synod-miner]
 args:
   - --data=/data
-  - --listen=0.0.0.0:9331
+  - --listen={{ include "synod.address" $ }}:9331
   - --payout={{ .Values.payout }}
   {{- include "synod.nodeOptions" . }}
 {{- end }}

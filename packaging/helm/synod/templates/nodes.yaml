@@ -39,8 +39,8 @@ env:
   - {name: SYNOD_NODE_DATA, value: /data}
 args:
   - --network=/spec/network.toml
-  - --listen=0.0.0.0:9330
-  - --peer-listen=0.0.0.0:9340
+  - --listen={{ include "synod.address" $ }}:9330
+  - --peer-listen={{ include "synod.address" $ }}:9340
   - --announce={{ $nodes.announce | default (printf "http://%s:9340" $host) }}
   {{- range $nodes.peers }}
   - --peer={{ . }}

@@ -13,7 +13,7 @@ env:
   - {name: SYNOD_VALIDATOR_DATA, value: /data}
   - {name: SYNOD_VALIDATOR_HIGH_WATER, value: /high-water/mark}
 args:
-  - --listen=0.0.0.0:9334
+  - --listen={{ include "synod.address" $ }}:9334
   - --payout={{ .Values.payout }}
   - --passphrase-file=/secrets/validator.passphrase
   - --node-token-file=/secrets/node.token

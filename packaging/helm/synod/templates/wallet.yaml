@@ -12,7 +12,7 @@ env:
   - {name: SYNOD_EXPLORER, value: "http://{{ .Release.Name }}-explorer:9332/api"}
 args:
   - --data=/data
-  - --listen=0.0.0.0:9333
+  - --listen={{ include "synod.address" $ }}:9333
   {{- range $unlocked }}
   - --unlock={{ . }}=/secrets/{{ . }}.password
   {{- end }}
