@@ -147,9 +147,14 @@ def test_the_order_of_refunds_is_checked_with_delays_and_across_wallets(desk, th
     assert code(desk, f"-w payer contract fund {swap.name}.own 0.001btc --dry-run") == error
 
 
-def vault(desk, name, hours, compiler="typed"):
+def far_hours(desk):
+    """Returns more hours than the network's clock is ahead."""
+    return int(desk.network.time().unix - time.time()) // HOUR + 100
+
+
+def vault(desk, name, compiler="typed"):
     """Returns a vault that `payer`, a wallet of `synod up --wallet`, can recover."""
-    payer = desk.network.wallet("payer")
+    payer, hours = desk.network.wallet("payer"), far_hours(desk)
     if compiler == "typed":
         return desk.compile(name, "vault", f"--deadline {in_utc(desk, hours * HOUR)}", recovery=payer.contract_key())
     keys = {"hot": desk.network.wallet("first").contract_key(), "recovery": payer.contract_key()}
@@ -158,7 +163,7 @@ def vault(desk, name, hours, compiler="typed"):
 
 @pytest.mark.parametrize("compiler", ["typed", "posted"])
 def test_a_wallet_of_the_network_neither_pays_an_open_contract_nor_queues_a_timed_one(desk, compiler):
-    payer, address = desk.network.wallet("payer"), vault(desk, "queued.json", 20_000, compiler)["address"]
+    payer, address = desk.network.wallet("payer"), vault(desk, "queued.json", compiler)["address"]
     body, line = {"address": address, "amount_sat": 50_000}, f"-w payer payout add --to {address}:50000sat"
     with pytest.raises(ControlError, match="weak-timelock"):
         payer.call("POST", "/payouts", body)
@@ -167,16 +172,16 @@ def test_a_wallet_of_the_network_neither_pays_an_open_contract_nor_queues_a_time
     assert payer.call("POST", "/payouts", body, compiler)["id"] == queued
     for payout in queued, desk.text(f"{line} --allow-weak-timelock"):
         payer.call("DELETE", f"/payouts/{payout}")
-    desk.network.advance_time(20_001 * HOUR)
+    desk.network.advance_time((far_hours(desk) + 1) * HOUR)
     with pytest.raises(ControlError, match="weak-timelock"):
         payer.pay(address, 50_000)
 
 
 def test_a_contract_is_not_spent_into_an_open_one_unless_that_is_itself(desk):
     payer = desk.network.wallet("payer")
-    source, target = (vault(desk, f"{name}.json", 100_000) for name in ("source", "target"))
+    source, target = (vault(desk, f"{name}.json") for name in ("source", "target"))
     payer.pay(source["address"], 500_000)
-    desk.network.advance_time(100_001 * HOUR)
+    desk.network.advance_time((far_hours(desk) + 1) * HOUR)
     desk.network.mine()
     spend = "-w payer contract spend source.json --yes --to"
     for recipients in target["address"], f"{SOMEBODY} --pay {target['address']}:9000sat":

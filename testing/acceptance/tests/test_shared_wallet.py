@@ -43,10 +43,10 @@ def test_embit_and_this_wallet_sign_for_each_other(tmp_path, regtest, kind, path
     theirs = Descriptor.from_string(made["external"].split("#")[0])
     assert theirs.derive(0).address(REGTEST) == made["first_address"]
 
-    for ours_first in (True, False):
+    for ours_first, amount_sat in (True, 700_000), (False, 600_000):
         fund(person, regtest, 1_000_000)
         name = f"{ours_first}.psbt"
-        person.hot("-w", "us", "psbt", "create", "--to", f"{SOMEBODY}:700000", "--fee-rate", "2", "-o", name)
+        person.hot("-w", "us", "psbt", "create", "--to", f"{SOMEBODY}:{amount_sat}", "--fee-rate", "2", "-o", name)
         if ours_first:
             person.hot("psbt", "sign", name, "-o", name, "--force", "--yes")
         psbt = PSBT.from_string((tmp_path / name).read_text().strip())
