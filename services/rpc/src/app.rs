@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use synod_api::NodeClient;
@@ -63,6 +64,9 @@ async fn serve_and_publish(
         ..Limits::default()
     });
     let access = config.http.access(AccessPolicy::default());
+    // Security: Core's REST interface serves the ledger without a login.
+    let is_closed = Arc::clone(&access.is_closed);
+    is_closed.store(true, Ordering::Relaxed);
     let about = Info::new("Synod JSON-RPC", env!("CARGO_PKG_VERSION"));
     let rest = config
         .serves_rest
@@ -80,15 +84,18 @@ async fn serve_and_publish(
         served = serve(listener, router, shutdown, limits) => Ok(served?),
         never = publishing => match never {},
         never = crate::wallet::follow_node(&context) => match never {},
-        never = check_node(&config.node, health.check("node")) => match never {},
+        never = check_node(&config.node, health.check("node"), &is_closed) => match never {},
     }
 }
 
-/// The service is ready while its node is.
-async fn check_node(node: &NodeClient, check: Check) -> Infallible {
+/// The service is ready while its node is, and closed to foreign web origins if that is.
+async fn check_node(node: &NodeClient, check: Check, is_closed: &AtomicBool) -> Infallible {
     loop {
         let interval = match node.ready().await {
             Ok(()) => {
+                if let Ok(parameters) = node.chain_parameters().await {
+                    is_closed.store(parameters.is_closed, Ordering::Relaxed);
+                }
                 check.pass();
                 READY_INTERVAL
             }

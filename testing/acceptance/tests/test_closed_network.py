@@ -88,6 +88,12 @@ def what_a_page_may_do(origin, node, explorer):
     return [*may_read, *(it.status != 403 for it in posts), websocket_status(explorer.url, origin) == 101]
 
 
+def page_may_read_rest(site, node):  # noqa: F811
+    rpc = site.start("rpc", "--rest", f"--node={node.url}")
+    rpc.wait_ready()
+    return "Access-Control-Allow-Origin" in get(f"{rpc.url}/rest/chaininfo.json", headers={"Origin": FOREIGN}).headers
+
+
 def test_a_new_network_admits_only_members_and_listed_followers(site, tmp_path):  # noqa: F811
     network, application = Consortium(tmp_path, site.stack, "raft"), "http://localhost:5173"
     network.start_members()
@@ -104,6 +110,7 @@ def test_a_new_network_admits_only_members_and_listed_followers(site, tmp_path):
     assert what_a_page_may_do(FOREIGN, follower, explorer) == [False] * 5
     assert what_a_page_may_do(application, follower, explorer) == [True] * 5
     assert websocket_status(explorer.url, explorer.url) == 101
+    assert not page_may_read_rest(site, follower)
 
     (first.data / "followers").write_text("")
     assert_is_cut_off(follower, network.members)
@@ -145,6 +152,7 @@ def test_a_public_network_is_open_and_closes_one_node_at_a_time(site, tmp_path):
     grow([first, outsider])
     explorer, chain_id = site.explorer(first), first.chain()["chain_id"]
     assert what_a_page_may_do(FOREIGN, first, explorer) == [True] * 5
+    assert page_may_read_rest(site, first)
 
     network.close_spec()
     for member, other in (first, second), (second, third), (third, first):
