@@ -106,7 +106,11 @@ impl HotWallet {
                 returned.retain(|it| txids.contains(&it.compute_txid()));
                 returned
             };
-            let spends = self.select_spends(wallet, found).await?;
+            let mut spends = self.select_spends(wallet, found).await?;
+            // Without a height, those from before the wallet was imported are recorded too.
+            for spend in spends.iter_mut().filter(|_| is_watch_only) {
+                spend.height = None;
+            }
             if !spends.is_empty() {
                 locked.committed(Some(self.store.save_spends(None, &spends).await?));
             }
