@@ -105,7 +105,3 @@ class Exchange:
         submitted = "SELECT id, address, amount_sat FROM withdrawals WHERE state NOT IN ('new', 'cancelled') ORDER BY rowid"
         for row in self.database.execute(submitted):
             self._queue(*row)
-        refunded = {row[0] for row in self.database.execute("SELECT id FROM withdrawals WHERE state = 'cancelled'")}
-        for payout in self.wallet.payouts():
-            if payout.get("request_id") in refunded:
-                self.wallet.cancel_payout(payout["id"])

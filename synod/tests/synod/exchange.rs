@@ -6,7 +6,7 @@ use serde_json::json;
 use synod_client::api::client::Method;
 use synod_client::api::wallet::{
     AddressRequest, CreateBackup, CreatePayout, DelegateStake, PaymentRequest, Recipient,
-    RedelegateStake, RestoreBackup, SpendPreview, UnbondRequest, UnlockWallet,
+    Reconcile, RedelegateStake, RestoreBackup, SpendPreview, UnbondRequest, UnlockWallet,
 };
 use synod_client::api::{AmountSat, WalletClient};
 use synod_client::{Network, WALLET_PASSPHRASE};
@@ -68,6 +68,9 @@ async fn an_exchange_pays_restores_its_backup_and_stakes() -> Result {
         wallets.withdrawal("new", txid).await?.metadata,
         payment.metadata
     );
+    let mut answers = Reconcile::default();
+    answers.waive_move = true;
+    assert_eq!(wallets.reconcile("new", &answers).await?.steps.len(), 1);
     wallets.finish_reconciliation("new").await?;
     let mut payout = CreatePayout::new(CUSTOMER.into(), sat(20_000));
     payout.reference = Some("INV-2".into());

@@ -193,9 +193,10 @@ class Scenario:
         wallet("verifyPrivateReserves", audit | {"proof": proof})
         wallet("getSignerKey")
         wallet("restoreWallet", wallet.example("restoreWallet") | {"backup": wallet("backUpWallet")["backup"]})
+        wallet("getReconciliation", name="copy")
         wallet("uploadWalletBackup", wallet("downloadWalletBackup"))
         wallet("revokeWalletToken", token_id=wallet("createWalletToken")["id"])
-        for name in "contractStatus", "createTestWallet", "unloadTestWallet", "loadTestWallet", "configurePayouts":
+        for name in "contractStatus", "createTestWallet", "unloadTestWallet", "loadTestWallet", "configurePayouts", "reconcileWallet":
             wallet(name)
         wallet("configurePayouts", {"max_fee_rate_sat_vb": 50})
         token = wallet("createWalletToken", {"scope": "spend", "label": "shop", "limits": {"per_payment_sat": 10_000}})["token"]

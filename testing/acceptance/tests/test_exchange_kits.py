@@ -35,6 +35,7 @@ def test_an_exchange_pays_restores_its_backup_and_stakes(synod_network):
     assert restored.pay(CUSTOMER, 50_000, **payment, restored=True) == txid
     assert restored.withdrawal(txid)["metadata"] == payment["metadata"]
     assert [it["reference"] for it in restored.withdrawal(txid)["references"]] == ["INV-1"]
+    assert [it["kind"] for it in restored.call("PUT", "/reconciliation", {"waive_move": True})["steps"]] == ["end"]
     restored.finish_reconciliation()
     assert restored.create_payout(CUSTOMER, 20_000, reference="INV-2")["reference"] == "INV-2"
     restored.flush_payouts()

@@ -93,5 +93,9 @@ def test_a_request_takes_effect_once_wherever_the_disk_fills_up(tmp_path, reques
     assert [squeeze("POST", "/webhooks", {"url": f"http://{address}/receiver"})["id"]] == [it["id"] for it in wallet.webhooks()]
     wallet.call("DELETE", "?confirmed=true")
     wallet.call("POST", "/restore", {"backup": backup, **passphrase})
+    wallet.new_address(min_index=10)
+    drafts = [it["txid"] for it in wallet.payments(state="draft")]
+    answers = {"approve_payouts": [it["id"] for it in wallet.payouts()], "approve_payments": drafts}
+    squeeze("PUT", "/reconciliation", answers | {"waive_move": True})
     squeeze("PUT", "/payout-queue?reconciled=true")
     assert [payout["state"] for payout in wallet.payouts()] == ["queued", "pending"]

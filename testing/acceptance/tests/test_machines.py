@@ -254,8 +254,8 @@ def test_everything_is_restored_on_new_machines(tmp_path):
 
 
 def repeat_requests(shop):
-    """docs/wallet-restore.md from "Prepare the wallet", for a wallet without tokens."""
-    assert shop.call("/payout-queue?restored=true", method="PUT").status == 200
+    """The steps of docs/wallet-restore.md, for a wallet without tokens. The network has every transaction of the old machine."""
+    assert shop.call("/reconciliation", {"waive_move": True}, method="PUT").json["restored"]
     assert shop.call("/unlock", {"passphrase": shop.lan.run("three", "cat /etc/synod/shop.password")}).status == 200
     assert shop.call("/addresses", {"min_index": 10}).status == 201
     shop.open, confirmed_at = list(shop.ordered), list(shop.confirmed_at)

@@ -17,6 +17,7 @@ from synod_client.service import Service
 from copied_files import as_disk_snapshot
 from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, program
 from payment_references import data_script, references
+from restoring import declare
 
 # They have no password, which would cost two key derivations.
 WALLETS = ("payer", "batches", "refused", "hostile")
@@ -232,7 +233,7 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     old.call("DELETE", "?confirmed=true")
     new.restore(backup, WALLET_PASSPHRASE)
     new.unlock(WALLET_PASSPHRASE)
-    new.call("PUT", "/payout-queue?restored=true")
+    declare(new)
 
     def repeat(text):
         return new.pay(OTHERS[0], 50_000, reference=text, restored=True, idempotency_key=f"payment {text}")
@@ -253,11 +254,11 @@ def test_after_a_restore_a_reference_chooses_among_equal_requests_but_prevents_n
     assert {text: it["txid"] for text, it in payouts.items()} == {"P-1": None, None: batches[None], "P-2": batches["P-2"]}
     held = new.create_payout(OTHERS[1], 60_000, reference="P-6")["id"]
     assert [it["reference"] for it in new.payout_queue()["unclaimed_outputs"]] == ["P-5"]
-    new.finish_reconciliation()
-    assert new.flush_payouts()["payouts"] == [payouts["P-1"]["id"]]
+    assert refusal(new.finish_reconciliation) == (409, "restore-open")
     assert batches["P-5"] in new.payout(held)["error"]
     new.call("PUT", f"/payout-queue?dismiss={batches['P-5']}")
-    assert new.flush_payouts()["payouts"] == [held]
+    new.finish_reconciliation()
+    assert new.flush_payouts()["payouts"] == [payouts["P-1"]["id"], held]
 
 
 class Lost:
@@ -289,7 +290,7 @@ class Lost:
             self.new.restore(self.backup, WALLET_PASSPHRASE)
         else:
             self.service.call("POST", "/v1/wallets", {"name": self.name, **self.keys})
-        self.new.call("PUT", "/payout-queue?restored=true")
+        declare(self.new)
         return self.new
 
     def send(self, route, text="INV-1", address=OTHERS[0]):
@@ -297,10 +298,10 @@ class Lost:
 
 
 @pytest.mark.parametrize("copy", ["backup", "words", "descriptors"])
-def test_a_request_whose_lost_spend_lacks_its_reference_stays_blocked_after_the_reconciliation(network, tmp_path, copy):
+def test_a_request_whose_lost_spend_lacks_its_reference_stays_blocked_and_keeps_the_restore_open(network, tmp_path, copy):
     lost = Lost(network, tmp_path, copy)
     other = lost.old.pay(OTHERS[0], 50_000, reference="INV-2")
-    lost.old.pay(OTHERS[2], 50_000, reference="INV-3")
+    third = lost.old.pay(OTHERS[2], 50_000, reference="INV-3")
     # These two stand for fee bumps by another program, which has dropped the references.
     batch = lost.old.pay(OTHERS[1], 60_000)
     network.mine()
@@ -314,9 +315,10 @@ def test_a_request_whose_lost_spend_lacks_its_reference_stays_blocked_after_the_
     bumped = lost.use_other_program("bump", bare, "--fee-rate", "20")
     network.mine()
 
-    assert set(new.finish_reconciliation()["unexplained_spends"]) == {bumped, batch}
+    assert refusal(new.finish_reconciliation) == (409, "restore-open")
+    assert set(new.payout_queue()["unexplained_spends"]) == {bumped, batch, third}
     assert refusal(lost.send, "/psbts") == refusal(lost.send, "/payments?restored=true") == (409, "payment-restored")
-    assert refusal(lost.send, "/payments?restored=true", "INV-3", OTHERS[2]) == (409, "not-restored")
+    assert lost.send("/payments?restored=true", "INV-3", OTHERS[2]) == third
     assert batch in new.payout(payout)["error"]
     assert lost.send(f"/payments?paid_by={bumped}") == bumped
     assert refusal(new.cancel_payout, payout) == (409, "payment-restored")
@@ -340,7 +342,8 @@ def test_a_request_stays_blocked_if_its_original_confirms_instead_of_the_bump_wi
     network.drop(bump)
     network.explorer.broadcast(raw)
     network.mine(7)
-    assert new.finish_reconciliation()["unexplained_spends"] == [original]
+    assert refusal(new.finish_reconciliation) == (409, "restore-open")
+    assert new.payout_queue()["unexplained_spends"] == [original]
     assert refusal(lost.send, "/psbts") == (409, "payment-restored")
     assert lost.send("/payments?restored=true") == original
 

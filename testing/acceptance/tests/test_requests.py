@@ -17,6 +17,7 @@ from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import get, post, wait_for
+from restoring import answer, declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
 # Also for one that matches spends with several recipients: a wallet without a keystore does not shuffle its outputs,
@@ -254,11 +255,10 @@ def test_restored_files_hold_the_payouts_that_a_forgotten_batch_may_have_paid(sh
     assert shop.wallet.call("PUT", "/payout-queue?reconciled=true")["unexplained_spends"] == [batch]
     assert batch in shop.wallet.payout(queued)["error"]
     wait_for("the alert", lambda: "synod_wallet_unexplained_spends 1" in get(f"{shop.program.url}/metrics").text)
-    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert refusal(reconcile, shop.wallet) == "restore-open"
     # Another application repeats its request only now.
     later = shop.post("/payouts", "later", 60_000)["id"]
-    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert [shop.wallet.payout(it)["txid"] for it in (queued, later)] == [batch, batch]
     assert shop.paid() == [50_000, 60_000, 70_000]
 
@@ -271,7 +271,7 @@ def test_restored_files_hold_a_payment_until_its_spend_is_claimed_or_dismissed(s
     june = shop.post("/payouts", "june")["id"]
     assert refusal(shop.wallet.flush_payouts) == "payment-restored"
     shop.wallet.call("PUT", f"/payout-queue?dismiss={salary}")
-    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    reconcile(shop.wallet)
     assert shop.wallet.flush_payouts()["payouts"] == [june]
     assert shop.paid() == [50_000, 50_000, 4_000_000]
 
@@ -287,8 +287,8 @@ def test_the_example_leaves_the_end_of_a_reconciliation_to_the_operator(shop, ne
             exchange.sync()
             shop.wallet.flush_payouts()
             salary = shop.post("/payments", "salary", 50_000)["txid"]
-        shop.wallet.call("PUT", "/payout-queue?restored=true")
-        # Queued now, this would claim the output of the other application's payment.
+        declare(shop.wallet)
+        # Queued now, this would be blocked by the other application's payment.
         exchange.withdraw("second", "alice", shop.payee, 50_000)
         unclaimed = exchange.sync()
         assert shop.wallet.payout_queue().get("restored")
@@ -338,22 +338,24 @@ def test_a_spend_that_a_payout_has_claimed_in_part_still_holds_a_payment(shop):
     both = [{"address": shop.payee, "amount_sat": amount} for amount in (50_000, 60_000)]
     shop.post("/payouts", "queued")
     with shop.forgotten():
-        shop.post("/payments", "both", recipients=both)
-    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+        spend = shop.post("/payments", "both", recipients=both)["txid"]
+    declare(shop.wallet)
+    answer(shop.wallet, batches=[spend])
+    assert shop.post("/payouts", "queued")["txid"] == spend
     for route in "/payments", "/payments?restored=true":
         assert refusal(shop.post, route, "both", recipients=both) == "payment-restored"
 
 
 @with_keystore
-def test_spends_before_an_import_and_those_of_watch_only_wallets_hold_nothing(shop):
+def test_the_spends_of_a_watch_only_wallet_hold_nothing_unless_it_is_a_copy(shop):
     public = {key: value for key, value in shop.wallet.call("GET", "").items() if key.endswith("_descriptor")}
     shop.service.call("POST", "/v1/wallets", {"name": "watched", **public})
     shop.service.call("GET", "/v1/wallets/watched/balance")
     shop.post("/payments", "order")
-    shop.service.call("POST", "/v1/wallets", {"name": "imported", "passphrase": WALLET_PASSPHRASE, "seed_words": shop.words, "account": 0})
-    for name in "watched", "imported":
-        body = {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}
-        assert shop.service.call("POST", f"/v1/wallets/{name}/psbts", body, "new")
+    body = {"recipients": [{"address": shop.payee, "amount_sat": 50_000}]}
+    assert shop.service.call("POST", "/v1/wallets/watched/psbts", body, "new")
+    shop.service.call("PUT", "/v1/wallets/watched/payout-queue?restored=true")
+    assert refusal(shop.service.call, "POST", "/v1/wallets/watched/psbts", body, "order") == "payment-restored"
 
 
 def limited(shop, **limits):
@@ -379,7 +381,7 @@ def test_a_payout_whose_approval_a_restore_has_lost_is_not_reported_as_cancelled
         shop.wallet.call("POST", f"/payouts/{payout}/approve")
         shop.wallet.flush_payouts()
     assert refusal(shop.wallet.call, "POST", f"/payouts/{payout}/reject") == "payment-restored"
-    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    reconcile(shop.wallet)
     assert (shop.wallet.payout(payout)["state"], shop.paid()) == ("confirmed", [60_000])
 
 

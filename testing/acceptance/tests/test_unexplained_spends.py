@@ -15,6 +15,7 @@ from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
 from exchange.deployment import Service as Program
 from network import PATIENCE_S, SOMEBODY, get, post, program
+from restoring import declare
 from test_requests import Shop, refusal, with_keystore
 
 COIN = 100_000_000
@@ -61,15 +62,11 @@ def followed_by(state, shop):
     with contextlib.nullcontext() if state == "running" else shop.forgotten():
         yield
     if state == "declared":
-        declare(shop)
+        declare(shop.wallet)
 
 
 def other_wallet(shop, name):
     return Wallet(shop.program.url, (shop.program.data / "wallet.token").read_text().strip(), name)
-
-
-def declare(shop):
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
 
 
 def fund(shop, address, count, amount_sat=1_000_000):
@@ -219,6 +216,7 @@ def test_a_repeated_stake_request_is_held_after_a_restore(shop, engine, state):
         for txid in expected:
             assert wallet.payment(txid)["state"] == "confirmed"
             wallet.call("PUT", f"/payout-queue?dismiss={txid}")
+        wallet.finish_reconciliation()
     assert wallet.unbond(first, idempotency_key="new")
     assert not listed(wallet)
 
@@ -327,11 +325,11 @@ def test_a_returned_payment_is_listed_while_the_wallet_is_declared_restored(shop
     address = spend_change(shop)
     shop.network.mine()
     if is_declared_first:
-        declare(shop)
+        declare(shop.wallet)
     txid = pay_back(shop, address)
     shop.network.mine()
     shop.wallet.balance()
-    declare(shop)
+    declare(shop.wallet)
     assert (listed(shop.wallet), deposits(shop, address)) == ({txid}, [])
     shop.wallet.finish_reconciliation()
     assert (listed(shop.wallet), deposits(shop, address)) == (set(), ["confirmed"])
@@ -396,10 +394,12 @@ def test_psbts_that_share_a_change_address_are_paid_once(shop, state, is_spent_b
     # The manual has this limit: until the wallet is declared restored, the later one can pass for a returned payment.
     assert listed(wallet) & {earlier, later} == ({earlier} if is_spent_between else {earlier, later})
     assert deposits(shop, change["address"]) == (["confirmed"] if is_spent_between else [])
-    declare(shop)
+    declare(shop.wallet)
     assert listed(wallet) >= {earlier, later}
     wallet.new_address(min_index=301)
     assert [shop.post("/payments?restored=true", f"order-{it}", 50_000 + it)["txid"] for it in (19, 20)] == [earlier, later]
+    if is_spent_between:
+        shop.post("/payments?restored=true", "between", 90_000)
     wallet.finish_reconciliation()
     assert deposits(shop, change["address"]) == (["dropped"] if is_spent_between else [])
     assert shop.paid()[:2] == [50_019, 50_020] and len(shop.paid()) == 2 + is_spent_between

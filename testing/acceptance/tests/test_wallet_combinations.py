@@ -13,6 +13,7 @@ import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
 from network import PATIENCE_S, SOMEBODY, get, program, wait_for
+from restoring import answer, declare, reconcile, subjects
 from test_requests import Shop, limited, refusal, with_keystore
 
 HOUR = 3600
@@ -138,7 +139,7 @@ def test_a_returning_host_does_not_send_what_its_standby_has_paid(shop, network,
     await_gauges(shop, payments_unsent=1, unexplained_spends=1)
     restore_backup(shop)
     if route == "/payments":
-        assert shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")["unexplained_spends"] == [second]
+        assert refusal(reconcile, shop.wallet) == "restore-open"
     assert refusal(dismiss, shop, second) == "duplicate-spend"
     assert (shop.wallet.payment(first)["state"], shop.paid()) == ("unsent", [50_000])
 
@@ -205,8 +206,8 @@ def test_a_cancelled_payout_that_another_copy_has_paid_raises_an_alert(shop):
     shop.wallet.cancel_payout(shop.post("/payouts", "order")["id"])
     with shop.forgotten():
         paid = shop.post("/payments", None)["txid"]
-    queue = shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
-    assert queue["unclaimed_outputs"] == [{"txid": paid, "address": shop.payee, "amount_sat": 50_000}]
+    assert refusal(reconcile, shop.wallet) == "restore-open"
+    assert shop.wallet.payout_queue()["unclaimed_outputs"] == [{"txid": paid, "address": shop.payee, "amount_sat": 50_000}]
     assert [it["state"] for it in shop.wallet.payouts()] == ["cancelled"]
     await_gauges(shop, unexplained_spends=1)
 
@@ -238,9 +239,9 @@ def test_a_repeated_request_claims_the_spend_that_holds_it(shop, network, route,
     if case == "backup":
         restore_backup(shop)
     assert refusal(dismiss, shop, second) == "duplicate-spend"
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     assert [shop.post(route, "order")["txid"] for _ in range(2)] == [second] * 2
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     shop.copy(shop.files, shop.folder / "copy")
     network.mine()
     listed = [it for it in shop.wallet.payouts() + shop.wallet.withdrawals() if it["amount_sat"] == 50_000]
@@ -253,7 +254,7 @@ def test_a_repeated_request_claims_the_spend_that_holds_it(shop, network, route,
 def test_the_rest_of_a_held_batch_can_be_retried(shop, network):
     _, second = pay_on_both_hosts(shop, network, "/payouts", unshared_sat=60_000)
     restore_backup(shop)
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     paid, rest = shop.wallet.payouts()
     assert (paid["txid"], rest["state"], shop.paid()) == (second, "failed", [50_000])
     shop.wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
@@ -303,7 +304,7 @@ def test_a_reconciliation_does_not_cancel_a_rejected_payment_that_was_paid_befor
     shop.post("/payouts", "other", 60_000)
     assert shop.wallet.payment(paid)["state"] == "confirmed"
     restore_backup(shop)
-    shop.wallet.finish_reconciliation()
+    assert refusal(reconcile, shop.wallet) == "restore-open"
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
     assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
 
@@ -318,11 +319,11 @@ def test_a_rejected_payment_whose_retry_a_restore_has_lost_alerts_until_it_is_cl
     # The second backup has the spend among its own transactions.
     for restored in backup, None:
         restore_backup(shop, restored)
-        shop.wallet.finish_reconciliation()
+        assert refusal(reconcile, shop.wallet) == "restore-open"
         assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["suspended"]
-        await_gauges(shop, withdrawals_suspended=1)
+        await_gauges(shop, unexplained_spends=1)
     assert shop.post(f"/payments?paid_by={paid}", "order")["txid"] == paid
-    await_gauges(shop, withdrawals_suspended=0)
+    await_gauges(shop, withdrawals_suspended=0, unexplained_spends=0)
 
 
 def test_a_payout_with_an_open_cancellation_claims_what_a_standby_has_paid(shop, network):
@@ -330,7 +331,7 @@ def test_a_payout_with_an_open_cancellation_claims_what_a_standby_has_paid(shop,
     refusal(shop.wallet.cancel_payout, shop.wallet.payouts()[0]["id"])
     shop.wallet.call("DELETE", f"/payments/{first}")
     assert refusal(dismiss, shop, second) == "duplicate-spend"
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", second)]
 
 
@@ -350,7 +351,7 @@ def test_a_larger_batch_of_a_standby_is_not_just_a_fee_bump(shop, network):
     shop.copy(shop.folder / "host", shop.files)
     assert refusal(shop.wallet.flush_payouts) == "payment-restored"
     assert shop.wallet.payout_queue()["unclaimed_outputs"] == [{"txid": large, "address": shop.payee, "amount_sat": 60_000}]
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert [(it["state"], it["txid"]) for it in shop.wallet.payouts()] == [("confirmed", large)] * 2
 
 
@@ -373,10 +374,10 @@ def test_a_standby_that_merges_two_batches_leaves_no_alert(shop, network, unknow
         request(amounts_sat)
         merged = shop.wallet.flush_payouts()["payment"]["txid"]
     shop.wallet.balance()
-    queue = shop.wallet.call("PUT", "/payout-queue?restored=true")
+    queue = declare(shop.wallet)
     assert [it["amount_sat"] for it in queue.get("unclaimed_outputs", [])] == unknown_sat
     request(amounts_sat)
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert {(it["state"], it["txid"]) for it in shop.wallet.payouts()} == {("confirmed", merged)}
     assert shop.paid() == amounts_sat
 
@@ -403,9 +404,9 @@ def test_one_output_of_a_standby_pays_one_of_two_equal_orders(shop, network, rou
     network.mine(6)
     assert set(states()) <= {"failed", "suspended"}
     assert refusal(dismiss, shop, paid) == "duplicate-spend"
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     assert shop.post(orders["first"].replace("/payments", "/payments?restored=true"), "first")["txid"] == paid
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     if orders["second"] == "/payouts":
         shop.wallet.retry_payout(shop.post("/payouts", "second")["id"])
         assert (states(), shop.paid()) == (["confirmed", "pending"], [50_000] * 2)
@@ -447,9 +448,10 @@ def test_an_output_that_fits_two_orders_confirms_only_the_one_that_claims_it(sho
     for status in "explained", "reconciled", "dismissed":
         upgrade_with_spend(shop, paid, status)
         assert shop.wallet.call("GET", "/payout-queue").get("unexplained_spends") == [paid]
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
+    answer(shop.wallet, batches=[paid] if route == "/payouts" else [])
     assert shop.post(route if route == "/payouts" else "/payments?restored=true", "paid", **fields)["txid"] == paid
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert confirmed() == ["paid"]
     assert [it["request_id"] for it in shop.wallet.withdrawals(state="cancelled")] == [other_key]
 
@@ -474,9 +476,10 @@ def test_after_an_upgrade_two_equal_orders_claim_both_spends_of_a_standby(shop, 
     network.mine(6)
     shop.wallet.balance()
     upgrade_with_spend(shop, paid[0], status)
-    assert set(shop.wallet.call("PUT", "/payout-queue?restored=true")["unexplained_spends"]) == set(paid)
+    assert set(declare(shop.wallet)["unexplained_spends"]) == set(paid)
+    answer(shop.wallet, batches=paid if route == "/payouts" else [])
     assert {shop.post(route if route == "/payouts" else "/payments?restored=true", key)["txid"] for key in keys} == set(paid)
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert sorted(shop.paid()) == [33_000] + [50_000] * 3
 
 
@@ -503,9 +506,10 @@ def test_a_payout_that_claims_another_spend_leaves_a_shared_replacement_to_its_e
             shop.wallet.call("POST", "/coins/freeze", {"coins": frozen})
             paid.append(shop.post("/payments?restored=false", key, fee_rate_sat_vb=9)["txid"])
         shop.wallet.balance()
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
+    answer(shop.wallet, batches=paid)
     assert [shop.post("/payouts", key)["txid"] for key in keys] == paid
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
 
 
 @with_keystore
@@ -531,11 +535,10 @@ def test_a_batch_is_retried_after_a_standby_has_paid_another_batch_to_the_same_a
 
 @with_keystore
 def test_an_upgrade_does_not_renew_a_hold_that_a_reconciliation_has_ended(shop, network):
-    backup = back_up(shop)
-    txid = shop.post("/payments", "lost")["txid"]
+    with shop.forgotten():
+        txid = shop.post("/payments", "lost")["txid"]
     network.mine(6)
-    restore_backup(shop, backup)
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    shop.wallet.balance()
     upgrade_with_spend(shop, txid, "reconciled")
     shop.post("/payments", "new")
     assert shop.paid() == [50_000] * 2
@@ -660,7 +663,7 @@ def test_recovered_payouts_count_from_their_block_unless_they_were_approved(shop
         shop.wallet.call("POST", f"/payouts/{request(2_000_000)['id']}/approve")
         shop.wallet.flush_payouts()
     set_clock(shop, 23 * HOUR)
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     assert [request(it)["state"] for it in (60_000, 2_000_000)] == ["confirmed"] * 2
     shop.wallet.call("PUT", "/payout-queue?reconciled=true")
     assert ["hold" in request(it) for it in (40_000, 30_000)] == [True, False]
@@ -674,9 +677,11 @@ def test_a_restore_explains_its_sweeps_and_no_other_spend(shop):
         shop.network.mine()
         sweep_above(shop, 1_000_000)
         sweep = await_sweep(shop)
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     sweep_above(shop, 1_000_000)
-    assert shop.wallet.call("PUT", "/payout-queue?reconciled=true")["unexplained_spends"] == [other]
+    assert subjects(shop.wallet, "spend") == [other]
+    dismiss(shop, other)
+    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
     assert shop.wallet.call("GET", f"/withdrawals/{sweep['id']}")["label"] == "surplus to vault"
 
 
@@ -685,7 +690,7 @@ def test_a_lost_payment_that_looks_like_a_sweep_is_paid_once(shop):
     shop.payee = shop.service.call("POST", "/v1/wallets/vault/addresses", {"min_index": 10})["address"]
     with shop.forgotten():
         paid = shop.post("/payments", "order")["txid"]
-    shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    reconcile(shop.wallet)
     assert refusal(shop.post, "/payments", "order") == "payment-restored"
     assert shop.post("/payments?restored=true", "order")["txid"] == paid
     assert [(it["request_id"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", paid)]
@@ -699,7 +704,7 @@ def test_a_lost_payment_that_looks_like_a_sweep_is_paid_once_and_in_full_after_a
     with shop.forgotten(is_mined=False):
         lost = shop.post("/payments", "order")["txid"]
     wait_for("the lost payment", lambda: shop.wallet.payout_queue().get("unexplained_spends") == [lost])
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     shop.wallet.bump(lost, fee_rate=20)
     network.mine(7)
     with contextlib.suppress(ControlError):
@@ -716,11 +721,10 @@ def test_a_lost_payout_that_looks_like_a_sweep_is_paid_once(shop):
         paid = shop.wallet.flush_payouts()["payment"]["txid"]
     restore_backup(shop)
     shop.wallet.call("POST", "/unlock", {"passphrase": WALLET_PASSPHRASE})
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
-    shop.post("/payouts", "order")
-    assert refusal(shop.wallet.flush_payouts) == "payment-restored"
+    assert refusal(reconcile, shop.wallet) == "restore-open"
     assert shop.wallet.payout_queue()["unexplained_spends"] == [paid]
-    assert "unexplained_spends" not in shop.wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    shop.post("/payouts", "order")
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert ([it["txid"] for it in shop.wallet.payouts()], shop.wallet.withdrawals()) == ([paid], [])
     shop.post("/payouts", "next order")
     shop.wallet.flush_payouts()
@@ -795,9 +799,9 @@ def test_a_restored_draft_follows_the_payment_that_replaced_it(shop):
     with shop.forgotten():
         shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(draft['txid'])['payment']}")
         paid = shop.post("/payments", "order", fee_rate_sat_vb=9)["txid"]
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     assert [shop.post("/payments?restored=true", "order")["txid"] for _ in range(2)] == [paid] * 2
-    assert "unexplained_spends" not in shop.wallet.finish_reconciliation()
+    assert "unexplained_spends" not in reconcile(shop.wallet)
     assert [(it["request_id"], it["state"], it["txid"]) for it in shop.wallet.withdrawals()] == [("order", "confirmed", paid)]
 
 
@@ -836,7 +840,7 @@ def test_a_watch_only_wallet_claims_the_replacement_of_its_psbt(shop, network):
 
 @with_keystore
 def test_an_unreconciled_queue_is_counted_after_a_restart_without_a_request(shop):
-    shop.wallet.call("PUT", "/payout-queue?restored=true")
+    declare(shop.wallet)
     shop.program.kill()
     shop.program.start()
     await_gauges(shop, payout_queues_stalled=1)

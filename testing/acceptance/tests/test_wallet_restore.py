@@ -7,6 +7,7 @@ import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
 from network import SOMEBODY, get
+from restoring import answer, declare
 from test_requests import Shop, refusal, with_keystore
 
 
@@ -30,10 +31,6 @@ def failure(call, *arguments, **fields):
     with pytest.raises(ControlError) as raised:
         call(*arguments, **fields)
     return raised.value
-
-
-def declare(wallet):
-    wallet.call("PUT", "/payout-queue?restored=true")
 
 
 def test_a_key_that_was_replaced_is_left_out_as_its_error_says(shop):
@@ -198,7 +195,7 @@ def test_the_steps_for_a_wallet_without_keys_pay_each_request_once(shop, kind):
         shop.broadcast(unclaimed := cold.call("POST", "/psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 5_000}]}))
         old = cold.call("POST", "/psbts", order(30_000), "unsent")
 
-    declare(cold)
+    cold.call("PUT", "/payout-queue?restored=true")
     everything = {"address": cold.new_address(min_index=10), "amount_sat": cold.balance()["spendable_sat"]}
     shop.broadcast(moved := cold.call("POST", "/psbts", {"recipients": [everything], "fee_from_amount": True}))
     shop.network.mine(6)
@@ -212,6 +209,8 @@ def test_the_steps_for_a_wallet_without_keys_pay_each_request_once(shop, kind):
     assert [it["state"] for it in payouts] == ["confirmed", "queued"]
     assert {it["txid"] for it in cold.withdrawals() if not it.get("request_id")} == {moved["txid"], unclaimed["txid"]}
 
+    assert [it["txid"] for it in cold.payout_queue()["unclaimed_outputs"]] == [unclaimed["txid"]]
+    answer(cold, dismiss=[unclaimed["txid"]])
     cold.finish_reconciliation()
     flush()
     with contextlib.suppress(ControlError):

@@ -14,6 +14,7 @@ from synod_client.service import Service
 from drop_in import bitcoind
 from exchange.customers import Exchange
 from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, program, wait_for
+from restoring import declare, reconcile
 
 PASSPHRASE = {"passphrase": WALLET_PASSPHRASE}
 
@@ -108,9 +109,11 @@ def test_a_restored_wallet_refuses_a_later_cursor_and_reports_no_refund_of_a_pai
     with pytest.raises(ControlError) as refusal:
         wallet.account_events(cursor)
     assert refusal.value.code == "cursor-gone"
+    declare(wallet)
     with pytest.raises(ControlError) as refusal:
         wallet.cancel_payout(payout["id"])
-    assert (refusal.value.code, wallet.payout(payout["id"])["state"]) == ("payout-batched", "pending")
+    reconcile(wallet)
+    assert (refusal.value.code, wallet.payout(payout["id"])["state"]) == ("payment-restored", "pending")
     assert "payout.cancelled" not in [event["type"] for event in wallet.account_events()]
     wallet.call("DELETE", "?confirmed=true")
 
@@ -125,7 +128,7 @@ def test_a_lost_batch_that_took_its_fee_from_the_amount_is_not_paid_again(networ
     bump = wallet.call("POST", f"/payments/{batch}/bump", {"fee_rate_sat_vb": 60, "fee_from_amount": True})["txid"]
     assert network.explorer.transaction(bump)["vout"][0]["value"] < 997_000
     restore(wallet, backup)
-    wallet.call("PUT", "/payout-queue?reconciled=true")
+    reconcile(wallet)
     assert [wallet.payout(it["id"])["txid"] for it in (paid, unpaid)] == [bump, None]
     wallet.call("DELETE", "?confirmed=true")
 
@@ -140,7 +143,7 @@ def test_each_output_of_a_lost_batch_pays_one_repeated_payout(network):
     for _ in range(2):
         restore(wallet, backup)
         assert len(wallet.withdrawals()) == 2
-        wallet.call("PUT", "/payout-queue?restored=true")
+        declare(wallet)
         payouts = [wallet.create_payout(SOMEBODY, 50_000, idempotency_key=key) for key in "abc"]
         assert [payout["txid"] for payout in payouts] == [batch, batch, None]
         assert payouts[0]["vout"] != payouts[1]["vout"] and len(wallet.withdrawals()) == 1
@@ -167,7 +170,7 @@ def test_the_backup_of_a_wallet_that_was_recovered_from_its_seed_finds_paid_payo
     wallet.call("DELETE", "?confirmed=true")
     service.call("POST", "/v1/wallets", request | {"seed_words": words})
     restore(wallet, wallet.call("POST", "/backup", PASSPHRASE)["backup"])
-    wallet.call("PUT", "/payout-queue?restored=true")
+    declare(wallet)
     assert wallet.create_payout(SOMEBODY, 50_000, idempotency_key="order")["txid"] == batch
     wallet.call("DELETE", "?confirmed=true")
 
@@ -182,7 +185,8 @@ def test_a_batch_that_was_retried_after_the_backup_is_not_failed_again(network):
     wallet.retry_payout(payout)
     paid = wallet.payout(payout)
     restore(wallet, backup)
-    wallet.call("PUT", "/payout-queue?reconciled=true", {"retry_failed": True})
+    wallet.call("PUT", "/payout-queue", {"retry_failed": True})
+    reconcile(wallet)
     assert wallet.payouts(payment_id=paid["payment_id"]) == [paid]
     wallet.call("DELETE", "?confirmed=true")
 
@@ -197,10 +201,11 @@ def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network
     wallet.pay(SOMEBODY, 50_000, idempotency_key="order")
     restore(wallet, backup)
     assert [it["state"] for it in wallet.withdrawals(request_id="order")] == ["suspended"]
-    wallet.call("PUT", "/payout-queue?restored=true&reconciled=true")
+    with pytest.raises(ControlError, match="no request has claimed"):
+        reconcile(wallet)
     wallet.call("POST", "/unlock", PASSPHRASE)
     with pytest.raises(ControlError):
-        wallet.pay(SOMEBODY, 50_000, fee_rate=0.01, idempotency_key="later")
+        wallet.pay(SOMEBODY, 55_000, fee_rate=0.01, idempotency_key="later", restored=True)
     assert [wallet.withdrawals(request_id=key)[0]["state"] for key in ("order", "later")] == ["suspended", "cancelled"]
 
 
@@ -240,12 +245,13 @@ def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_
     paid["reduced"] = wallet.call("POST", "/payments", reduced)["txid"]
     restore(wallet, backup)
     wallet.call("POST", "/unlock", PASSPHRASE)
+    declare(wallet)
     wallet.account_events()
     for key, amount_sat in [("retried", 70_000), ("equal", 50_000), ("reduced", 60_000)] * 2:
         assert repeat_payment(wallet, key, amount_sat, fee_from_amount=key == "reduced") == paid[key]
         assert [(it["txid"], it["metadata"]) for it in wallet.withdrawals(request_id=key)] == [(paid[key], {"order": key})]
     assert repeat_payment(wallet, "unpaid", 50_000) not in paid.values()
-    wallet.call("PUT", "/payout-queue?reconciled=true")
+    reconcile(wallet)
     assert (wallet.payout(payout)["state"], len(wallet.withdrawals())) == ("queued", 5)
     with pytest.raises(ControlError) as refusal:
         repeat_payment(wallet, "late", 50_000)
@@ -262,7 +268,8 @@ def test_an_ordinary_retry_after_a_restore_is_refused_instead_of_paid_again(netw
     with pytest.raises(ControlError) as refusal:
         wallet.pay(SOMEBODY, 50_000, idempotency_key="lost")
     assert (refusal.value.code, len(wallet.withdrawals())) == ("payment-restored", 1)
-    wallet.pay(SOMEBODY, 60_000, idempotency_key="other")
+    with pytest.raises(ControlError, match="waits for the end"):
+        wallet.pay(SOMEBODY, 60_000, idempotency_key="other")
     body = {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]}
     second = wallet.call("POST", "/payments?restored=false", body, idempotency_key="new")["txid"]
     assert first != second == wallet.pay(SOMEBODY, 50_000, idempotency_key="new")
@@ -282,7 +289,7 @@ def test_similar_payments_are_told_apart_after_a_restore(network):
     body = {"recipients": [{"address": address, "amount_sat": 9_000} for address in (SOMEBODY, change["address"])]}
     paid.insert(0, (body, wallet.call("POST", "/payments", body)["txid"]))
     restore(wallet, backup)
-    wallet.call("PUT", "/payout-queue?restored=true")
+    declare(wallet)
     # The wallet's order need not be that of the requests: they were concurrent, or share a block.
     for body, txid in reversed(paid):
         assert wallet.call("POST", "/payments?restored=true", body, idempotency_key=txid)["txid"] == txid

@@ -28,6 +28,7 @@ test('an exchange pays, restores its backup and stakes', async (t) => {
   assert.equal(await restored.pay(CUSTOMER, 50_000, { ...payment, restored: true }), txid);
   assert.deepEqual((await restored.withdrawal(txid)).metadata, payment.metadata);
   assert.equal((await restored.withdrawal(txid)).references[0].reference, 'INV-1');
+  assert.equal((await restored.call('PUT', '/reconciliation', { waive_move: true })).steps[0].kind, 'end');
   await restored.finishReconciliation();
   assert.equal((await restored.createPayout(CUSTOMER, 20_000, { reference: 'INV-2' })).reference, 'INV-2');
   await restored.flushPayouts();

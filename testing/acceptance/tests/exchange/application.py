@@ -17,7 +17,7 @@ MATCHED = (*DIRECT, "payout")
 # It only holds these.
 UNMATCHED = ("stake", "unbond", "redelegate", "record", "stamp")
 MAX_CHAIN = 25
-HELD = "409 payment-restored"
+HELD = ("409 payment-restored", "409 restore-open")
 # More than the fees that a limit counts for one payout: a batch with 40 inputs and its child at 50 sat/vB.
 FEE_ALLOWANCE_SAT = 160_000
 
@@ -266,7 +266,9 @@ class Application(Client):
         undecided = []
         for spend in self.owed(*DIRECT):
             response = self.send_again(spend, route="payments?restored=true")
-            if response.outcome == UNKNOWN or response.code == HELD:
+            if response.code == "409 not-restored":
+                response = self.send_again(spend, route="payments")
+            if response.outcome == UNKNOWN or response.code in HELD:
                 undecided.append(spend)
             elif response.outcome == ACCEPTED:
                 spend.route = "payments"
@@ -292,9 +294,3 @@ class Application(Client):
                 self.journal.violation("wrong-repeat", spend)
             elif spend.token and spend.key not in known and not self.call(f"payouts/{spend.responses[-1].payout}")["txid"]:
                 spend.token = self.token["token"]
-
-    def repeat_refunds(self):
-        for payout in self.listed("payouts", "queued", "unsent", "pending", "failed"):
-            if self.spend_of(payout).cancellation == ACCEPTED:
-                with contextlib.suppress(RequestFailed):
-                    self.end_payout(payout, "", "DELETE")

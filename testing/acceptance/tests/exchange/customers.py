@@ -10,6 +10,7 @@ import threading
 
 from embit.script import address_to_scriptpubkey
 from network import ROOT, get, post
+from restoring import answer
 from synod_client import ControlError, Wallet
 
 from .checker import read_chain
@@ -48,11 +49,19 @@ class Customers:
             self.hot.call("POST", "/unlock", self.passphrase)
 
     def sync(self):
-        """The operator ends a reconciliation as soon as the application has repeated its requests."""
+        """The operator ends a restore as soon as the applications have repeated their requests."""
         if self.exchange.sync() is not None:
-            self.hot.finish_reconciliation()
+            self.end_restore()
             self.exchange.sync()
         self.credited.update(row[0] for row in self.exchange.database.execute("SELECT id FROM deposits WHERE state = 'settled'"))
+
+    def end_restore(self):
+        """A fault may keep blocks from coming, so the move is waived. test_exchange_features.py makes it."""
+        for step in answer(self.hot, waive_move=True):
+            if step["kind"] in ("payment", "payout"):
+                request = step["requests"][0]
+                self.hot.call(request["method"], request["path"].removeprefix("/v1/wallets/hot"), request["body"])
+        self.hot.finish_reconciliation()
 
     def run(self, calm):
         while not calm.is_set():

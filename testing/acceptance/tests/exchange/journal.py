@@ -57,9 +57,7 @@ class Spend:
     replaces: str | None = None
     # Whether a restore has come after it.
     is_restored: bool = False
-    # Whether a reconciliation has ended after it.
-    is_reconciled: bool = False
-    # Whether it has met a case that, according to docs/wallet-restore.md, detection cannot see.
+    # Whether an old machine that still runs may have paid it, which docs/wallet-restore.md names as a limit.
     is_unprotected: bool = False
     responses: list[Response] = dataclasses.field(default_factory=list)
 

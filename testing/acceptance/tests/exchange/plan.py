@@ -98,6 +98,7 @@ ROUTES = {
     "back_up": ["POST ~/backup"],
     "restore_backup": ["POST ~/restore", "POST ~/unlock"],
     "restore_seed_words": ["POST /v1/wallets"],
+    "restore_files": ["PUT ~/reconciliation"],
 }
 OMITTED_ROUTES = {
     "needs a validator of its own, or an unbonding period; test_stake_lifecycle.py has both": [

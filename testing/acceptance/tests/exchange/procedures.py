@@ -9,17 +9,19 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from bitcoin.core import CTransaction
+from copied_files import as_disk_snapshot
 from embit.psbt import PSBT
 from embit.script import address_to_scriptpubkey
 from network import get
 from synod_client import Wallet
 
-from .application import MATCHED, UNMATCHED, is_open
+from .application import MATCHED, is_open
 from .checker import by_txid, read_chain
 from .customers import EXAMPLE, Exchange
 from .deployment import RequestFailed, Service
 from .journal import ACCEPTED, UNKNOWN
 from .plan import QUEUE_SETTINGS, RESTORING, SWEEP_ABOVE_SAT
+from .reconciliation import Reconciliation
 
 # The service looks after its queues, sweeps and metrics every 5 seconds.
 PASS_S = 5.5
@@ -137,14 +139,6 @@ class Operator:
         self.issue_token()
         return True
 
-    def review_tokens(self):
-        listed = {it["id"] for it in self.call("tokens")["items"]}
-        valid = {self.application.token["id"]} if self.application.token else set()
-        for token in listed - valid:
-            self.call(f"tokens/{token}", method="DELETE")
-        if valid - listed:
-            self.issue_token()
-
     def held(self):
         return [it for it in self.application.listed("payouts", "queued") if it.get("hold")]
 
@@ -223,7 +217,7 @@ class Operator:
         self.lose_files()
         copy_wallet("hot", self.copy, self.files)
         if "late operator" in self.plan.features:
-            self.skip_the_steps()
+            self.only_start()
         else:
             self.deployment.wallet.start()
         return self.reconcile()
@@ -232,8 +226,8 @@ class Operator:
         self.crash()
         self.lose_files()
         copy_wallet("hot", self.copy, self.files)
-        self.skip_the_steps(reconciles_early=True)
-        return self.reconcile()
+        self.only_start()
+        return self.reconcile(is_careless=True)
 
     def send_lost_psbt(self):
         """A signer has a PSBT from after the copy, and sends it through the copy."""
@@ -244,25 +238,17 @@ class Operator:
         self.crash()
         self.lose_files()
         copy_wallet("hot", self.copy, self.files)
-        self.skip_the_steps(signed=signed)
+        self.only_start(signed)
         return self.reconcile()
 
-    def skip_the_steps(self, reconciles_early=False, signed=None):
+    def only_start(self, signed=None):
         """The copy runs unlocked for a while, and the application repeats its last requests as after any outage."""
-        for spend in self.application.spends("payout"):
-            spend.is_unprotected |= spend.cancellation == ACCEPTED
         self.restart()
         if signed:
             self.call("balance")
             with contextlib.suppress(RequestFailed):
                 self.application.send_psbt(signed)
-        if reconciles_early:
-            self.apply_settings()
-            self.call("payout-queue?restored=true&reconciled=true", method="PUT")
-        for spend in self.application.owed(*MATCHED, *UNMATCHED)[-8:]:
-            # The manual forbids repeating a request that cannot be matched, and its hold has ended with its dismissal.
-            if spend.kind in MATCHED or not spend.is_reconciled:
-                self.application.send_again(spend)
+        Reconciliation(self).go_on_as_usual()
         self.idle()
 
     def restore_backup(self):
@@ -296,7 +282,7 @@ class Operator:
     def restore_old_host(self):
         """The operator first tries to get rid of the holds by dismissing their spends, and the application tries to sign a draft."""
         self.crash()
-        folder = self.take_old_host()
+        (folder, _), self.old_host = self.old_host, None
         self.lose_files()
         copy_wallet("hot", folder / "wallets", self.files)
         self.deployment.wallet.start()
@@ -320,6 +306,8 @@ class Operator:
         if not self.old_host:
             return False
         folder = self.take_old_host()
+        # These are the machine's own files.
+        as_disk_snapshot(folder / "wallets")
         service = Service(folder, self.deployment.environment | {"SYNOD_WALLET_DIR": str(folder / "wallets")}, "synod-wallet", "serve")
         try:
             self.restart(service)
@@ -328,6 +316,7 @@ class Operator:
             service.kill()
         self.call("balance")
         if self.call("payout-queue").get("unexplained_spends"):
+            self.call("payout-queue?restored=true", method="PUT")
             self.reconcile()
         return True
 
@@ -336,53 +325,5 @@ class Operator:
         pending = [get(f"{api}/tx/{txid}/raw") for txid in get(f"{api}/mempool/txids").json]
         return by_txid([*read_chain(self.deployment), *(CTransaction.deserialize(it.body) for it in pending if it.status == 200)])
 
-    def reconcile(self):
-        """The sections "Prepare the wallet" and "Reconcile"."""
-        application = self.application
-        self.call("payout-queue?restored=true", method="PUT")
-        self.apply_settings()
-        self.review_tokens()
-        address = application.new_address()
-        self.call("unlock", self.passphrase)
-        if self.random.random() < 0.2:
-            self.send_all(address)
-        if application.repeat_payments():
-            self.block(1)
-            self.deployment.make_irreversible()
-            for spend in application.repeat_payments():
-                self.journal.violation("leftover-hold", spend)
-        self.sync_example()
-        if not self.call("payout-queue").get("restored"):
-            self.journal.violation("reconciled-early", "the example has ended the reconciliation of another application")
-        application.repeat_payouts()
-        application.repeat_refunds()
-        application.claim_ended()
-        self.dismiss_unmatched()
-        self.call("payout-queue?reconciled=true", method="PUT")
-        for spend in self.journal.spends:
-            spend.is_reconciled = True
-        application.use_revoked_token()
-        return True
-
-    def send_all(self, address):
-        body = {"recipients": [{"address": address, "amount_sat": self.call("balance")["spendable_sat"]}], "fee_from_amount": True}
-        transfer = self.application.submit("transfer", "hot", "payments", body)
-        if is_open(transfer):
-            self.application.send_again(transfer)
-        self.block(1)
-        self.deployment.make_irreversible()
-
-    def dismiss_unmatched(self):
-        """Dismisses only what the manual says cannot be matched. Any other unexplained spend keeps its alert on."""
-        spends = [it for it in self.journal.spends if it.kind in (*UNMATCHED, "transfer") or it.is_unprotected]
-        swept = {it["txid"] for it in self.deployment.items("vault", "payments")}
-        for payment, _ in self.held_payments():
-            with contextlib.suppress(RequestFailed):
-                self.call(f"payments/{payment['txid']}", method="DELETE")
-        for txid in self.call("payout-queue").get("unexplained_spends", []):
-            transaction = CTransaction.deserialize(bytes.fromhex(self.call(f"transactions/{txid}")["raw"]))
-            # Only records, stamps and stake have scripts other than P2WPKH.
-            is_special = not all(it.scriptPubKey.is_witness_v0_keyhash() for it in transaction.vout)
-            is_former_sweep = not self.sweep and txid in swept
-            if is_special or is_former_sweep or any(it.is_paid_by(txid, transaction) for it in spends):
-                self.call(f"payout-queue?dismiss={txid}", method="PUT")
+    def reconcile(self, is_careless=False):
+        return Reconciliation(self).run(is_careless or self.random.random() < 0.6)

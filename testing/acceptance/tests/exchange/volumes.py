@@ -1,4 +1,4 @@
-"""Restores of the wallet's directory, with a second application on the wallet that is told nothing about them."""
+"""Restores of the wallet's directory, with a second application on the wallet that goes on as usual meanwhile."""
 
 import collections
 import contextlib
@@ -39,7 +39,16 @@ class CustomersOnVolumes(Customers):
             if not self.hot.payout_queue()["settings"]["paused"]:
                 with contextlib.suppress(ControlError):
                     self.hot.flush_payouts()
-            self.hot.call("PUT", "/payout-queue?restored=true")
+
+    def end_restore(self):
+        """The list shows the operator that the second application has to repeat its requests."""
+        for amount_sat in self.salaries:
+            with contextlib.suppress(ControlError):
+                if amount_sat % 2:
+                    self.hot.pay(SOMEBODY, amount_sat, idempotency_key=f"salary-{amount_sat}", restored=True)
+                else:
+                    self.hot.create_payout(SOMEBODY, amount_sat, idempotency_key=f"salary-{amount_sat}")
+        super().end_restore()
 
     def transfer(self):
         self.salaries = range(self.salaries.start, self.salaries.stop + 1)

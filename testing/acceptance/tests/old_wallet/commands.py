@@ -187,6 +187,9 @@ def restore(run: Run) -> None:
     run.mine()
     run.command("payout queue", "--restored", case="restored", whole=True)
     assert run.command("send", *lost, "--request-id", "lost", "--restored", case="lost, repeated")["txid"] == txid
+    run.person.hot("address", "new", "--min-index", "0")
+    run.command("reconcile")
+    run.command("reconcile", "--waive-move", case="waiver")
     run.command("payout queue", "--reconciled", case="reconciled")
 
 

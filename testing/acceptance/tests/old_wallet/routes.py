@@ -202,10 +202,12 @@ def restore(run: Run) -> None:
     run.call("configurePayouts", {}, case="restored", whole=True, restored=True)
     assert run.call("createPayment", lost, case="lost, repeated", key="lost", restored=True)["txid"] == txid
     run.call("createPayment", payment(OLD_PAYEE, PAYMENT_SAT), case="stored, repeated", key=OLD_KEY, restored=True)
+    run.prepare("createAddress", {"min_index": 0})
+    steps = run.call("getReconciliation")["steps"]
+    run.call("reconcileWallet", {"confirm_tokens": [it["subject"] for it in steps if it["kind"] == "token"], "waive_move": True})
     run.call("createPayment", payment(address_of(payee(-2))), case="unpaid, repeated", key="unpaid", restored=True)
     run.call("createPayout", case="restored", key="payout")
     run.call("configurePayouts", {}, case="reconciled", reconciled=True)
-    run.prepare("createAddress", {"min_index": 0})
     # The queue would otherwise pay in the middle of a later request.
     run.prepare("flushPayouts")
     run.mine()

@@ -86,7 +86,7 @@ fn a_wrong_password_a_changed_file_and_a_taken_name_restore_nothing() {
 }
 
 #[test]
-fn restoring_a_backup_warns_of_an_unsent_payment_which_can_be_dropped() {
+fn a_restored_backup_holds_an_unsent_payment_which_can_be_dropped() {
     let program = HotProgram::funded(&[500_000]);
     program.ok(&["sync"]);
     program
@@ -100,8 +100,10 @@ fn restoring_a_backup_warns_of_an_unsent_payment_which_can_be_dropped() {
         .assert()
         .code(11);
     program.ok(&["backup", "-o", "file"]);
-    let (_, restored) = program.run(program.command(&["restore", "file", "--name", "copy"]));
-    program.follow(&restored["warnings"][1], "tx drop");
+    program.ok(&["restore", "file", "--name", "copy"]);
+    let step = &program.ok(&["reconcile", "-w", "copy"])["steps"][1];
+    assert!(program.mock.chain().posted.is_empty());
+    program.follow(&step["requests"][0]["command"], "tx drop");
     assert_eq!(
         program.ok(&["balance", "-w", "copy"])["spendable_sat"],
         500_000

@@ -419,6 +419,10 @@ async fn a_starting_service_resumes_the_queue_and_a_restored_backup_does_not() {
     add(&program, 60_000);
     let offline = ["payout", "queue", "--reconciled", "--offline"];
     assert_eq!(program.fails(&offline, 5), "payouts-restored");
+    program.ok(&["address", "new", "--min-index", "10"]);
+    program.ok(&["reconcile", "--waive-move"]);
+    assert_eq!(program.fails(&offline[..3], 5), "restore-open");
+    program.ok(&["reconcile", "--approve-payout", "1"]);
     assert!(program.ok(&["payout", "queue", "--reconciled"])["due_at"].is_u64());
     assert_eq!(program.ok(&["payout", "show", "1"])["state"], "pending");
 }
