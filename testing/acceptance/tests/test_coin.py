@@ -160,6 +160,7 @@ def test_an_impossible_coin_is_refused(founder, tmp_path):
         ("raft", f"--balance {FEES}=21000000btc --balance {FEES}=1btc --fee-address {FEES}", "21 million"),
         ("raft", f"--balance {FEES}=1btc", "--fee-address"),
         ("pow", f"--balance {FEES}=1000", "has no unit"),
+        ("pow", f"--ticker GOLD --balance {FEES}=1000", "write 1000gold"),
         ("pow", "--balance nobody=1btc", "nobody"),
         ("pow", "--emission 0", "no coins"),
         ("pow", "--emission 1000sat", "less than 1 sat"),

@@ -108,6 +108,7 @@ fn parse_option(text: &str) -> Result<(Address, u64)> {
     })?;
     Ok((
         Address::parse(address.trim(), Network::Regtest)?,
-        parse_sat(amount)?,
+        // The message names the ticker, so it is formatted while that is current.
+        parse_sat(amount).map_err(|error| anyhow::anyhow!("{error}"))?,
     ))
 }

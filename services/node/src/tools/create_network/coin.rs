@@ -155,7 +155,8 @@ fn amount(text: &str) -> Result<u64> {
     if number.trim_end() == "0" {
         return Ok(0);
     }
-    let sat = parse_sat(text)?;
+    // The message names the ticker, so it is formatted while that is current.
+    let sat = parse_sat(text).map_err(|error| anyhow!("{error}"))?;
     ensure!(
         number != text,
         "'{text}' has no unit: write {text}{} or {text}sat",
