@@ -199,9 +199,14 @@ impl Notation {
         let has_separator = number.contains(['.', ',']);
         let unit = own.or(column);
         let number = match readings {
+            (None, None) if column.is_some() => {
+                return Err(format!(
+                    "'{cell}' is not an amount: write a plain number, such as 1250"
+                ));
+            }
             (None, None) => {
                 return Err(format!(
-                    "'{cell}' is not an amount: write a plain number, such as 50000 or 0.0005{coin}"
+                    "'{cell}' is not an amount: write a number with its unit, such as 50000sat or 0.0005{coin}"
                 ));
             }
             _ if unit.is_none() && has_separator => return Err(no_unit(cell)),
