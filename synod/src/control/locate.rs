@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use clap::builder::{PathBufValueParser, StringValueParser};
+use clap::builder::{PathBufValueParser, StringValueParser, TypedValueParser as _};
 use synod_wallet::network::{Given, GivenParser, explorer_variable, is_running};
 
 use super::LocalNetwork;
@@ -19,7 +19,7 @@ pub(super) const START_ONE: &str = "start one with `synod up`";
 #[derive(Args, Debug, Clone)]
 pub struct NetworkArgs {
     /// The network's data directory [default: the nearest .synod, from here upwards].
-    #[arg(long, value_name = "DIR", env = "SYNOD_DATA", value_parser = GivenParser(PathBufValueParser::new()))]
+    #[arg(long, value_name = "DIR", env = "SYNOD_DATA", value_parser = GivenParser(PathBufValueParser::new().try_map(synod_input::expand_home)))]
     data: Option<Given<PathBuf>>,
     /// The URL of a network on another machine; its token is in SYNOD_REMOTE_TOKEN.
     #[arg(long, value_name = "URL", env = REMOTE_VARIABLE, value_parser = GivenParser(StringValueParser::new()))]
