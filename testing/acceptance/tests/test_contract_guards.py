@@ -181,8 +181,8 @@ def test_a_contract_is_not_spent_into_an_open_one_unless_that_is_itself(desk):
     payer = desk.network.wallet("payer")
     source, target = (vault(desk, f"{name}.json") for name in ("source", "target"))
     payer.pay(source["address"], 500_000)
-    desk.network.advance_time((far_hours(desk) + 1) * HOUR)
     desk.network.mine()
+    desk.network.advance_time((far_hours(desk) + 1) * HOUR)
     spend = "-w payer contract spend source.json --yes --to"
     for recipients in target["address"], f"{SOMEBODY} --pay {target['address']}:9000sat":
         assert code(desk, f"{spend} {recipients}") == "weak-timelock"
