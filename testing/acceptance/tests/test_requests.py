@@ -213,14 +213,14 @@ def test_a_swap_claim_waits_for_its_evicted_funding(shop, network):
     keys = {"receiver": shop.wallet.contract_key(), "sender": sender.contract_key()}
     contract = shop.wallet.compile_contract(keys, template="swap", hash=hashlib.sha256(b"7" * 32).hexdigest(), delay="20")
     funding = network.faucet(contract["address"], 1_000_000)
-    esplora = network.endpoints["explorer"]["esplora_root"]
-    signed = get(f"{esplora}/tx/{funding}/hex").body
     claim = shop.wallet.spend_contract(contract, shop.payee, secrets=["37" * 32])
     shop.program.kill()
     network.drop(funding)
     shop.program.start()
     assert shop.wallet.payment(claim["txid"])["state"] == "unsent"
-    assert post(f"{esplora}/tx", signed).status == 200
+    # The faucet sends the funding again after a block.
+    network.mine()
+    wait_for("the funding", lambda: get(f"{network.endpoints['explorer']['esplora_root']}/tx/{funding}").status == 200)
     network.mine()
     wait_for("the claim", lambda: len(shop.paid()) == 1)
 

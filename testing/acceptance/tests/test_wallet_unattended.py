@@ -426,7 +426,8 @@ def test_the_queue_says_why_it_does_not_raise_a_direct_payment(network):
     miss_a_block(network)
     network.set_fees(50)
     wallet.configure_payouts(max_fee_rate=50)
-    assert f"payment {txid} is unconfirmed, and its fee is not raised" in str(wallet.payout_queue()["error"])
+    reason = wait_for("the queue's next pass", lambda: wallet.payout_queue()["error"])
+    assert f"payment {txid} is unconfirmed, and its fee is not raised" in reason
     network.mine()
 
 
