@@ -16,7 +16,7 @@ from synod_client.service import Service
 from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
-from network import get, post, wait_for
+from network import get, wait_for
 from restoring import answer, declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
