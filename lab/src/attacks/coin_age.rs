@@ -1,10 +1,11 @@
-//! Hoarding coin age under pos: a validator stays offline until its bond has the greatest weight, and then proposes.
+//! Hoarding coin age under pos: a validator stays offline to let its bond gain weight, and then proposes.
 
 use synod_chainspec::EngineKind;
 use synod_testkit::{Author, member_key};
 
 use super::staked_chain::{self, StakedChain};
 use crate::progress::Progress;
+use crate::rules::Rules;
 
 /// The limits of a bond's age in epochs, as in the preset.
 const MIN_AGE: u64 = 4;
@@ -44,7 +45,13 @@ impl CoinAge {
 
 /// Lets a validator with the share `stake` of all stake hoard its age and spend it, `bursts` times.
 #[must_use]
-pub fn hoard_coin_age(engine: &EngineKind, stake: f64, bursts: u32, seed: u64) -> CoinAge {
+pub fn hoard_coin_age(
+    engine: &EngineKind,
+    rules: Rules,
+    stake: f64,
+    bursts: u32,
+    seed: u64,
+) -> CoinAge {
     let honest_sat = (TOTAL_SAT * (1.0 - stake) / 3.0) as u64;
     let bonds = [
         honest_sat,
@@ -53,7 +60,7 @@ pub fn hoard_coin_age(engine: &EngineKind, stake: f64, bursts: u32, seed: u64) -
         (TOTAL_SAT * stake) as u64,
     ];
     let settings = format!("min_age_epochs = {MIN_AGE}\nmax_age_epochs = {MAX_AGE}");
-    let spec = staked_chain::spec(engine, &settings, &bonds, seed);
+    let spec = staked_chain::spec(engine, rules, &settings, &bonds, seed);
     let slots = spec.consensus.engine.settings().slots();
     let epoch_slots = u64::from(slots.expect("pos has slots").per_epoch);
     let honest = Author::new(spec.clone(), &[1, 2, 3]);

@@ -10,6 +10,7 @@ use super::staked_chain::{self, StakedChain};
 use crate::base_chain::FEE_SAT;
 use crate::race::Race;
 use crate::random::Random;
+use crate::rules::Rules;
 
 /// The bond of each first validator, and of each standby that succeeds one, in satoshis.
 const FIRST_BOND_SAT: u64 = 5_000_000_000;
@@ -57,7 +58,7 @@ pub fn long_range(engine: &'static EngineKind, validators: u8, seed: u64) -> Lon
     };
     let settings = format!("{seats} = {validators}\nunbonding_blocks = {UNBONDING_BLOCKS}");
     let bonds = [FIRST_BOND_SAT, STANDBY_BOND_SAT].map(|it| vec![it; validators.into()]);
-    let spec = staked_chain::spec(engine, &settings, &bonds.concat(), seed);
+    let spec = staked_chain::spec(engine, Rules::Current, &settings, &bonds.concat(), seed);
     let keys: Vec<u8> = (1..=2 * validators).collect();
     let old_keys = &keys[..validators.into()];
     let author = Author::new(spec.clone(), &keys);

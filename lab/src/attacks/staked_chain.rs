@@ -13,8 +13,14 @@ const START: u32 = 1_800_000_000;
 /// The smallest bond, and under dpos the smallest vote, in satoshis.
 const MIN_STAKE_SAT: u64 = 10_000_000;
 
-/// Returns the engine's preset with the rules of a new network, these `settings`, and a bond of each amount for the keys 1, 2 and so on.
-pub(super) fn spec(engine: &EngineKind, settings: &str, bonds_sat: &[u64], seed: u64) -> ChainSpec {
+/// Returns the engine's preset with these `rules` and `settings`, and a bond of each amount for the keys 1, 2 and so on.
+pub(super) fn spec(
+    engine: &EngineKind,
+    rules: Rules,
+    settings: &str,
+    bonds_sat: &[u64],
+    seed: u64,
+) -> ChainSpec {
     let mut settings = format!("{settings}\nmin_bond_sat = {MIN_STAKE_SAT}");
     if engine.has_elections {
         settings += &format!("\njail_needs_quorum = true\nmin_vote_sat = {MIN_STAKE_SAT}");
@@ -31,7 +37,7 @@ pub(super) fn spec(engine: &EngineKind, settings: &str, bonds_sat: &[u64], seed:
             .map(|(&amount_sat, seed)| Bond { seed, amount_sat })
             .collect(),
     };
-    Rules::Current.spec(spec)
+    rules.spec(spec)
 }
 
 /// A node, and all blocks of its chain.

@@ -11,6 +11,7 @@ use super::staked_chain::{self, StakedChain};
 use crate::base_chain::BaseChain;
 use crate::network::Network;
 use crate::progress::Progress;
+use crate::rules::Rules;
 use crate::setup::Setup;
 
 /// Honest validators, which are as many as the seats under dpos.
@@ -104,7 +105,10 @@ fn run_validators(
         ATTACKER_SAT / u64::from(keys),
     );
     let seeds: Vec<u8> = (1..=bonds.len() as u8).collect();
-    let author = Author::new(staked_chain::spec(engine, settings, &bonds, seed), &seeds);
+    let author = Author::new(
+        staked_chain::spec(engine, Rules::Current, settings, &bonds, seed),
+        &seeds,
+    );
     let own = author.keys().split_off(VALIDATORS);
     let mut chain = StakedChain::new(&author);
     let sealers = (1..=blocks).filter_map(|slot| {

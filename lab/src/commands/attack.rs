@@ -163,6 +163,9 @@ pub struct CoinAgeArgs {
     /// How often it hoards its age and spends it.
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = value_parser!(u32).range(1..=70))]
     bursts: u32,
+    /// The stake rules: those of a new network, or version 1, 2 or 3 without any terms.
+    #[arg(long, value_name = "RULES", default_value = "current", value_parser = crate::Rules::parse)]
+    rules: crate::Rules,
     #[command(flatten)]
     common: Common,
 }

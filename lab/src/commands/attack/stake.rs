@@ -5,7 +5,7 @@ use synod_chainspec::EngineKind;
 
 use super::{CoinAgeArgs, LongRangeArgs, SybilArgs, btc, output, percent, ratio};
 use crate::commands::{Output, engine};
-use crate::{CoinAge, hoard_coin_age, long_range, sybil};
+use crate::{CoinAge, Rules, hoard_coin_age, long_range, sybil};
 
 pub(super) fn run_long_range(args: &LongRangeArgs) -> Output {
     let result = long_range(engine(&args.engine), 7, args.common.seed);
@@ -92,9 +92,15 @@ fn explain_sybil(engine: &EngineKind) -> (&'static str, String) {
 }
 
 pub(super) fn run_coin_age(args: &CoinAgeArgs) -> Output {
-    let result = hoard_coin_age(engine("pos"), args.stake, args.bursts, args.common.seed);
+    let result = hoard_coin_age(
+        engine("pos"),
+        args.rules,
+        args.stake,
+        args.bursts,
+        args.common.seed,
+    );
     let setting = format!(
-        "A validator with {} of the stake stayed offline for {} epochs, until its bond had twice the age of the others, and then \
+        "A validator with {} of the stake stayed offline for {} epochs, to let its bond grow older than the others, and then \
          proposed for {} epochs. It did so {} times.",
         percent(args.stake),
         result.offline_epochs,
@@ -108,12 +114,17 @@ pub(super) fn run_coin_age(args: &CoinAgeArgs) -> Output {
             ratio(result.own, result.burst_blocks),
         ),
         (
-            "derived",
+            "upper bound",
             format!("{expected}  (2s / (1 + s) for the share s of the stake)"),
         ),
         ("share of the whole chain", ratio(result.own, result.blocks)),
     ];
-    let meaning = "Hoarding buys a burst of slots, and costs more blocks than it wins. Age is capped, a block uses it up, and finality \
-                   votes ignore it.";
+    let meaning = if args.rules == Rules::Current {
+        "Staying offline gains no weight, because a missed slot uses up the age as a block does. Only a bond that is seldom drawn \
+         grows older, online or not."
+    } else {
+        "Hoarding buys a burst of slots, and costs more blocks than it wins. Age is capped, a block uses it up, and finality \
+         votes ignore it."
+    };
     output(&result, &Value::Null, (&setting, &rows, meaning))
 }
