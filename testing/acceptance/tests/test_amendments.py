@@ -128,7 +128,7 @@ def test_a_founder_who_unbonds_is_still_owed_her_share(tmp_path):
 
 def test_a_node_that_lacks_an_amendment_names_it_after_losing_its_peer(tmp_path):
     for command in (
-        "create-network --engine pow --hash-rate 10 former.toml",
+        "create-network --engine pow --hash-rate 10 --terms none former.toml",
         "amend --network former.toml --height 3 --terms half_life_s=600 amended.toml",
     ):
         subprocess.run([program("synod-node"), *command.split()], cwd=tmp_path, check=True, timeout=PATIENCE_S)
