@@ -912,7 +912,7 @@ export interface components {
             queued: number;
             /** @description Their sum. */
             queued_sat: components["schemas"]["AmountSat"];
-            /** @description Whether it was restored, and pays nothing until it is reconciled; absent if false. */
+            /** @description Whether the wallet is a copy, whose queue pays nothing until its restore has ended; absent if false. */
             restored?: boolean;
             /**
              * Format: int64
