@@ -23,8 +23,8 @@ from network import ROOT
 from test_hints import messages
 
 # Sweeps with failed batches, restores with limits, a standby whose old host returns, failovers, a network without fees,
-# and a restore after orders were paid with new keys.
-DEFAULT_RUNS = "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover raft:385:15:no-fees pow:48209:4:hints"
+# a restore after orders were paid with new keys, and an operator who takes the steps of a restore in any order.
+DEFAULT_RUNS = "pow:250:20: pos:301:60: raft:49581:4: raft:5332:20:failover raft:385:15:no-fees pow:48209:4:hints raft:2:16:careless"
 RUNS = os.environ.get("SYNOD_FEATURE_RUNS", DEFAULT_RUNS).split()
 MINUTES = int(os.environ.get("SYNOD_FEATURE_MINUTES", "0"))
 STEPS = 80

@@ -17,7 +17,7 @@ from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import get, wait_for
-from restoring import answer, declare, reconcile
+from restoring import declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
 # Also for one that matches spends with several recipients: a wallet without a keystore does not shuffle its outputs,
@@ -334,16 +334,15 @@ def test_a_cancelled_spend_holds_until_it_cannot_confirm(shop, network):
 
 
 @with_keystore
-def test_a_spend_that_a_payout_has_claimed_in_part_still_holds_a_payment(shop):
+def test_a_payout_claims_no_part_of_a_payment(shop):
     both = [{"address": shop.payee, "amount_sat": amount} for amount in (50_000, 60_000)]
     shop.post("/payouts", "queued")
     with shop.forgotten():
         spend = shop.post("/payments", "both", recipients=both)["txid"]
     declare(shop.wallet)
-    answer(shop.wallet, batches=[spend])
-    assert shop.post("/payouts", "queued")["txid"] == spend
-    for route in "/payments", "/payments?restored=true":
-        assert refusal(shop.post, route, "both", recipients=both) == "payment-restored"
+    assert shop.post("/payouts", "queued")["txid"] is None
+    assert refusal(shop.post, "/payments", "both", recipients=both) == "payment-restored"
+    assert shop.post("/payments?restored=true", "both", recipients=both)["txid"] == spend
 
 
 @with_keystore

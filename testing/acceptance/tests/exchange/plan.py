@@ -43,6 +43,7 @@ EXTRAS = {
     "lost-psbts": {"send_lost_psbt": 0.5},
     "small-coins": {},
     "hints": {"follow_hints": 2, "outgrow_chain": 1, "reuse_key": 0.5, "split_payout": 1, "requeue_payout": 1, "cancel": 1},
+    "careless": {"restore_hastily": 5, "back_up": 3, "queue_payout": 5, "withdraw_payout": 4, "flush": 3, "withdraw_rest": 3},
 }
 # The machine is lost, and its volume keeps only what was synced. Every fourth seed has this instead of the features that
 # restore a copy, because a reconciliation would hide a loss.
@@ -52,7 +53,7 @@ NO_FEES = {"no-fees": {"withdraw_rest": 2, "queue_payout": 2, "flush": 1}}
 # How the operator recovers from a crash: methods of Operator.
 RESTORES = {"files": "restore_files", "backups": "restore_backup", "seed words": "restore_seed_words", "standby": "start_standby"}
 RECOVERIES = {"restarts": "restart", "failover": "fail_over", **RESTORES}
-RESTORING = {*RESTORES, "vault", "failback", "lost-psbts"}
+RESTORING = {*RESTORES, "vault", "failback", "lost-psbts", "careless"}
 NEVER_S = 2**32 - 1
 QUEUE_SETTINGS = {
     "batch_size": (1, 3, 1000),
