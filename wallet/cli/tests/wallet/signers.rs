@@ -33,7 +33,7 @@ case "$1" in
     echo '[{"type": "trezor", "model": "trezor_1", "label": "safe", "path": "hid:1", "fingerprint": "73c5da0a", "needs_pin_sent": false, "needs_passphrase_sent": false}, {"type": "ledger", "model": "ledger_nano_x", "path": "usb:2", "error": "Could not open client or get fingerprint information: locked", "code": -12}]' ;;
   signtx)
     test -z "$CANCEL" || { echo '{"error": "signtx canceled by user", "code": -14}'; exit; }
-    signed=$(echo "${OTHER:-$2}" | "$WALLET" psbt sign - -w device --yes)
+    signed=$(echo "${OTHER:-$2}" | "$WALLET" psbt sign - -w device --yes --allow-repeat)
     echo "{\"psbt\": \"$signed\", \"signed\": true}" ;;
   getdescriptors)
     change=$(echo "$RECEIVE" | sed 's#/0/\*#/1/*#')
