@@ -71,7 +71,7 @@ pub(crate) async fn checkpoint(wallet: &HotWallet) -> Option<u32> {
         .expect("loaded")
 }
 
-/// Opens a backup of a wallet in which no checkpoint can exist.
+/// Opens a backup of a wallet in which no checkpoint can exist. It counts as the original, so it holds no payment back.
 async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
     let path = Store::path(directory, "shop");
     let mut progress = synod_wallet_offline::backup::Progress::on_stderr();
@@ -80,12 +80,14 @@ async fn reference(wallet: &HotWallet, directory: &Path) -> HotWallet {
     let mut database = SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path))
         .await
         .expect("connected");
-    let statements = "DELETE FROM checkpoint; CREATE TRIGGER never BEFORE INSERT ON checkpoint BEGIN SELECT RAISE(IGNORE); END";
+    let statements = "UPDATE restore SET is_reconciling = 0, lacks_addresses = 0; DELETE FROM checkpoint; \
+         CREATE TRIGGER never BEFORE INSERT ON checkpoint BEGIN SELECT RAISE(IGNORE); END";
     sqlx::raw_sql(statements)
         .execute(&mut database)
         .await
         .expect("executed");
     database.close().await.expect("closed");
+    synod_wallet_hot::marker::accept_databases(directory).expect("accepted");
     open(directory).await
 }
 
