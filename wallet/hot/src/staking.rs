@@ -125,16 +125,28 @@ impl<'a> Staking<'a> {
 
     /// Returns the first block that can withdraw unbonding stake; `None` for other stake, and while the unbonding is
     /// unconfirmed.
-    fn free_height(&self, entry: &StakeEntry) -> Option<u32> {
+    fn free_height(&self, stake: &Stake, entry: &StakeEntry) -> Option<u32> {
         let is_unbonding = entry.coin.program.kind == StakeKind::Unbonding;
         let height = entry.height.filter(|_| is_unbonding)?;
-        let kept = entry.coin.program.delegate.release_height();
-        Some(kept.unwrap_or(height.saturating_add(self.terms.unbonding_blocks)))
+        let after_period = height.saturating_add(self.terms.unbonding_blocks);
+        let Some(date) = entry.coin.program.delegate.release_height() else {
+            return Some(after_period);
+        };
+        // Security: anyone can give the owner a dated output. A network without the term ignores its date, and would
+        // refuse every withdrawal that includes it.
+        let txid = entry.coin.outpoint().txid;
+        let is_rest = stake.slashed.iter().any(|it| it.txid == txid);
+        Some(if is_rest {
+            date
+        } else {
+            date.max(after_period)
+        })
     }
 
     fn is_free(&self, stake: &Stake, entry: &StakeEntry) -> bool {
         let next = stake.height.saturating_add(1);
-        self.free_height(entry).is_some_and(|free| free <= next)
+        self.free_height(stake, entry)
+            .is_some_and(|free| free <= next)
     }
 
     /// Selects what is withdrawn: the named outputs, or as many free ones as fit into a transaction.
@@ -146,7 +158,7 @@ impl<'a> Staking<'a> {
         for outpoint in outputs {
             let entry = entry(stake, *outpoint)?;
             if let Some(free) = self
-                .free_height(entry)
+                .free_height(stake, entry)
                 .filter(|_| !self.is_free(stake, entry))
             {
                 return Err(StakingError::Locked(*outpoint, free));

@@ -105,7 +105,7 @@ impl Staking<'_> {
             address: program.address().to_string(),
             name: name.map(str::to_owned),
             height: entry.height,
-            free_height: self.free_height(entry),
+            free_height: self.free_height(stake, entry),
             is_free: self.is_free(stake, entry),
         })
     }
