@@ -238,13 +238,13 @@ pub(super) fn type_facts(script: &[u8], explorer: &Explorer, t: &Texts) -> Vec<F
         StakeKind::Bonded => (t.type_bonded, t.stake_bonded),
         StakeKind::Unbonding => (t.type_unbonding, t.stake_unbonding),
     };
-    let stake = if program.delegate.0 == [0; 20] {
-        html::text(t.stake_reward)
-    } else {
+    let stake = if program.delegate.is_key() {
         html::labeled(
             words,
             super::stake::delegate_link(program.delegate, &explorer.names),
         )
+    } else {
+        html::text(t.stake_reward)
     };
     let owner = super::stake::owner_link(program.owner, &explorer.names);
     vec![
