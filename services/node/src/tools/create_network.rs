@@ -92,7 +92,13 @@ impl NewNetwork {
         } else {
             Rewards::Daily
         };
-        Ok(spec.founded(&self.terms, rewards)?)
+        let spec = spec.founded(&self.terms, rewards)?;
+        ensure!(
+            rewards == Rewards::Daily || spec.terms().latest().reward_interval_blocks.is_none(),
+            "--no-daily-rewards contradicts --terms, by which rewards accrue; remove recommended and \
+             reward_interval_blocks from --terms. The network gets all protections without them"
+        );
+        Ok(spec)
     }
 
     fn sealed_block_time_s(&self) -> u32 {
