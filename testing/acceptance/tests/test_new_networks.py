@@ -6,9 +6,12 @@ import tomllib
 from pathlib import Path
 
 import pytest
+from bitcoin.core import COutPoint, CTransaction, CTxIn, CTxInWitness, CTxOut, CTxWitness, lx
+from bitcoin.core.script import CScript, CScriptWitness
 from books import check_statement
-from edited_spec import write_spec
+from edited_spec import network_with, write_spec
 from network import PATIENCE_S, Network, bearer, get, post, program
+from test_csv_formulas import ANYONE, ANYONE_ADDRESS
 from test_stake_amendment import COIN, Stakers
 
 SOMEBODY = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk"
@@ -63,6 +66,16 @@ def test_a_consortium_learns_how_many_founders_may_fail(tmp_path, engine, count,
     options = ["--engine", engine, "--data", tmp_path / "0", "--payout", SOMEBODY, *members]
     printed = tool("create-network", *options, tmp_path / "network.toml").stderr
     assert f"Failures: {tolerated} of {count} founders may fail" in printed and "can be spent at once" in printed
+
+
+@pytest.mark.parametrize("terms", ["recommended", "reward_interval_blocks=5"])
+def test_rewards_never_accrue_for_a_founder_who_declined_that(tmp_path, terms):
+    founder, file = tmp_path / "founder.toml", tmp_path / "network.toml"
+    founder.write_text(f'address = "{SOMEBODY}"\nowner = "{"11" * 20}"\ndelegate = "{"22" * 20}"\nanchor = "{"33" * 32}"\n')
+    options = ["--engine=pos", "--data", tmp_path / "node", "--founder", founder, "--no-daily-rewards", "--terms", terms]
+    with pytest.raises(subprocess.CalledProcessError) as refusal:
+        tool("create-network", *options, file)
+    assert "--no-daily-rewards contradicts --terms" in refusal.value.stderr and not file.exists()
 
 
 def test_the_help_lists_only_what_a_founder_chooses():
@@ -130,6 +143,36 @@ def test_a_slashing_takes_its_penalty_and_nothing_else(tmp_path):
         assert stakers.status("dave")["stake"] == []
     finally:
         assert stakers.network.stop() == 0
+
+
+def test_a_dated_output_from_a_stranger_blocks_no_withdrawal_on_a_network_without_the_term(tmp_path):
+    options = ["--mine", "manual", "--engine", "pos", "--nodes", "1", "--validators", "1", "--epoch-slots", "2"]
+    network = network_with(tmp_path, {"amendments": None, "unbonding_blocks": 8}, *options, wallets=["dave=11btc"])
+    stakers = Stakers(network)
+    try:
+        validator = get(f"{network.node()}/v1/validators").json["validators"][0]["delegate"]
+        network.faucet(ANYONE_ADDRESS, 100_000)
+        stakers.send("dave", "delegate", delegate=validator, amount_sat=10 * COIN)
+        stakers.send("dave", "unbond", delegate=validator)
+        stakers.mine(8)
+
+        # The wallet finds the gift because it also pays a script of its stake.
+        owner = bytes.fromhex(stakers.status("dave")["owner"])
+        delegates = bytes.fromhex(validator), b"synod/release/1/" + (1).to_bytes(4, "big")
+        outputs = [CTxOut(40_000, CScript([3, owner + delegate])) for delegate in delegates]
+        [coin] = get(f"{network.api}/address/{ANYONE_ADDRESS}/utxo").json
+        witness = CTxWitness([CTxInWitness(CScriptWitness([ANYONE]))])
+        gift = CTransaction([CTxIn(COutPoint(lx(coin["txid"]), coin["vout"]))], outputs, witness=witness)
+        assert post(f"{network.api}/tx", gift.serialize().hex()).status == 200
+        stakers.mine(1)
+
+        stakers.send("dave", "withdraw")
+        left = stakers.status("dave")["stake"]
+        assert [(it["amount_sat"], it["free_height"] - it["height"]) for it in left] == [(40_000, 8)] * 2
+        # A date is no validator, so no page links to it as one.
+        assert delegates[1].hex() not in " ".join(re.findall(r'href="[^"]*"', get(f"{network.pages}/tx/{gift.GetTxid()[::-1].hex()}").text))
+    finally:
+        assert network.stop() == 0
 
 
 def test_the_terms_that_0_9_0_recommended_still_count_as_recommended(tmp_path):
