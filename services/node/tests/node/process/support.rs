@@ -29,11 +29,11 @@ pub(crate) fn program(arguments: &[&str]) -> Command {
     command
 }
 
-/// Returns a command on a data directory; on regtest with one thread, unless the arguments differ.
+/// Returns a command on a data directory; on regtest with one thread, unless the arguments differ or found a network.
 pub(crate) fn program_on(data: &Path, arguments: &[&str]) -> Command {
     let mut command = program(arguments);
     for default in [["--network", "regtest"], ["--threads", "1"]] {
-        if !arguments.contains(&default[0]) {
+        if !arguments.contains(&default[0]) && !arguments.contains(&"create-network") {
             command.args(default);
         }
     }
