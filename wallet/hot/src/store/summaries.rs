@@ -86,13 +86,15 @@ impl Summaries<'_> {
         self.fetch(sqlx::query(query).bind(has_finality)).await
     }
 
-    /// Returns the newest that is confirmed at or below a height.
+    /// Returns the newest that is confirmed above one height and at or below another.
     pub(crate) async fn last_confirmed(
         self,
+        above: Option<u32>,
         height: u32,
     ) -> Result<Option<(u32, Txid)>, StoreError> {
-        let query = "SELECT * FROM checkpoint_transactions WHERE height <= ? ORDER BY height DESC, time DESC, txid DESC LIMIT 1";
-        let last = self.fetch(sqlx::query(query).bind(height)).await?.pop();
+        let query = "SELECT * FROM checkpoint_transactions WHERE height > ? AND height <= ? ORDER BY height DESC, time DESC, txid DESC LIMIT 1";
+        let query = sqlx::query(query).bind(above.map_or(-1, i64::from));
+        let last = self.fetch(query.bind(height)).await?.pop();
         Ok(last.and_then(|it| Some((it.height?, it.txid))))
     }
 

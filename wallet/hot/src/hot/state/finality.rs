@@ -69,7 +69,10 @@ impl HotWallet {
     ) -> Result<(), HotError> {
         let stored = self.store.finality().await?;
         let is_due = match stored.is_supported {
-            Some(true) => self.last_confirmed(u32::MAX).await?.map(|it| it.0) > stored.height,
+            Some(true) => self
+                .last_confirmed(stored.height, u32::MAX)
+                .await?
+                .is_some(),
             Some(false) => false,
             None => true,
         };
@@ -106,18 +109,21 @@ impl HotWallet {
         let Some(height) = reported.height.filter(|it| Some(*it) > stored.height) else {
             return Ok(None);
         };
-        let newest = self.last_confirmed(height).await?;
-        Ok(newest.filter(|(height, _)| Some(*height) > stored.height))
+        self.last_confirmed(stored.height, height).await
     }
 
-    /// Returns the newest transaction that is confirmed at or below a height, with its own height.
-    async fn last_confirmed(&self, height: u32) -> Result<Option<(u32, Txid)>, HotError> {
+    /// Returns the newest transaction that is confirmed above one height and at or below another, with its own height.
+    async fn last_confirmed(
+        &self,
+        above: Option<u32>,
+        height: u32,
+    ) -> Result<Option<(u32, Txid)>, HotError> {
         let (newest, checkpoint) = self
             .read_recent(|wallet| (wallet.last_confirmed(height), wallet.checkpoint_height()))
             .await?;
         if checkpoint.is_some() && newest.map(|(height, _)| height) <= checkpoint {
-            return Ok(Summaries(&self.store).last_confirmed(height).await?);
+            return Ok(Summaries(&self.store).last_confirmed(above, height).await?);
         }
-        Ok(newest)
+        Ok(newest.filter(|(height, _)| Some(*height) > above))
     }
 }
