@@ -12,7 +12,7 @@ const { Control } = require('./control.js');
 const { EventStream } = require('./events.js');
 const { Explorer } = require('./explorer.js');
 const { checkOptions } = require('./options.js');
-const { asReached, fetchEndpoints, parseToken, parseUrl } = require('./remote.js');
+const { asReached, fetchEndpoints, parseToken, parseUrl, servicesAsReached } = require('./remote.js');
 const { Service } = require('./service.js');
 const { WALLET_PASSPHRASE, Wallet } = require('./wallet.js');
 
@@ -112,7 +112,7 @@ class Network {
 
   /** All services, and how far they are. */
   async status() {
-    return (await this.#control.request('GET', 'status')).services;
+    return servicesAsReached((await this.#control.request('GET', 'status')).services, this.endpoints.control.url);
   }
 
   /** Stops any network, also an attached one, and may delete its files. Refuses for the one that tests share. */
@@ -237,12 +237,12 @@ class Network {
 
   /** The nodes, and what they do. */
   async nodes() {
-    return (await this.#control.request('GET', 'nodes')).nodes;
+    return this.#requestNodes('GET', 'nodes');
   }
 
   /** Starts one more node, and returns it when it has the chain. */
   async addNode() {
-    const { nodes } = await this.#control.request('POST', 'nodes');
+    const nodes = await this.#requestNodes('POST', 'nodes');
     await this.#updateNodes();
     return nodes.at(-1);
   }
@@ -251,7 +251,7 @@ class Network {
   async setNode(name, state, options = {}) {
     const { atOnce } = checkOptions(options, 'atOnce');
     const path = `nodes/${encodeURIComponent(name)}/state`;
-    return (await this.#control.request('PUT', path, { state, at_once: atOnce })).nodes;
+    return this.#requestNodes('PUT', path, { state, at_once: atOnce });
   }
 
   /** Lets what a node sends and gets arrive late, or loses some of it; what is left out stays as it is. */
@@ -259,12 +259,12 @@ class Network {
     const { delayMs, dropPercent } = checkOptions(options, 'delayMs', 'dropPercent');
     const path = `nodes/${encodeURIComponent(name)}/link`;
     const body = { delay_ms: delayMs, drop_percent: dropPercent };
-    return (await this.#control.request('PUT', path, body)).nodes;
+    return this.#requestNodes('PUT', path, body);
   }
 
   /** Cuts the network into sides, each a list of names; nodes that are not named are one more. */
   async part(...sides) {
-    return (await this.#control.request('PUT', 'partition', { sides })).nodes;
+    return this.#requestNodes('PUT', 'partition', { sides });
   }
 
   /**
@@ -277,7 +277,7 @@ class Network {
 
   /** Lets all nodes reach each other again, without delays and losses. */
   async heal() {
-    return (await this.#control.request('DELETE', 'partition')).nodes;
+    return this.#requestNodes('DELETE', 'partition');
   }
 
   /** All snapshots, the oldest first. */
@@ -300,6 +300,16 @@ class Network {
   /** Deletes a snapshot. */
   async deleteSnapshot(name) {
     await this.#control.request('DELETE', `snapshots/${encodeURIComponent(name)}`);
+  }
+
+  /**
+   * Sends a request whose response lists the nodes.
+   * @param {string} method
+   * @param {string} path
+   * @param {object} [body]
+   */
+  async #requestNodes(method, path, body) {
+    return servicesAsReached((await this.#control.request(method, path, body)).nodes, this.endpoints.control.url);
   }
 
   async #updateNodes() {

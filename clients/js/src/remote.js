@@ -95,6 +95,21 @@ function asReached(endpoints, url) {
 }
 
 /**
+ * As {@link asReached}, for a list of nodes or services.
+ * @template {{ name: string, url: string }} T
+ * @param {T[]} services
+ * @param {string} controlUrl
+ * @returns {T[]}
+ */
+function servicesAsReached(services, controlUrl) {
+  if (!controlUrl.endsWith(SHARED_PATH)) {
+    return services;
+  }
+  const root = controlUrl.slice(0, -SHARED_PATH.length);
+  return services.map((it) => ({ ...it, url: it.name === 'explorer' ? root : `${root}/services/${it.name}` }));
+}
+
+/**
  * Has a network reverted and reserved for one test, and renews that in the background.
  * @param {Control} control
  * @param {string[]} options
@@ -115,4 +130,4 @@ async function lease(control, options) {
   };
 }
 
-module.exports = { asReached, fetchEndpoints, lease, parseToken, parseUrl };
+module.exports = { asReached, fetchEndpoints, lease, parseToken, parseUrl, servicesAsReached };

@@ -25,7 +25,7 @@ from .answers import (
 from .control import Control
 from .events import EventStream
 from .explorer import Explorer
-from .remote import as_reached, fetch_endpoints, parse_token, parse_url
+from .remote import as_reached, fetch_endpoints, parse_token, parse_url, service_as_reached
 from .service import Service
 from .wallet import WALLET_PASSPHRASE, Wallet
 
@@ -142,7 +142,7 @@ class Network:
 
     def status(self) -> List[ServiceStatus]:
         """All services, and how far they are."""
-        return [read(ServiceStatus, it) for it in self._control.request("GET", "status")["services"]]
+        return [read(ServiceStatus, it) for it in self._as_reached(self._control.request("GET", "status")["services"])]
 
     def down(self, delete: bool = False) -> None:
         """Stops any network, also an attached one, and may delete its files. Refuses for the one that tests share."""
@@ -260,30 +260,30 @@ class Network:
 
     def nodes(self) -> List[NetworkNode]:
         """The nodes, and what they do."""
-        return _nodes(self._control.request("GET", "nodes"))
+        return self._nodes(self._control.request("GET", "nodes"))
 
     def add_node(self) -> NetworkNode:
         """Starts one more node, and returns it when it has the chain."""
-        node = _nodes(self._control.request("POST", "nodes"))[-1]
+        node = self._nodes(self._control.request("POST", "nodes"))[-1]
         self._update_nodes()
         return node
 
     def set_node(self, name: str, state: str, at_once: bool = False) -> List[NetworkNode]:
         """Makes a node `running`, `paused` or `stopped`."""
         body = {"state": state, "at_once": at_once}
-        return _nodes(self._control.request("PUT", f"nodes/{name}/state", body))
+        return self._nodes(self._control.request("PUT", f"nodes/{name}/state", body))
 
     def part(self, *sides: Iterable[str]) -> List[NetworkNode]:
         """Cuts the network into sides; nodes that are not named are one more."""
         body = {"sides": [list(side) for side in sides]}
-        return _nodes(self._control.request("PUT", "partition", body))
+        return self._nodes(self._control.request("PUT", "partition", body))
 
     def set_link(
         self, name: str, delay_ms: Optional[int] = None, drop_percent: Optional[int] = None
     ) -> List[NetworkNode]:
         """Lets what a node sends and gets arrive late, or loses some of it; None leaves a value as it is."""
         body = {"delay_ms": delay_ms, "drop_percent": drop_percent}
-        return _nodes(self._control.request("PUT", f"nodes/{name}/link", body))
+        return self._nodes(self._control.request("PUT", f"nodes/{name}/link", body))
 
     def follow(self, node: str) -> None:
         """Makes the explorer, and so wallets and later steps, use this node."""
@@ -291,7 +291,7 @@ class Network:
 
     def heal(self) -> List[NetworkNode]:
         """Lets all nodes reach each other again, without delays and losses."""
-        return _nodes(self._control.request("DELETE", "partition"))
+        return self._nodes(self._control.request("DELETE", "partition"))
 
     def snapshots(self) -> List[NetworkSnapshot]:
         """All snapshots, the oldest first."""
@@ -316,6 +316,8 @@ class Network:
         listed = as_reached(self._control.request("GET", "endpoints"), self.endpoints["control"]["url"])
         self.endpoints = {**self.endpoints, "nodes": listed["nodes"]}
 
+    def _nodes(self, answer: Dict[str, Any]) -> List[NetworkNode]:
+        return [read(NetworkNode, it) for it in self._as_reached(answer["nodes"])]
 
-def _nodes(answer: Dict[str, Any]) -> List[NetworkNode]:
-    return [read(NetworkNode, it) for it in answer["nodes"]]
+    def _as_reached(self, services: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
+        return [service_as_reached(it, self.endpoints["control"]["url"]) for it in services]

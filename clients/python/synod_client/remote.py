@@ -81,6 +81,14 @@ def as_reached(endpoints: dict[str, Any], url: str) -> dict[str, Any]:
     return dict(moved(endpoints)) if control.endswith(SHARED_PATH) else endpoints
 
 
+def service_as_reached(service: dict[str, Any], control_url: str) -> dict[str, Any]:
+    """As `as_reached`, for an entry in a list of nodes or services."""
+    if not control_url.endswith(SHARED_PATH):
+        return service
+    path = "" if service["name"] == "explorer" else f"/services/{service['name']}"
+    return {**service, "url": control_url.removesuffix(SHARED_PATH) + path}
+
+
 class Lease:
     """Has a network reverted and reserved for one test, and renews that in a thread."""
 

@@ -90,8 +90,9 @@ pub async fn run(command: &NetCommand) -> Result<CommandOutput, Failure> {
         NetCommand::Partition(args) => {
             let network = RunningNetwork::find(&args.network).await?;
             let partition = parse_sides(&args.sides);
-            let parted = network.services.control()?.part(&partition).await;
-            listed(parted, "cannot partition the network")
+            let control = network.services.control()?;
+            let parted = control.part(&partition).await;
+            listed(&control, parted, "cannot partition the network")
         }
         NetCommand::Delay(args) => {
             let link = SetNodeLink {
@@ -109,8 +110,8 @@ pub async fn run(command: &NetCommand) -> Result<CommandOutput, Failure> {
         }
         NetCommand::Heal(network) => {
             let network = RunningNetwork::find(network).await?;
-            let healed = network.services.control()?.heal().await;
-            listed(healed, "cannot heal the network")
+            let control = network.services.control()?;
+            listed(&control, control.heal().await, "cannot heal the network")
         }
     }
 }
@@ -121,8 +122,13 @@ async fn set_link(
     link: SetNodeLink,
 ) -> Result<CommandOutput, Failure> {
     let network = RunningNetwork::find(args).await?;
-    let changed = network.services.control()?.set_node_link(name, link).await;
-    listed(changed, &format!("cannot change the connections of {name}"))
+    let control = network.services.control()?;
+    let changed = control.set_node_link(name, link).await;
+    listed(
+        &control,
+        changed,
+        &format!("cannot change the connections of {name}"),
+    )
 }
 
 #[cfg(test)]

@@ -294,8 +294,10 @@ impl Services {
     /// # Errors
     /// A service does not respond.
     pub(super) async fn outside_peer(&self) -> Result<Option<String>, Failure> {
-        let nodes = self.control()?.nodes().await;
+        let control = self.control()?;
+        let nodes = control.nodes().await;
         let nodes = nodes.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
+        let nodes = remote::as_reached(nodes, &control);
         let token = &self.control_endpoint()?.token;
         super::peers::find_outside(&nodes.nodes, token).await
     }

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_api::ControlClient;
 use synod_api::control::{NetworkNodes, NodeState, SetNodeState};
 
 use super::NetworkArgs;
 use super::condition::Condition;
 use super::network::RunningNetwork;
+use super::remote::as_reached;
 use crate::failure::Failure;
 use crate::output::CommandOutput;
 
@@ -55,13 +57,15 @@ pub async fn run(command: &NodeCommand) -> Result<CommandOutput, Failure> {
     let (args, state, at_once) = match command {
         NodeCommand::List(network) => {
             let network = RunningNetwork::find(network).await?;
-            let nodes = network.services.control()?.nodes().await;
-            return listed(nodes, "the nodes cannot be listed");
+            let control = network.services.control()?;
+            let nodes = control.nodes().await;
+            return listed(&control, nodes, "the nodes cannot be listed");
         }
         NodeCommand::Add(network) => {
             let network = RunningNetwork::find(network).await?;
-            let nodes = network.services.control()?.add_node().await;
-            return listed(nodes, "the new node is not ready");
+            let control = network.services.control()?;
+            let nodes = control.add_node().await;
+            return listed(&control, nodes, "the new node is not ready");
         }
         NodeCommand::Follow(args) => return follow(args).await,
         NodeCommand::Stop(args) => (args, NodeState::Stopped, false),
@@ -73,7 +77,7 @@ pub async fn run(command: &NodeCommand) -> Result<CommandOutput, Failure> {
     let wanted = SetNodeState { state, at_once };
     let control = network.services.control()?;
     let nodes = control.set_node_state(&args.name, wanted).await;
-    listed(nodes, &format!("{} was not changed", args.name))
+    listed(&control, nodes, &format!("{} was not changed", args.name))
 }
 
 async fn follow(args: &NodeArgs) -> Result<CommandOutput, Failure> {
@@ -102,10 +106,12 @@ pub(crate) async fn wait_for_chain(network: &NetworkArgs) -> Result<(), Failure>
 
 /// Formats the network's response.
 pub(super) fn listed(
+    control: &ControlClient,
     nodes: Result<NetworkNodes, synod_api::ClientError>,
     what: &str,
 ) -> Result<CommandOutput, Failure> {
     let nodes = nodes.map_err(|error| Failure::of_request(what, &error))?;
+    let nodes = as_reached(nodes, control);
     let is_parted = nodes.nodes.iter().any(|it| it.side != nodes.nodes[0].side);
     let mut text = String::new();
     for node in &nodes.nodes {

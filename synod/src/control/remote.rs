@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use reqwest::Method;
+use synod_api::control::NetworkNodes;
 use synod_api::endpoints::AllEndpoints;
 use synod_api::{ClientError, ControlClient};
 use tokio::time::sleep;
@@ -119,6 +120,18 @@ pub(super) async fn connect(url: &str) -> Result<(Liveness, AllEndpoints), Failu
         }
         Some(_) => Failure::of_request(&format!("cannot use the network at {url}"), &error),
     })
+}
+
+/// Gives the nodes of a shared port the scheme, host and path prefix at which `control` reaches it.
+///
+/// Security: behind a proxy, a shared port lists URLs without the proxy's TLS. A token must not follow them.
+pub(super) fn as_reached(mut listed: NetworkNodes, control: &ControlClient) -> NetworkNodes {
+    if let Some(root) = control.root().strip_suffix("/services/control") {
+        for node in &mut listed.nodes {
+            node.url = format!("{root}/services/{}", node.name);
+        }
+    }
+    listed
 }
 
 /// Returns the error of a command that needs the files or the process of a remote network.

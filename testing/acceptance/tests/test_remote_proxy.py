@@ -22,15 +22,14 @@ import json, os
 from synod_client import Network
 network = Network.connect(os.environ["SYNOD_REMOTE"], os.environ["SYNOD_REMOTE_TOKEN"])
 network.wallet("shop").balance()
-network.add_node()
-print(json.dumps(network.endpoints))
+print(network.add_node(), network.nodes(), network.heal(), network.status(), json.dumps(network.endpoints))
 """
 JAVASCRIPT = f"""
 const {{ Network }} = require({json.dumps(str(ROOT / "clients/js"))});
 Network.connect(process.env.SYNOD_REMOTE, process.env.SYNOD_REMOTE_TOKEN).then(async (network) => {{
   await network.wallet('shop').balance();
-  await network.addNode();
-  console.log(JSON.stringify(network.endpoints));
+  const lists = [await network.addNode(), await network.nodes(), await network.heal(), await network.status()];
+  console.log(JSON.stringify([lists, network.endpoints]));
 }});
 """
 
@@ -43,7 +42,8 @@ def proxy(tmp_path_factory):
     (folder / "token").chmod(0o600)
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=one -keyout host.key -out host.pem"
     subprocess.run([*command.split(), "-addext", "subjectAltName=IP:127.0.0.1"], cwd=folder, check=True, timeout=PATIENCE_S)
-    options = ["--test", "--nodes", "1", "--wallet", "shop=1btc", "--listen", "127.0.0.1:0", "--token-file", folder / "token"]
+    options = ["--test", "--engine", "pos", "--nodes", "2", "--wallet", "shop=1btc"]
+    options += ["--listen", "127.0.0.1:0", "--token-file", folder / "token"]
     with Network.up(folder, *options) as network:
         forward = f"proxy_pass {network.endpoints['shared_url']}/;"
         paths = "".join(f"{it}_temp_path {it};" for it in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
@@ -66,21 +66,32 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+def run_behind(url, certificate, command, folder):
+    variables = dict.fromkeys(["SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS", "SYNOD_CA_FILE"], certificate)
+    variables |= {"SYNOD_REMOTE": url, "SYNOD_REMOTE_TOKEN": TOKEN}
+    done = subprocess.run(command, env=os.environ | variables, cwd=folder, capture_output=True, text=True, timeout=PATIENCE_S)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def test_a_revert_asks_the_nodes_for_their_peers_through_tls(proxy, tmp_path):
+    """At this URL the shared port lists the proxy's own port with http://, where nginx refuses every request."""
+    script = '"$0" snapshot save before; "$0" snapshot revert before'
+    run_behind(*proxy, ["sh", "-ec", script, program("synod")], tmp_path)
+
+
 @pytest.mark.parametrize("prefix", ["", "/team/ledger"])
 @pytest.mark.parametrize("client", ["python", "javascript", "commands"])
 def test_a_client_keeps_the_scheme_the_host_and_the_path_prefix(proxy, prefix, client, tmp_path):
     if client == "javascript" and outside.missing_node():
         pytest.skip(outside.missing_node())
-    url, certificate = proxy[0] + prefix, proxy[1]
-    variables = dict.fromkeys(["SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS", "SYNOD_CA_FILE"], certificate)
-    variables |= {"SYNOD_REMOTE": url, "SYNOD_REMOTE_TOKEN": TOKEN}
+    url = proxy[0] + prefix
     command = {
         "python": [sys.executable, "-c", PYTHON],
         "javascript": ["node", "-e", JAVASCRIPT],
-        "commands": ["sh", "-ec", '"$0" faucet shop 1000sat >&2; "$0" status >&2; "$0" env', program("synod")],
+        "commands": ["sh", "-ec", '"$0" faucet shop 1000sat >&2; "$0" status; "$0" node list; "$0" net heal; "$0" env', program("synod")],
     }[client]
-    done = subprocess.run(command, env=os.environ | variables, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S)
-    assert done.returncode == 0, done.stderr
+    done = run_behind(url, proxy[1], command, tmp_path)
     listed = re.findall(r"""https?://[^\s"']+""", done.stdout)
     assert f"{url}/services/wallet" in listed
     assert [it for it in listed if not it.startswith(url)] == []
