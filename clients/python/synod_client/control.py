@@ -24,6 +24,13 @@ class ControlError(Exception):
         return type(self), (self.status, self.code, self.message, self.hint), vars(self)
 
 
+class _NoRedirects(urllib.request.HTTPRedirectHandler):
+    """urllib would send the token on to any scheme and host."""
+
+    def redirect_request(self, *_arguments: Any, **_options: Any) -> None:
+        return None
+
+
 class Control:
     """Sends requests to `/control/v1`."""
 
@@ -31,7 +38,7 @@ class Control:
         self._root = f"{url}/control/v1"
         self._headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         # The network is on this machine or near it, whatever proxy the environment names.
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), _NoRedirects)
         self._arguments = url, token
 
     def __reduce__(self) -> tuple[Any, ...]:

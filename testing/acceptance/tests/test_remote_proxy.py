@@ -52,6 +52,7 @@ def proxy(tmp_path_factory):
                 listen 127.0.0.1:{port} ssl; ssl_certificate host.pem; ssl_certificate_key host.key;
                 location / {{ {forward} proxy_set_header Host $http_host; }}
                 location /team/ledger/ {{ {forward} }}
+                location /moved/ {{ return 302 {network.endpoints["shared_url"]}/control/v1/endpoints; }}
             }} }}""")
         nginx = Process([NGINX, "-p", folder, "-c", "main.conf", "-e", "stderr"], folder / "nginx.log")
         try:
@@ -78,6 +79,12 @@ def test_a_revert_asks_the_nodes_for_their_peers_through_tls(proxy, tmp_path):
     """At this URL the shared port lists the proxy's own port with http://, where nginx refuses every request."""
     script = '"$0" snapshot save before; "$0" snapshot revert before'
     run_behind(*proxy, ["sh", "-ec", script, program("synod")], tmp_path)
+
+
+def test_the_python_client_follows_no_redirect_with_its_token(proxy, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", proxy[1])
+    with pytest.raises(ConnectionError, match="is not the shared port"):
+        Network.connect(f"{proxy[0]}/moved", TOKEN)
 
 
 @pytest.mark.parametrize("prefix", ["", "/team/ledger"])
