@@ -299,7 +299,8 @@ impl Services {
         let nodes = nodes.map_err(|error| Failure::of_request("cannot list the nodes", &error))?;
         let nodes = remote::as_reached(nodes, &control);
         let token = &self.control_endpoint()?.token;
-        super::peers::find_outside(&nodes.nodes, token).await
+        let is_remote = matches!(self.place, Place::Remote(_));
+        super::peers::find_outside(&nodes.nodes, token, is_remote).await
     }
 
     /// Refuses to move the clock of a network with peers that would keep the machine's; `code` is the failure's.

@@ -120,7 +120,7 @@ async fn check(state: &ControlState, request: &LeaseRequest) -> Result<Duration,
         .control
         .map(|it| it.token)
         .unwrap_or_default();
-    if let Some(peer) = peers::find_outside(&state.nodes()?.list().nodes, &token).await? {
+    if let Some(peer) = peers::find_outside(&state.nodes()?.list().nodes, &token, false).await? {
         let message =
             format!("{peer}, so others use this network, and that peer would not follow a revert");
         return Err(Failure::new(Exit::Refused, "outside-peer", message)

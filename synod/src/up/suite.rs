@@ -275,7 +275,8 @@ impl Suite<'_> {
                 if !engine.is_sealed() {
                     return Ok(false);
                 }
-                let Some(peer) = peers::find_outside(&nodes, &self.control_endpoint.token).await?
+                let Some(peer) =
+                    peers::find_outside(&nodes, &self.control_endpoint.token, false).await?
                 else {
                     return Ok(true);
                 };

@@ -78,7 +78,7 @@ def run_behind(url, certificate, command, folder):
 def test_a_revert_asks_the_nodes_for_their_peers_through_tls(proxy, tmp_path):
     """At this URL the shared port lists the proxy's own port with http://, where nginx refuses every request."""
     script = '"$0" snapshot save before; "$0" snapshot revert before'
-    run_behind(*proxy, ["sh", "-ec", script, program("synod")], tmp_path)
+    assert "outside peer" not in run_behind(*proxy, ["sh", "-ec", script, program("synod")], tmp_path).stderr
 
 
 def test_the_python_client_follows_no_redirect_with_its_token(proxy, monkeypatch):
