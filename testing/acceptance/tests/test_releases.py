@@ -211,6 +211,22 @@ def test_a_snapshot_is_reverted_to(release, tmp_path):
         assert network.stop() == 0
 
 
+def test_a_snapshot_is_reverted_to_whose_validators_have_only_the_fields_of_0_9_0(tmp_path):
+    fields = "phase chain_id keys node nodes signer slot watch_slots_left sealed voted refused missed last_seal last_error".split()
+    network = Network(tmp_path, "--engine", "pos", "--nodes", "1", "--mine", "manual")
+    try:
+        kept = network.control.save_snapshot("kept")
+        [file] = tmp_path.rglob("producers.json")
+        saved = json.loads(file.read_text())
+        file.write_text(json.dumps(saved | {"validators": [{name: it[name] for name in fields} for it in saved["validators"]]}))
+        network.control.mine(1)
+        network.control.revert("kept")
+        assert get(f"{network.node()}/v1/chain").json["height"] == kept.height
+        network.control.mine(1)
+    finally:
+        assert network.stop() == 0
+
+
 @pytest.fixture
 def regtest(tmp_path):
     """A network that mines when it is told to."""

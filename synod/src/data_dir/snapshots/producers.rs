@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use synod_api::miner::MinerStatus;
 use synod_api::validator::ValidatorStatus;
 
@@ -30,8 +31,17 @@ impl SavedProducers {
             return Ok(Self::default());
         }
         let reading = || format!("reading {}", path.display());
-        serde_json::from_slice(&synod_input::read(&path).with_context(reading)?)
-            .with_context(reading)
+        let bytes = synod_input::read(&path).with_context(reading)?;
+        let mut saved: Value = serde_json::from_slice(&bytes).with_context(reading)?;
+        // Up to 0.9.0 these fields were not saved. A validator resumes without them.
+        let validators = saved.get_mut("validators").and_then(Value::as_array_mut);
+        for validator in validators.into_iter().flatten() {
+            if let Some(fields) = validator.as_object_mut() {
+                fields.entry("state").or_insert(json!(""));
+                fields.entry("key_states").or_insert(json!({}));
+            }
+        }
+        serde_json::from_value(saved).with_context(reading)
     }
 
     pub(super) fn store(&self, folder: &Path) -> Result<()> {
