@@ -267,6 +267,27 @@ def test_a_claim_that_a_cold_wallet_signs_too_late_is_not_broadcast(desk):
     desk.text("tx broadcast signed.psbt")
 
 
+def test_the_second_party_signs_equal_claims_of_two_swaps(desk):
+    wallet, name = funded_wallet(desk)
+    for swap in [Swap(desk, 1, "--dir other", wallet.contract_key()) for _ in range(2)]:
+        desk.text(f"-w {name} {swap.claim} --fee-rate 2 -o {swap.name}.psbt --yes")
+
+
+def test_the_fee_bump_of_a_recurring_payment_is_no_further_repeat(desk):
+    wallet, name = funded_wallet(desk)
+    desk.network.faucet(wallet.new_address(), 1_000_000)
+    desk.network.mine()
+    for file in "first", "again":
+        desk.text(f"-w {name} psbt create --to {SOMEBODY}:70000sat --fee-rate 2 -o {file}.psbt")
+    desk.text(f"-w {name} psbt sign first.psbt -o first.signed --yes")
+    assert code(desk, f"-w {name} psbt sign again.psbt --yes") == "same-payment-signed"
+    desk.text(f"-w {name} psbt sign again.psbt -o again.signed --allow-repeat")
+    txid = desk.text("tx broadcast again.signed")
+    desk.text(f"-w {name} bump {txid} --fee-rate 9 -o bump.psbt")
+    assert desk.json(f"-w {name} psbt inspect bump.psbt")["data"]["findings"] == []
+    wallet.call("POST", "/psbts/sign", {"psbt": desk.text(f"-w {name} psbt sign bump.psbt")})
+
+
 def test_the_service_guards_its_own_secret_and_repeats_a_claim_after_the_refund_has_opened(desk):
     first, files = desk.network.wallet("first"), []
     secrets = [first.contract_secret() for _ in range(2)]

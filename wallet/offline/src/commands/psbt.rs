@@ -6,6 +6,7 @@ mod device;
 mod inspect;
 mod output;
 mod qr;
+mod repeats;
 mod show;
 mod sign;
 mod sign_shared;

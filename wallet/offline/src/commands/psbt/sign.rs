@@ -93,7 +93,9 @@ pub fn sign_with(
         signed: payload.signed(),
         revealed: payload.revealed().max_each(revealed),
     };
-    let (permitted, warnings) = approve(psbt::review(psbt, context))?;
+    let mut review = psbt::review(psbt, context);
+    super::repeats::excuse(&mut review);
+    let (permitted, warnings) = approve(review)?;
     let (record, revealed) = (permitted.record().clone(), permitted.revealed());
     let signed = permitted.sign(&keystore.keys()?)?;
     keystore.payload_mut().remember_signed(record);

@@ -115,5 +115,7 @@ fn review(
         signed,
         revealed,
     };
-    psbt::review(psbt.clone(), context)
+    let mut review = psbt::review(psbt.clone(), context);
+    super::repeats::excuse(&mut review);
+    review
 }
