@@ -316,6 +316,8 @@ def test_a_restored_backup_pays_at_once_and_its_commands_lead_to_the_end(user: P
     user.hot("restore", "shop.backup")
     user.hot("balance")
     assert json.loads(user.hot("address", "new", "--label", "bob", "--json", code=5))["error"]["code"] == "addresses-restored"
+    # Its next address is Alice's.
+    assert json.loads(user.hot("address", "unused", "--json", code=5))["error"]["code"] == "addresses-restored"
     user.hot("send", payee, "60000sat", "--yes")
     assert "--min-index INDEX" in user.hot("reconcile")
     while listed := user.json("reconcile")["steps"]:

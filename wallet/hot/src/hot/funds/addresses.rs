@@ -93,6 +93,7 @@ impl HotWallet {
         {
             return Ok(spare);
         }
+        self.check_addresses_known().await?;
         let mut new = self.reveal_address(&mut locked).await?;
         if new.index == 0 {
             new = self.reveal_address(&mut locked).await?;
