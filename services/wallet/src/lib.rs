@@ -54,8 +54,10 @@ pub use self::bodies::fee_rate;
 pub use self::settings::Settings;
 pub use self::wallets::{
     CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
-    attempts::PASSPHRASE_ATTEMPTS, files::is_wallet_file, restart::SuspendedWallets,
-    tokens::token_names,
+    attempts::PASSPHRASE_ATTEMPTS,
+    files::is_wallet_file,
+    restart::SuspendedWallets,
+    tokens::{token_names, valid_tokens_if_unheld},
 };
 
 /// Name of the token's file in the data directory.

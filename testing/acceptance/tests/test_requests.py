@@ -16,7 +16,7 @@ from synod_client.service import Service
 from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
-from network import get, wait_for
+from network import Person, Services, get, wait_for
 from restoring import declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
@@ -384,7 +384,8 @@ def test_a_payout_whose_approval_a_restore_has_lost_is_not_reported_as_cancelled
     assert (shop.wallet.payout(payout)["state"], shop.paid()) == ("confirmed", [60_000])
 
 
-def test_the_payouts_of_a_token_that_an_earlier_release_has_revoked_are_held(shop):
+@pytest.mark.parametrize(("shop", "is_typed"), [(False, False), (True, True)], ids=["service", "command line"], indirect=["shop"])
+def test_the_payouts_of_a_token_that_an_earlier_release_has_revoked_are_held(shop, network, is_typed):
     shop.wallet.configure_payouts(max_age_s=3600)
     tokens = [shop.wallet.call("POST", "/tokens", {"scope": "spend"})["token"] for _ in range(2)]
     held, paid = (Wallet(shop.program.url, it, "shop").create_payout(shop.payee, 50_000)["id"] for it in tokens)
@@ -393,6 +394,11 @@ def test_the_payouts_of_a_token_that_an_earlier_release_has_revoked_are_held(sho
     file = shop.files / "shop.tokens.json"
     stored = json.loads(file.read_text())
     file.write_text(json.dumps({"wallet": stored["wallet"], "tokens": stored["tokens"][1:]}))
+    if is_typed:
+        operator = Person(shop.folder, Services(network.endpoints), WALLET_PASSPHRASE)
+        operator.environment["SYNOD_WALLET_DIR"] = str(shop.files)
+        assert operator.json("payout", "flush", "--yes")["payouts"] == [paid]
     shop.program.start()
-    assert shop.wallet.flush_payouts()["payouts"] == [paid]
+    if not is_typed:
+        assert shop.wallet.flush_payouts()["payouts"] == [paid]
     assert "revoked" in shop.wallet.payout(held)["hold"]["reason"]

@@ -317,6 +317,16 @@ pub fn token_names(directory: &Path, name: &str, checksum: &str) -> Result<Vec<T
         .collect())
 }
 
+/// Returns the ids of a wallet's valid tokens, unless the payouts of all other tokens have been dealt with. It needs no service.
+///
+/// A damaged file gives `None`, as it must not stop the queue.
+pub fn valid_tokens_if_unheld(directory: &Path, hot: &HotWallet) -> Option<Vec<String>> {
+    let file = read_file(&directory.join(format!("{}{TOKENS_ENDING}", hot.name()))).ok()?;
+    let is_own = file.wallet == hot.descriptors().checksum();
+    let valid = file.tokens.iter().filter(|_| is_own).map(StoredToken::id);
+    (!file.has_held_revoked).then(|| valid.collect())
+}
+
 fn read_file(path: &Path) -> Result<TokenFile, String> {
     match read_private_file(path, MAX_FILE_BYTES) {
         Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {

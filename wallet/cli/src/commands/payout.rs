@@ -16,6 +16,7 @@ use synod_wallet_offline::{
     home::WalletKind,
     output::{Output, sentence_for, shown_amount},
 };
+use synod_wallet_service::valid_tokens_if_unheld;
 
 use self::add::AddArgs;
 use super::{
@@ -128,6 +129,15 @@ pub(crate) async fn run(hot: &HotSession, command: PayoutCommand) -> Result<Outp
         }
         _ => hot.fresh_wallet().await?,
     };
+    // The service may not have paid a batch since the upgrade, which is when it holds these.
+    if matches!(
+        command,
+        PayoutCommand::Flush(_) | PayoutCommand::Retry { .. }
+    ) && let Some(valid) = valid_tokens_if_unheld(hot.session.home.dir(), &wallet)
+    {
+        let held = Box::pin(wallet.payouts().hold_tokens_except(&valid));
+        held.await.map_err(failure)?;
+    }
     let explorer = hot.network();
     let show = |payout: Payout| Output::new(&payout, format_payout(&payout));
     match command {
