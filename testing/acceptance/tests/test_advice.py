@@ -143,6 +143,7 @@ def test_a_payee_file_names_the_block_that_has_paid_it(user):
     error = error_of(user, send)
     assert error["code"] == "same-payment-signed"
     assert f"already paid in block {user.data(f'tx show {txid}')['block']['height']}," in error["message"]
+    assert user.run(f"{send} --allow-repeat") != txid
 
 
 def test_everything_goes_to_one_recipient(user):

@@ -174,7 +174,7 @@ impl PaymentArgs {
         wallet: &HotWallet,
         order: &Order,
     ) -> Result<(), Failure> {
-        if self.payees.is_none() || order.request.key.is_some() {
+        if self.payees.is_none() || order.request.key.is_some() || self.allow.allow_repeat {
             return Ok(());
         }
         match attempts::same_payment(wallet, order)
