@@ -263,6 +263,25 @@ def test_seed_words_with_a_history_are_a_copy(shop: Shop, network: Network) -> N
     assert follow(wallet, network) == ["addresses", "move", "wait", "end"]
 
 
+@with_keystore
+def test_a_keystore_without_its_database_is_a_copy(shop: Shop, network: Network) -> None:
+    revoked = Wallet(shop.program.url, shop.wallet.call("POST", "/tokens", {"scope": "spend"})["token"], "shop")
+    txid = shop.post("/payments", "order")["txid"]
+    network.mine()
+    shutil.copytree(shop.files, shop.folder / "keys", ignore=shutil.ignore_patterns("*.sqlite*"))
+    shop.copy(shop.folder / "keys", shop.files, is_noticed=True)
+    assert refusal(revoked.pay, shop.payee, 70_000) == "token-restored"
+    assert (refusal(shop.post, "/payments", "order"), refusal(shop.wallet.new_address)) == ("payment-restored", "addresses-restored")
+    assert (shop.post("/payments?restored=true", "order")["txid"], shop.paid()) == (txid, [50_000])
+
+
+def test_new_keys_are_no_copy_although_they_are_paid_before_the_first_sync(network: Network, tmp_path: Path) -> None:
+    user = Person(tmp_path, Services(network.endpoints))
+    user.hot("create", "shop", "--offline")
+    network.faucet(user.hot("address", "new", "--label", "alice", "--offline").strip(), 1_000_000)
+    assert user.json("reconcile")["steps"] == []
+
+
 def test_the_list_ends_with_coins_of_every_kind_and_after_a_second_restore(shop: Shop, network: Network) -> None:
     address, faucet = shop.wallet.new_address(), network.wallet("faucet")
     for _ in range(3):

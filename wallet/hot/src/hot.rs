@@ -260,8 +260,13 @@ impl HotWallet {
         let path = Store::path(directory, name);
         let lock_path = directory.join(format!(".{name}.sqlite.lock"));
         let _lock = lock_file(&lock_path).await?;
+        let is_new = !path.exists();
         let store = Store::open(&path, descriptors, birthday, clock).await?;
-        Self::with_store(name, descriptors, store, lock_path).await
+        let wallet = Self::with_store(name, descriptors, store, lock_path).await?;
+        if is_new {
+            wallet.mark_recovered().await?;
+        }
+        Ok(wallet)
     }
 
     /// Loads the wallet. The caller has locked the file at `lock_path`.

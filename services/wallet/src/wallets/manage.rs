@@ -95,12 +95,9 @@ impl Wallets {
         let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
         let opening = WalletAccess::of(&keystore)?;
         let wallet = self.open_new(&name, opening).await?;
-        // A failure only makes its syncs slower, and must not cost the caller the seed words.
+        // A failure must not cost the caller the seed words. Syncs are then slower, and the first ends the recovery.
         if is_new && let Err(error) = wallet.hot.mark_new_keys().await {
-            tracing::warn!(wallet = name.as_str(), %error, "cannot store the gap limit of a new wallet");
-        }
-        if !is_new {
-            wallet.hot.mark_recovered().await?;
+            tracing::warn!(wallet = name.as_str(), %error, "cannot record that the keys of a wallet are new");
         }
         if !is_new && let Err(error) = wallet.scan_recovered(&self.explorer).await {
             // With a given type or account the wallet is made without the explorer too.

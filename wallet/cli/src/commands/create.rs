@@ -44,7 +44,6 @@ pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, F
     let birthday = created.keystore.header().birthday;
     let wallet = hot.open(&created.name, &descriptors, birthday).await?;
     if args.recover {
-        wallet.mark_recovered().await.map_err(failure)?;
         wallet.mark_used_elsewhere().await.map_err(failure)?;
     } else {
         wallet.mark_new_keys().await.map_err(failure)?;

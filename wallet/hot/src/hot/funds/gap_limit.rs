@@ -42,6 +42,7 @@ pub struct ScanExtent {
 impl HotWallet {
     /// Records that the keys are new, so that no other copy has issued addresses.
     pub async fn mark_new_keys(&self) -> Result<(), HotError> {
+        self.cancel_recovery().await?;
         self.set_gap_limit(LOOKAHEAD).await
     }
 

@@ -1,6 +1,7 @@
 //! What a copy holds back until its restore has ended, and what releases it (ADR 47).
 
 use synod_wallet_core::bitcoin::{Address, Txid};
+use synod_wallet_offline::home::KEYSTORE_ENDING;
 
 use crate::{
     explorer::Explorer,
@@ -17,16 +18,28 @@ pub(in crate::hot) const HELD_BACK: &str = "this payment may have been abandoned
 impl HotWallet {
     /// Begins the restore of a wallet that a backup has brought. A backup of an early version has not begun it by itself.
     pub async fn mark_restored(&self) -> Result<(), HotError> {
+        // A cold wallet's backup has no database, but is a copy even without a history.
+        self.cancel_recovery().await?;
         if self.store.restored_copy().await?.is_none() {
             self.store.begin_reconciliation().await?;
         }
         Ok(())
     }
 
-    /// Begins the restore of a wallet that was just created from seed words. A sync that finds no history ends it.
-    pub async fn mark_recovered(&self) -> Result<(), HotError> {
-        if self.synced_at().await?.is_none() && self.store.restored_copy().await?.is_none() {
+    /// Begins a restore in a database that was just created for a keystore, which may have been used elsewhere: it was made
+    /// from seed words, or copied alone, or has lost its database. A sync that finds no history ends it.
+    pub(in crate::hot) async fn mark_recovered(&self) -> Result<(), HotError> {
+        let keystore = format!("{}{KEYSTORE_ENDING}", self.name);
+        if self.lock_path.with_file_name(keystore).exists() {
             self.store.begin_recovery().await?;
+        }
+        Ok(())
+    }
+
+    /// Takes back [`Self::mark_recovered`], because the origin of the keystore is known.
+    pub(in crate::hot) async fn cancel_recovery(&self) -> Result<(), HotError> {
+        if self.awaits_history().await? {
+            self.store.cancel_restore().await?;
         }
         Ok(())
     }

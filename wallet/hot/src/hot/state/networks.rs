@@ -125,6 +125,7 @@ impl HotWallet {
             wallet.ticker = network.and_then(|it| it.identity.ticker?.parse().ok());
             // The wallet's files may have come from another machine, or from the cold wallet.
             if is_new {
+                wallet.mark_recovered().await?;
                 wallet.raise_gap_limit().await?;
             }
             drop(lock);
