@@ -205,6 +205,22 @@ def test_a_paid_payout_that_nobody_repeats_is_not_cancelled(shop: Shop, network:
     assert (follow(shop.wallet, network), shop.wallet.payout(payout)["txid"], shop.paid()) == (["end"], batch, [50_000])
 
 
+@pytest.mark.parametrize("kind", ["spend", "payout"])
+def test_one_output_is_listed_for_one_of_two_equal_payouts(shop: Shop, network: Network, kind: str) -> None:
+    """They have no keys, so nobody can repeat them. The operator takes all steps of one kind without reading the list again."""
+    paid, refunded = (shop.post("/payouts", None)["id"] for _ in range(2))
+    with lost(shop):
+        shop.wallet.cancel_payout(refunded)
+        batch = flush(shop)
+    declare(shop.wallet)
+    for step in [it for it in steps(shop.wallet) if it["kind"] == kind]:
+        request = next(it for it in step["requests"] if not it.get("is_repetition"))
+        shop.service.call(request["method"], request["path"], request["body"])
+    follow(shop.wallet, network)
+    shop.wallet.flush_payouts()
+    assert (shop.paid(), shop.wallet.payout(paid)["txid"], shop.wallet.payout(refunded)["state"]) == ([50_000], batch, "cancelled")
+
+
 def test_a_replaced_payout_does_not_take_the_output_of_its_successor(shop: Shop, network: Network) -> None:
     replaced = shop.post("/payouts", "first")["id"]
     with lost(shop):

@@ -122,7 +122,8 @@ class Reconciliation:
             self.operator.block(1)
             self.deployment.make_irreversible()
         elif kind == "spend":
-            self.explain(subject, requests[-1])
+            # The steps of the payouts have the same approvals.
+            self.explain(subject, [it for it in requests if "approve_payouts" not in (it["body"] or {})][-1])
         elif kind == "payout" and requests[0]["method"] == "DELETE":
             self.application.end_payout(self.call(f"payouts/{subject}"), "", "DELETE")
         else:

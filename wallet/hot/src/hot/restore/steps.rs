@@ -1,6 +1,6 @@
 //! The list of what keeps a restore from ending. It is derived each time, so steps can be skipped, repeated and reordered.
 
-use std::slice::from_ref;
+use std::{collections::HashMap, slice::from_ref};
 
 use futures_util::future::BoxFuture;
 use synod_api::wallet::{Reconciliation, RestoreStep, TokenName};
@@ -95,12 +95,14 @@ impl<'w> Payouts<'w> {
         let (spends, held) = (self.review_holds().await?, self.held_back().await?);
         let blocked = hot.store.held_payouts(false).await?;
         let duplicates = hot.duplicate_spends(true).await?;
+        let batches = assign_outputs(&spends, &held);
         for spend in &spends {
             let blocks = |it: &PayoutRow| match_payout(from_ref(spend), &it.output()).is_some();
             let duplicate = duplicates.get(&spend.txid);
             let doubt = if spend.is_batch {
-                let has_payout = held.iter().any(|it| has_paid(spend, it));
-                Doubt::Batch { has_payout }
+                let ids = held.iter().map(|it| it.id);
+                let paid = ids.filter(|id| batches.get(id) == Some(&spend.txid));
+                Doubt::Batch(paid.collect())
             } else if let Some(&stored) = duplicate {
                 Doubt::Duplicate(stored)
             } else if !blocked.iter().any(blocks) && self.is_harmless(spend, sweep_target).await? {
@@ -111,9 +113,9 @@ impl<'w> Payouts<'w> {
             steps.push(wording.spend(spend, doubt));
         }
         for payout in &held {
-            let batch = spends.iter().find(|it| has_paid(it, payout));
+            let batch = batches.get(&payout.id).copied();
             if batch.is_some() || payout.request.instruction != Instruction::Cancel {
-                steps.push(wording.payout(payout, batch.map(|it| it.txid)));
+                steps.push(wording.payout(payout, batch));
             }
         }
         Ok(steps)
@@ -159,6 +161,23 @@ pub(super) fn has_paid(spend: &LostSpend, payout: &PayoutRow) -> bool {
     spend.is_batch
         && spend.has_references_of(&payout.request)
         && spend.count(&payout.output()).is_some()
+}
+
+/// Returns, by the ids of some payouts, the batches that have their outputs.
+///
+/// Correctness: each output counts for one payout. Of equal payouts the others may have been refunded, and an approval would
+/// pay them. Those whose cancellation was requested come last.
+fn assign_outputs(spends: &[LostSpend], payouts: &[PayoutRow]) -> HashMap<i64, Txid> {
+    let mut payouts = Vec::from_iter(payouts);
+    payouts.sort_by_key(|it| it.request.instruction == Instruction::Cancel);
+    let (mut spends, mut batches) = (spends.to_vec(), HashMap::new());
+    for payout in payouts {
+        if let Some(spend) = spends.iter_mut().find(|it| has_paid(it, payout)) {
+            spend.remove_claimed(vec![payout.output()]);
+            batches.insert(payout.id, spend.txid);
+        }
+    }
+    batches
 }
 
 impl HotWallet {

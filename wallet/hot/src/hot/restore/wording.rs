@@ -11,11 +11,13 @@ use synod_wallet_core::{
 
 use crate::{request::lost_spend::LostSpend, store::PayoutRow};
 
+const ALL_REPEATED: &str = "all applications have repeated their requests";
+
 /// What can settle an unclaimed spend.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(super) enum Doubt {
-    /// It is a batch. If `has_payout`, it has paid a payout of the copy.
-    Batch { has_payout: bool },
+    /// It is a batch, and has paid these payouts of the copy.
+    Batch(Vec<i64>),
     /// It pays the same as this stored transaction.
     Duplicate(Txid),
     /// It is a payment, or a batch without a mark.
@@ -183,8 +185,8 @@ impl Wording<'_> {
         let dismiss = self.answer("dismiss", json!([txid]), &format!("--dismiss {txid}"));
         let dismiss = when("no application will repeat what it has paid", dismiss);
         let requests = match doubt {
-            Doubt::Batch { has_payout: true } => vec![payout],
-            Doubt::Batch { has_payout: false } => vec![payout, dismiss],
+            Doubt::Batch(paid) if paid.is_empty() => vec![payout, dismiss],
+            Doubt::Batch(paid) => vec![payout, when(ALL_REPEATED, self.approval(&paid))],
             Doubt::Unmarked => vec![payment, batch, dismiss],
             Doubt::Duplicate(stored) => {
                 let named = self.repetition(
@@ -201,11 +203,7 @@ impl Wording<'_> {
     /// `batch` is an unclaimed one that has the payout's output.
     pub(super) fn payout(&self, payout: &PayoutRow, batch: Option<Txid>) -> RestoreStep {
         let (id, sat, address) = (payout.id, payout.amount.to_sat(), &payout.address);
-        let approve = self.answer(
-            "approve_payouts",
-            json!([id]),
-            &format!("--approve-payout {id}"),
-        );
+        let approve = self.approval(&[id]);
         let cancel = self.request(
             &format!("DELETE .../payouts/{id}"),
             &format!("payout cancel {id}"),
@@ -213,15 +211,12 @@ impl Wording<'_> {
         let (doubt, requests) = match batch {
             Some(txid) => (
                 format!("Batch {txid} has its output, which it claims once it is approved."),
-                vec![when(
-                    "all applications have repeated their requests",
-                    approve,
-                )],
+                vec![when(ALL_REPEATED, approve)],
             ),
             None => (
                 "It may have been cancelled.".to_owned(),
                 vec![
-                    when("all applications have repeated their requests", cancel),
+                    when(ALL_REPEATED, cancel),
                     when("it is still owed", approve),
                 ],
             ),
@@ -238,6 +233,11 @@ impl Wording<'_> {
             "payout queue --reconciled",
         );
         step(Kind::End, None, detail, vec![request])
+    }
+
+    fn approval(&self, payouts: &[i64]) -> StepRequest {
+        let options = Vec::from_iter(payouts.iter().map(|id| format!("--approve-payout {id}")));
+        self.answer("approve_payouts", json!(payouts), &options.join(" "))
     }
 
     fn waiver(&self) -> StepRequest {
