@@ -364,6 +364,16 @@ def test_a_restored_backup_pays_at_once_and_its_commands_lead_to_the_end(user: P
     assert [it["value"] for it in get(f"{network.endpoints['explorer']['api']}/address/{payee}/utxo").json] == [60_000]
 
 
+def test_the_listed_command_repeats_a_payout(user: Person) -> None:
+    shutil.copytree(user.folder / "hot", user.folder / "copy")
+    user.hot("payout", "add", "--to", f"{SOMEBODY}:50000sat", "--request-id", "order")
+    user.hot("payout", "flush", "--yes")
+    user.environment["SYNOD_WALLET_DIR"] = str(user.folder / "copy")
+    command = user.json("reconcile")["steps"][-1]["requests"][0]["command"]
+    user.hot(*shlex.split(command.replace("ADDRESS:AMOUNT", f"{SOMEBODY}:50000sat").replace("KEY", "order"))[1:])
+    assert [it["kind"] for it in user.json("reconcile")["steps"]] == ["addresses", "move"]
+
+
 def test_seed_words_that_are_used_nowhere_else_start_unattended(network: Network, tmp_path: Path) -> None:
     """As the faucet of the containers does."""
     user = Person(tmp_path, Services(network.endpoints))

@@ -173,7 +173,7 @@ impl Wording<'_> {
         let payout = self.repetition(
             "it has paid payouts",
             "POST .../payouts",
-            "payout add RECIPIENT --request-id KEY",
+            "payout add --to ADDRESS:AMOUNT --request-id KEY",
         );
         let payment = self.repetition(
             "it has paid a payment or PSBT with a key",
