@@ -221,6 +221,18 @@ def test_one_output_is_listed_for_one_of_two_equal_payouts(shop: Shop, network: 
     assert (shop.paid(), shop.wallet.payout(paid)["txid"], shop.wallet.payout(refunded)["state"]) == ([50_000], batch, "cancelled")
 
 
+def test_the_list_settles_a_batch_that_has_paid_a_failed_payment(shop: Shop, network: Network) -> None:
+    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    with lost(shop):
+        shop.post("/payouts", None)
+        batch = flush(shop)
+    declare(shop.wallet)
+    [step] = steps(shop.wallet)
+    assert step["requests"][-1]["path"].endswith(route := f"/payments?paid_by={batch}")
+    shop.post(route, "order")
+    assert (follow(shop.wallet, network), shop.paid()) == (["end"], [50_000])
+
+
 def test_a_replaced_payout_does_not_take_the_output_of_its_successor(shop: Shop, network: Network) -> None:
     replaced = shop.post("/payouts", "first")["id"]
     with lost(shop):

@@ -102,7 +102,7 @@ impl<'w> Payouts<'w> {
             let doubt = if spend.is_batch {
                 let ids = held.iter().map(|it| it.id);
                 let paid = ids.filter(|id| batches.get(id) == Some(&spend.txid));
-                Doubt::Batch(paid.collect())
+                Doubt::Batch(paid.collect(), duplicate.copied())
             } else if let Some(&stored) = duplicate {
                 Doubt::Duplicate(stored)
             } else if !blocked.iter().any(blocks) && self.is_harmless(spend, sweep_target).await? {

@@ -16,8 +16,8 @@ const ALL_REPEATED: &str = "all applications have repeated their requests";
 /// What can settle an unclaimed spend.
 #[derive(Debug)]
 pub(super) enum Doubt {
-    /// It is a batch, and has paid these payouts of the copy.
-    Batch(Vec<i64>),
+    /// It is a batch, and has paid these payouts of the copy. It can also pay the same as a stored transaction.
+    Batch(Vec<i64>, Option<Txid>),
     /// It pays the same as this stored transaction.
     Duplicate(Txid),
     /// It is a payment, or a batch without a mark.
@@ -184,18 +184,20 @@ impl Wording<'_> {
         let batch = when("it has paid payouts, but is not marked as a batch", batch);
         let dismiss = self.answer("dismiss", json!([txid]), &format!("--dismiss {txid}"));
         let dismiss = when("no application will repeat what it has paid", dismiss);
+        let named = |stored: Txid| {
+            self.repetition(
+                &format!("it has paid the request of {stored}, which has failed in this copy"),
+                &format!("POST .../payments?paid_by={txid}"),
+                &format!("send RECIPIENTS --request-id KEY --paid-by {txid}"),
+            )
+        };
         let requests = match doubt {
-            Doubt::Batch(paid) if paid.is_empty() => vec![payout, dismiss],
-            Doubt::Batch(paid) => vec![payout, when(ALL_REPEATED, self.approval(&paid))],
-            Doubt::Unmarked => vec![payment, batch, dismiss],
-            Doubt::Duplicate(stored) => {
-                let named = self.repetition(
-                    &format!("it has paid the request of {stored}, which has failed in this copy"),
-                    &format!("POST .../payments?paid_by={txid}"),
-                    &format!("send RECIPIENTS --request-id KEY --paid-by {txid}"),
-                );
-                vec![payment, named, batch]
+            Doubt::Batch(paid, duplicate) if paid.is_empty() => {
+                vec![payout, duplicate.map_or(dismiss, named)]
             }
+            Doubt::Batch(paid, _) => vec![payout, when(ALL_REPEATED, self.approval(&paid))],
+            Doubt::Unmarked => vec![payment, batch, dismiss],
+            Doubt::Duplicate(stored) => vec![payment, named(stored), batch],
         };
         step(Kind::Spend, Some(txid.to_string()), &detail, requests)
     }
