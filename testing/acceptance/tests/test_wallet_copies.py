@@ -114,6 +114,19 @@ def test_a_copy_of_a_running_service_lacks_its_next_change(shop: Shop, change: s
     assert shop.wallet.payout_queue()["restored"]
 
 
+@pytest.mark.parametrize("change", ["payout", "token"])
+def test_a_database_that_is_put_back_alone_lacks_a_cancellation_or_a_hold(shop: Shop, change: str) -> None:
+    token = shop.wallet.call("POST", "/tokens", {"scope": "spend"})
+    payout = Wallet(shop.program.url, token["token"], "shop").create_payout(shop.payee, 50_000)["id"]
+    shop.wallet.deposits()
+    shutil.copytree(shop.files, shop.folder / "saved", ignore=shutil.ignore_patterns("*-mark*", "*.tokens.json"))
+    shop.wallet.call("DELETE", f"/payouts/{payout}" if change == "payout" else f"/tokens/{token['id']}")
+    shop.program.kill()
+    shutil.copytree(shop.folder / "saved", shop.files, dirs_exist_ok=True)
+    shop.program.start()
+    assert shop.wallet.payout_queue().get("restored")
+
+
 def test_moves_new_owners_and_new_names_make_no_copy(owner: Owner) -> None:
     script = """create live
         mkdir elsewhere && mv live elsewhere/moved; is_copy elsewhere/moved

@@ -356,6 +356,9 @@ impl Payouts<'_> {
             .store
             .cancel_request(&row.request, i64::MAX)
             .await?;
+        let mut locked = self.hot.lock_recent().await?;
+        locked.committed(Some(self.hot.store.outdate_copies().await?));
+        drop(locked);
         let payout = self.find(id, explorer).await?;
         if payout.state != PayoutState::Cancelled {
             let mut attempts = Vec::new();

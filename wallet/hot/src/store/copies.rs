@@ -77,6 +77,12 @@ impl Store {
         self.watch_commits().await
     }
 
+    /// Makes every earlier copy of the database recognizable, also if it is put back alone beside the present marker. Returns
+    /// the new revision.
+    pub(crate) async fn outdate_copies(&self) -> Result<i64, StoreError> {
+        self.save(None).await
+    }
+
     /// Replaces the marker with each commit that has changed a row, so that no statement has to think of it. SQLite does not
     /// report tables `WITHOUT ROWID`, but requests, payments, payouts and the revision are in none.
     async fn watch_commits(&self) -> Result<(), StoreError> {

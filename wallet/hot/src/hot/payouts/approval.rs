@@ -59,6 +59,9 @@ impl Payouts<'_> {
 
     /// Holds the queued payouts of a token that is being revoked.
     pub async fn hold_token(self, id: &str) -> Result<(), HotError> {
-        Ok(self.hot.store.hold_token(id).await?)
+        self.hot.store.hold_token(id).await?;
+        // A revocation must not wait for the state lock. The next lock reloads the wallet instead.
+        self.hot.store.outdate_copies().await?;
+        Ok(())
     }
 }
