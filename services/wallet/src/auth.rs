@@ -57,13 +57,7 @@ async fn authorize(
     };
     let Some(grant) = grant else {
         log_refusal(&request);
-        let detail =
-            "The wallet token is unknown or revoked, or this is not a route of its wallet.";
-        return Err(ApiError::new(
-            StatusCode::UNAUTHORIZED,
-            code::UNAUTHORIZED,
-            detail,
-        ));
+        return Err(unknown_token());
     };
     scopes::check(&grant, request.method(), route.as_str())?;
     if !matches!(*request.method(), Method::GET | Method::HEAD)
@@ -76,9 +70,17 @@ async fn authorize(
     run_until(&grant.ended, request, next).await
 }
 
-/// Refuses a token that a copy of the wallet has brought back, since it may have been revoked.
+fn unknown_token() -> ApiError {
+    let detail = "The wallet token is unknown or revoked, or this is not a route of its wallet.";
+    ApiError::new(StatusCode::UNAUTHORIZED, code::UNAUTHORIZED, detail)
+}
+
+/// Refuses a token that a copy of the wallet or of its token file has brought back, since it may have been revoked.
 async fn check_confirmed(wallets: &Wallets, name: &str, id: &str) -> Result<(), ApiError> {
     let wallet = wallets.find(name).await?;
+    if wallet.hot().is_token_revoked(id).await.map_err(of_hot)? {
+        return Err(unknown_token());
+    }
     if wallet.hot().is_token_held(id).await.map_err(of_hot)? {
         let detail = "The wallet is a copy, so this token can only read until the operator has confirmed it.";
         let hint = "With the operator's token, GET /v1/wallets/{name}/reconciliation lists the open steps.";

@@ -13,7 +13,7 @@ from synod_client import Network, Wallet
 
 import released
 from network import PATIENCE_S, SOMEBODY, Person, Services, program, wait_for
-from test_requests import Shop
+from test_requests import Shop, refusal
 
 #: Each copies the files of the directory $1 into $2.
 TOOLS = {
@@ -125,6 +125,17 @@ def test_a_database_that_is_put_back_alone_lacks_a_cancellation_or_a_hold(shop: 
     shutil.copytree(shop.folder / "saved", shop.files, dirs_exist_ok=True)
     shop.program.start()
     assert shop.wallet.payout_queue().get("restored")
+
+
+def test_a_token_file_that_is_put_back_alone_lets_no_revoked_token_pay(shop: Shop) -> None:
+    tokens = [shop.wallet.call("POST", "/tokens", {"scope": "spend"}) for _ in range(2)]
+    revoked, valid = (Wallet(shop.program.url, it["token"], "shop") for it in tokens)
+    saved = (file := shop.files / "shop.tokens.json").read_bytes()
+    shop.wallet.call("DELETE", f"/tokens/{tokens[0]['id']}")
+    file.write_bytes(saved)
+    assert refusal(revoked.pay, shop.payee, 50_000) == "unauthorized"
+    valid.pay(shop.payee, 60_000)
+    assert shop.paid() == [60_000]
 
 
 def test_moves_new_owners_and_new_names_make_no_copy(owner: Owner) -> None:

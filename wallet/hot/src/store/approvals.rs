@@ -160,6 +160,12 @@ impl Store {
         .await
     }
 
+    /// Returns whether [`Self::hold_token`] was called for a token.
+    pub(crate) async fn is_revoked(&self, token: &str) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar("SELECT ? IN revoked_tokens").bind(token);
+        Ok(query.fetch_one(&mut *self.connection().await?).await?)
+    }
+
     /// Makes the retry of a payout's batch need approval for the payouts of revoked tokens that had no limits.
     pub(crate) async fn limit_revoked(&self, payout: i64) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET limits = '{}', limited_by = (SELECT token FROM requests WHERE request = payouts.request) \

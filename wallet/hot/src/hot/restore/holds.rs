@@ -64,6 +64,11 @@ impl HotWallet {
             && !self.store.is_confirmed(Confirmation::Token(id)).await?)
     }
 
+    /// Returns whether a token was revoked with a hold of its payouts. An older token file can still have it.
+    pub async fn is_token_revoked(&self, id: &str) -> Result<bool, HotError> {
+        Ok(self.store.is_revoked(id).await?)
+    }
+
     /// Records that a token is valid, if a restore is open.
     pub async fn confirm_token(&self, id: &str) -> Result<(), HotError> {
         Ok(self.store.confirm(Confirmation::Token(id)).await?)
