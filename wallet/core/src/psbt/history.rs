@@ -90,7 +90,13 @@ impl Review {
                 Err(finding) => self.findings.push(finding),
             }
         }
-        let repeated = others.iter().rfind(|it| this.repeats(it));
+        // Each renewal of a bond has the same output, and pays nobody.
+        let moves_stake = self.inputs.iter().any(|it| it.stake.is_some())
+            && !self
+                .outputs
+                .iter()
+                .any(|it| matches!(it.role, Role::Payment));
+        let repeated = others.iter().rfind(|it| !moves_stake && this.repeats(it));
         self.findings
             .extend(repeated.map(|it| Finding::SamePaymentSigned(it.txid)));
     }
