@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 from xml.etree import ElementTree
 
@@ -80,6 +81,19 @@ def test_an_amount_without_a_unit_is_refused(network, clerk):
         clerk.run(f"faucet {SOMEBODY} 1eur {option}")
     for recipient in f"{SOMEBODY}:1250sat", f"{SOMEBODY}:2eur", f"bitcoin:{SOMEBODY}?amount=2":
         assert clerk.warnings("bakery", f"send --to {recipient} --dry-run") == []
+
+
+def test_an_amount_needs_its_unit_while_the_explorer_does_not_respond(network, tmp_path):
+    user = Newcomer(tmp_path)
+    user.variables["SYNOD_EXPLORER"] = f"{network.endpoints['explorer']['url']}/api"
+    user.run("wallet --password-file pass create own")
+    user.run("wallet sync")
+    user.run("wallet contract compile pk(0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798) -o deal.json")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        user.variables["SYNOD_EXPLORER"] = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        for line in "contract fund deal.json 1250", "consolidate --below 1250", "reserves sign --private --amount 1250 audit":
+            assert "write 1250eur" in user.run(f"wallet {line}", code=2), line
 
 
 def test_a_sheet_in_euros_is_paid_in_euros(clerk):

@@ -240,6 +240,15 @@ impl HotSession {
         Ok(parse_amount(text)?)
     }
 
+    /// As [`Self::amount`], for a command that goes on to open the wallet.
+    pub(crate) async fn wallet_amount(&self, text: &str) -> Result<Amount, Failure> {
+        if !text.contains(char::is_alphabetic) {
+            // Correctness: an explorer that misses the request for the ticker must not turn coins into satoshis.
+            drop(Box::pin(self.wallet()).await);
+        }
+        Box::pin(self.amount(text)).await
+    }
+
     /// Returns the given fee rate, or else the network's.
     pub(crate) async fn fee_rate(
         &self,

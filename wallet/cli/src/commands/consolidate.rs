@@ -61,7 +61,7 @@ pub(crate) struct ConsolidateArgs {
 
 pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Output, Failure> {
     let below = match &args.below {
-        Some(text) => Some(hot.amount(text).await?),
+        Some(text) => Some(hot.wallet_amount(text).await?),
         None => None,
     };
     let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;

@@ -90,7 +90,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     let contract = open_contract(&hot.session, &args.file)?.contract;
     let recipient = Recipient {
         address: contract.address(),
-        amount: Some(hot.amount(&args.amount).await?),
+        amount: Some(hot.wallet_amount(&args.amount).await?),
         reference: None,
     };
     let wallet = hot.fresh_wallet().await?;

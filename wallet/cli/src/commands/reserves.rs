@@ -113,7 +113,7 @@ async fn sign(hot: &HotSession, args: &SignArgs) -> Result<Output, Failure> {
 
 async fn sign_private(hot: &HotSession, args: &SignArgs, min: &str) -> Result<Output, Failure> {
     let request = ProvePrivateReserves {
-        amount_sat: amount(hot.amount(min).await?.to_sat()).map_err(failure)?,
+        amount_sat: amount(hot.wallet_amount(min).await?.to_sat()).map_err(failure)?,
         message: args.text.read()?,
         anonymity_set: args.anonymity_set,
     };
