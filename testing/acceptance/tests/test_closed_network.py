@@ -103,7 +103,8 @@ def test_a_new_network_admits_only_members_and_listed_followers(site, tmp_path):
     assert follower.chain()["height"] == 0
     assert "`synod-node member` prints the key" in follower.get("/v1/peers").json["peers"][0]["last_error"]
 
-    list_follower(follower.new_member_key(), [first])
+    # As Windows PowerShell writes it.
+    (first.data / "followers").write_text(f"{follower.new_member_key()}\r\n", encoding="utf-16")
     grow([first, follower])
     explorer = site.start("explorer", "--esplora-listen=127.0.0.1:0", f"--node={follower.url}", f"--allowed-origin={application}")
     explorer.wait_ready()

@@ -13,7 +13,8 @@ pub(crate) const FILE: &str = "followers";
 /// The file as it was last read.
 pub(crate) struct FollowersFile {
     path: PathBuf,
-    content: Result<Vec<u8>, ErrorKind>,
+    /// Its text, which is empty if it is missing, or why it cannot be read.
+    content: Result<String, String>,
     keys: BTreeSet<MemberId>,
 }
 
@@ -21,7 +22,7 @@ impl FollowersFile {
     pub(crate) fn new(data: &Path) -> Self {
         Self {
             path: data.join(FILE),
-            content: Err(ErrorKind::NotFound),
+            content: Ok(String::new()),
             keys: BTreeSet::new(),
         }
     }
@@ -31,13 +32,14 @@ impl FollowersFile {
     /// Security: a mistake admits no key, and keeps none that was deleted.
     pub(crate) async fn read(&mut self) -> &BTreeSet<MemberId> {
         let path = self.path.clone();
-        let read =
-            tokio::task::spawn_blocking(move || synod_input::read(path).map_err(|it| it.kind()));
-        let content = read.await.unwrap_or(Err(ErrorKind::Interrupted));
+        let read = tokio::task::spawn_blocking(move || match synod_input::read_text(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),
+            text => text.map_err(|it| it.to_string()),
+        });
+        let content = read.await.unwrap_or_else(|it| Err(it.to_string()));
         if content != self.content {
             self.keys = match &content {
-                Ok(bytes) => parse(&String::from_utf8_lossy(bytes)),
-                Err(ErrorKind::NotFound) => BTreeSet::new(),
+                Ok(text) => parse(text),
                 Err(error) => {
                     let path = self.path.display();
                     tracing::error!(%error, %path, "cannot read the followers, so they are refused");
@@ -53,7 +55,7 @@ impl FollowersFile {
 
 fn parse(text: &str) -> BTreeSet<MemberId> {
     let mut keys = BTreeSet::new();
-    for (line, text) in (1_usize..).zip(text.trim_start_matches('\u{feff}').lines()) {
+    for (line, text) in (1_usize..).zip(text.lines()) {
         let word = text.split('#').next().unwrap_or_default().trim();
         if word.is_empty() {
             continue;
