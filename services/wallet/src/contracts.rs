@@ -4,7 +4,7 @@ mod spend;
 
 use synod_api::wallet::ContractFileBody;
 use synod_service::ApiError;
-use synod_wallet_core::contract::ContractFile;
+use synod_wallet_core::{bitcoin::Transaction, contract::ContractFile};
 use synod_wallet_hot::{
     contract::{FundingCheck, Publication},
     request::{Caller, ParsedPayment},
@@ -42,6 +42,21 @@ impl TimelockQuery {
         }
         let check = funding_check(state, wallet);
         let checked = Box::pin(check.check_recipients(payment));
+        checked.await.map_err(of_spend)
+    }
+
+    /// Checks the contracts that a signed transaction funds.
+    pub(crate) async fn check_broadcast(
+        self,
+        state: &AppState,
+        wallet: &OpenWallet,
+        transaction: &Transaction,
+    ) -> Result<(), ApiError> {
+        if self.is_allowed() {
+            return Ok(());
+        }
+        let check = funding_check(state, wallet);
+        let checked = Box::pin(check.check_broadcast(transaction));
         checked.await.map_err(of_spend)
     }
 

@@ -11,7 +11,7 @@ mod status;
 pub use self::{
     choose::ContractSpender,
     error::SpendError,
-    funding::FundingCheck,
+    funding::{FundingCheck, funded_contracts},
     party::{ContractParty, OtherAccount},
     publication::Publication,
     spend::{Destination, UnsignedSpend, read_address, send, sign},

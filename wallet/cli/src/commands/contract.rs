@@ -6,13 +6,15 @@ mod status;
 use clap::{Args, Subcommand};
 use synod_wallet_core::{
     amount::parse_fee_rate,
+    bitcoin::Transaction,
     contract::{AccountKey, Branch, Contract},
     wallet::{Funding, Recipient},
 };
 use synod_wallet_hot::{
-    contract::{ContractParty, FundingCheck, Publication},
+    contract::{ContractParty, FundingCheck, Publication, funded_contracts},
     hot::{HotWallet, Order},
     request::ParsedPayment,
+    store::Store,
 };
 use synod_wallet_offline::{
     commands::{
@@ -132,6 +134,45 @@ pub(super) fn funding_check<'a>(hot: &'a HotSession, wallet: &'a HotWallet) -> F
         home: &hot.session.home,
         unpublished: hot.unpublished(),
     }
+}
+
+/// Checks the contracts that signed transactions fund, in every wallet that has recorded one. `-w` need not name the payer.
+pub(super) async fn check_broadcast(
+    hot: &HotSession,
+    transactions: &[Transaction],
+) -> Result<(), Failure> {
+    let mut sessions = hot.network_wallets();
+    for (name, _) in hot.own.home.wallets().unwrap_or_default() {
+        let mut session = hot.own.clone();
+        session.wallet = Some(name.as_str().to_owned());
+        sessions.push(session);
+    }
+    for session in sessions {
+        let (home, name) = (&session.home, session.wallet.as_deref().unwrap_or_default());
+        let is_funding = transactions
+            .iter()
+            .any(|it| !funded_contracts(home, name, it).is_empty());
+        if !is_funding || !Store::path(home.dir(), name).exists() {
+            continue;
+        }
+        let named = Box::new(HotSession {
+            session,
+            ..hot.clone()
+        });
+        // The wallet may have no part in these transactions, so its failure must not stop them.
+        let Ok(wallet) = Box::pin(named.wallet()).await else {
+            continue;
+        };
+        let check = FundingCheck {
+            explorer: Some(&hot.explorer),
+            ..funding_check(&named, &wallet)
+        };
+        for transaction in transactions {
+            let checked = Box::pin(check.check_broadcast(transaction));
+            checked.await.map_err(failure)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the guard of unpublished secrets.

@@ -55,6 +55,9 @@ pub(crate) enum TxCommand {
 pub(crate) struct BroadcastArgs {
     /// The transaction, or a batch with one PSBT per line; - for standard input
     file: String,
+    /// Allow paying a contract whose timed branch is already open, or opens much sooner than it seems to
+    #[arg(long)]
+    allow_weak_timelock: bool,
 }
 
 /// Options of `tx status`.
@@ -233,6 +236,9 @@ async fn can_be_cancelled(hot: &HotSession, wallet: &HotWallet, txid: Txid) -> b
 async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Failure> {
     let transactions = Box::pin(read_transactions(hot, &args.file)).await?;
     let opened = super::psbt::check_sendable(hot, &transactions).await?;
+    if !args.allow_weak_timelock {
+        Box::pin(super::contract::check_broadcast(hot, &transactions)).await?;
+    }
     let (home, public) = (&hot.session.home, hot.session.public_wallet().ok());
     let name = public.as_ref().map(|it| it.name.as_str());
     let has_database = name.is_some_and(|it| Store::path(home.dir(), it).exists());

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 use synod_wallet_core::{
-    bitcoin::Address,
+    NETWORK,
+    bitcoin::{Address, Transaction},
     contract::{AccountKey, Branch, Contract, ContractError, ContractFile, Present},
     dates::utc,
 };
@@ -96,6 +97,76 @@ impl FundingCheck<'_> {
         Ok(())
     }
 
+    /// Checks the recorded contracts that a signed transaction funds. Their timelocks have run on since it was built.
+    pub async fn check_broadcast(&self, transaction: &Transaction) -> Result<(), SpendError> {
+        let funded = funded_contracts(self.home, self.wallet.name(), transaction);
+        if funded.is_empty() || !self.is_payer(transaction).await? {
+            return Ok(());
+        }
+        for contract in &funded {
+            if !self.is_funded_already(transaction, contract).await? {
+                self.check(contract).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a transaction spends the wallet's coins, or those of a recorded contract without a lock.
+    ///
+    /// Correctness: the branches of any other contract race each other, so a refusal of its signed spend could cost the coins.
+    async fn is_payer(&self, transaction: &Transaction) -> Result<bool, SpendError> {
+        let sources = self.spent_contracts(transaction);
+        if sources.is_empty() {
+            let spends = self
+                .wallet
+                .read_about(&[], |it| it.spends_own_coins(transaction))
+                .await?;
+            return Ok(spends);
+        }
+        let mut branches = sources.iter().flat_map(Contract::branches);
+        Ok(branches.all(|it| !it.is_refund() && it.hashes().is_empty()))
+    }
+
+    /// Returns the recorded contracts whose coins a signed transaction spends.
+    fn spent_contracts(&self, transaction: &Transaction) -> Vec<Contract> {
+        let inputs = transaction.input.iter();
+        let scripts = inputs.filter_map(|it| it.witness.witness_script());
+        let addresses = Vec::from_iter(scripts.map(|it| Address::p2wsh(it, NETWORK)));
+        self.recorded_at(&Vec::from_iter(&addresses))
+    }
+
+    /// Returns whether the wallet or the network has this transaction, or one that it replaces and that pays a contract as much.
+    async fn is_funded_already(
+        &self,
+        transaction: &Transaction,
+        contract: &Contract,
+    ) -> Result<bool, SpendError> {
+        let (txid, amount) = (transaction.compute_txid(), paid_to(contract, transaction));
+        let txids = [txid];
+        let is_stored = self
+            .wallet
+            .read_about(&txids, |wallet| {
+                let attempts = wallet.conflicts(transaction).into_iter().chain([txid]);
+                attempts
+                    .filter(|it| wallet.is_canonical(*it))
+                    .filter_map(|it| wallet.transaction(it))
+                    .any(|it| paid_to(contract, &it) >= amount)
+            })
+            .await?;
+        let Some(explorer) = self.explorer.filter(|_| !is_stored) else {
+            return Ok(is_stored);
+        };
+        for input in &transaction.input {
+            if let Some(spender) = explorer.spender(input.previous_output).await?
+                && let Some(known) = explorer.transaction(spender).await?
+                && paid_to(contract, &known) >= amount
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     async fn check(&self, contract: &Contract) -> Result<(), SpendError> {
         let now = self.present(contract).await?;
         let mut branches = contract.branches().iter();
@@ -164,20 +235,43 @@ impl FundingCheck<'_> {
 
     /// Returns the wallet's recorded contracts that have one of some addresses.
     fn recorded_at(&self, addresses: &[&Address]) -> Vec<Contract> {
-        let addresses = addresses.iter().filter(|it| it.script_pubkey().is_p2wsh());
-        let addresses = Vec::from_iter(addresses.map(ToString::to_string));
-        if addresses.is_empty() {
-            return Vec::new();
-        }
-        let is_paid = |text: &str| addresses.iter().any(|it| it == text);
-        parse_with(self.recorded(), "address", is_paid)
+        contracts_at(self.home, self.wallet.name(), addresses)
     }
 
     /// Returns the wallet's contract files.
     fn recorded(&self) -> Vec<Value> {
-        let files = WalletName::parse(self.wallet.name()).and_then(|it| self.home.contracts(&it));
-        files.unwrap_or_default()
+        contract_files(self.home, self.wallet.name())
     }
+}
+
+/// Returns the recorded contracts of a wallet that a transaction pays. The wallet need not be open.
+pub fn funded_contracts(home: &Home, wallet: &str, transaction: &Transaction) -> Vec<Contract> {
+    let outputs = transaction.output.iter();
+    let addresses = outputs.filter_map(|it| Address::from_script(&it.script_pubkey, NETWORK).ok());
+    let addresses = Vec::from_iter(addresses);
+    contracts_at(home, wallet, &Vec::from_iter(&addresses))
+}
+
+fn contracts_at(home: &Home, wallet: &str, addresses: &[&Address]) -> Vec<Contract> {
+    let addresses = addresses.iter().filter(|it| it.script_pubkey().is_p2wsh());
+    let addresses = Vec::from_iter(addresses.map(ToString::to_string));
+    if addresses.is_empty() {
+        return Vec::new();
+    }
+    let is_paid = |text: &str| addresses.iter().any(|it| it == text);
+    parse_with(contract_files(home, wallet), "address", is_paid)
+}
+
+fn contract_files(home: &Home, wallet: &str) -> Vec<Value> {
+    let files = WalletName::parse(wallet).and_then(|it| home.contracts(&it));
+    files.unwrap_or_default()
+}
+
+fn paid_to(contract: &Contract, transaction: &Transaction) -> u64 {
+    let (script, outputs) = (contract.script_pubkey(), transaction.output.iter());
+    let outputs = outputs.filter(|it| it.script_pubkey == script);
+    // The amounts of a transaction that no node has seen may be invalid.
+    outputs.fold(0, |sum: u64, it| sum.saturating_add(it.value.to_sat()))
 }
 
 /// Parses the contract files that have a wanted text in a field.

@@ -5,7 +5,7 @@ use axum::{
     http::{HeaderMap, HeaderValue},
 };
 use synod_api::wallet::{FinalizePsbt, FinalizedPsbt};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, consensus::encode::serialize_hex},
     psbt::{self, PsbtError},
@@ -20,7 +20,7 @@ use super::{read, refused};
 use crate::{
     AppState,
     bodies::idempotency_key,
-    contracts::publication,
+    contracts::{TimelockQuery, publication},
     error::{of_hot, of_spend},
     problems::{PsbtProblem, RestoredPaymentProblem, WalletProblem},
 };
@@ -37,7 +37,7 @@ use crate::{
     operation_id = "finalizePsbt",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."), TimelockQuery),
     request_body = FinalizePsbt,
     responses(
         (status = 200, description = "The transaction; with `broadcast` it has reached the network.", body = FinalizedPsbt),
@@ -49,6 +49,7 @@ use crate::{
 pub(crate) async fn finalize(
     State(state): State<AppState>,
     headers: HeaderMap,
+    Query(timelocks): Query<TimelockQuery>,
     Json(body): Json<FinalizePsbt>,
 ) -> Result<(HeaderMap, Json<FinalizedPsbt>), ApiError> {
     let mut signed = read(&body.psbt)?;
@@ -70,7 +71,7 @@ pub(crate) async fn finalize(
         headers.insert("idempotent-replayed", HeaderValue::from_static("true"));
     } else {
         if body.broadcast {
-            broadcast(&state, &transaction).await?;
+            Box::pin(broadcast(&state, &transaction, timelocks)).await?;
         }
         if let Some(keyed) = keyed {
             keyed.finish().await?;
@@ -105,7 +106,11 @@ async fn complete(state: &AppState, signed: &mut Psbt) -> Result<(), ApiError> {
 }
 
 /// Sends a transaction unless a wallet holds it, and hands it to the wallets whose coins it spends.
-async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), ApiError> {
+async fn broadcast(
+    state: &AppState,
+    transaction: &Transaction,
+    timelocks: TimelockQuery,
+) -> Result<(), ApiError> {
     let explorer = state.wallets.explorer();
     let work = Work::Psbt(unsigned_txid(transaction.clone()));
     let mut round = state.wallets.complete_round(work).await?;
@@ -118,6 +123,9 @@ async fn broadcast(state: &AppState, transaction: &Transaction) -> Result<(), Ap
         if let Err(error @ HotError::MaybePaid(_)) = Box::pin(checked).await {
             return Err(of_hot(error));
         }
+        timelocks
+            .check_broadcast(state, &wallet, transaction)
+            .await?;
     }
     drop(round);
     let guard = publication(state);
