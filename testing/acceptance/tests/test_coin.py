@@ -180,7 +180,7 @@ def test_a_member_without_a_payout_warns_and_its_coins_can_be_swept(founder, tmp
     assert "--payout" in str(founder.node.chain()["warnings"])
     founder.mine(100)
     founder.person.hot("create", "member")
-    founder.person.hot("sweep", "--key-file", "data/member.key", "--yes", code=9)
+    founder.person.hot("sweep", "--key-file", "data/member.key", "--yes", code=8)
     assert founder.person.json("balance")["total_sat"] > 49 * COIN
 
 
@@ -192,7 +192,7 @@ def test_a_key_with_many_rewards_is_swept_in_several_runs(founder, tmp_path):
     (tmp_path / "key").write_text(f"{1:064x}\n")  # The key of FEES.
     founder.person.hot("create", "member")
     sweep = ["sweep", "--key-file", "key", "--fee-rate", "1", "--yes"]
-    partial = [json.loads(founder.person.hot(*sweep, "--json", code=9)) for _ in range(2)]
+    partial = [json.loads(founder.person.hot(*sweep, "--json", code=8)) for _ in range(2)]
     assert [it["error"]["code"] for it in partial] == ["sweep-partial"] * 2
     runs = [it["data"] for it in partial]
     founder.mine(4)

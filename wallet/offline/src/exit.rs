@@ -33,10 +33,13 @@ pub const EXIT_CODES: [(Exit, &str); 13] = [
     ),
     (Exit::InsufficientFunds, "insufficient funds"),
     (Exit::Unreachable, "explorer not reachable"),
-    (Exit::Timeout, "timed out"),
+    (
+        Exit::Timeout,
+        "timed out, or a sweep or contract spend was sent and has left coins: run it again",
+    ),
     (
         Exit::Incomplete,
-        "not fully signed, a timestamp is pending, or a sweep has left coins",
+        "not fully signed, or a timestamp is pending",
     ),
     (Exit::InvalidData, "invalid file, address, PSBT or response"),
     (

@@ -83,7 +83,7 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
     data.txid = Some(txid_hex(txid));
     match left {
         // A refusal could lose a race for leaked keys, so the sweep is sent first.
-        Some(left) => Err(Failure::new(Exit::Incomplete, "sweep-partial", left)
+        Some(left) => Err(Failure::new(Exit::Timeout, "sweep-partial", left)
             .with_output(json!(data), txid.to_string())),
         None => Ok(Output::new(data, txid.to_string())),
     }

@@ -123,7 +123,15 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     }
     let locked = state.coins.len() - state.free_coins(branch).count();
     let left = remainder(draft.rest, locked, args);
+    let coins_left = json!(draft.rest);
     let output = finish(hot, args, &party, branch, draft).await?;
+    let output = output.with("coins_left", coins_left);
+    // A refusal could lose a race for the coins, so the spend is sent first.
+    if let (Some(txid), Some(left)) = (output.sent_txid(), &left) {
+        let message = format!("{txid} was sent, but {left}");
+        return Err(Failure::new(Exit::Timeout, "contract-partial", message)
+            .with_output(output.data().clone(), txid));
+    }
     Ok(output.warn_all(left))
 }
 
