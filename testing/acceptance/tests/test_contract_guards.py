@@ -192,6 +192,89 @@ def test_a_contract_is_not_spent_into_an_open_one_unless_that_is_itself(desk):
     desk.text(f"{spend} {target['address']} --allow-weak-timelock")
 
 
+def signed(desk, name, line):
+    """Builds a PSBT with a command of a wallet, and returns the name of its signed file."""
+    file = f"signed-{next(NUMBERS)}.psbt"
+    desk.text(f"-w {name} {line} -o {file} --yes")
+    desk.text(f"-w {name} psbt sign {file} -o {file} --force --yes")
+    return file
+
+
+def broadcast(desk, route, file, is_allowed=False):
+    """Returns the code of the error, if there is one."""
+    if route == "typed":
+        return code(desk, f"tx broadcast {file} {'--allow-weak-timelock' * is_allowed}")
+    body = {"psbt": (desk.folder / file).read_text().strip(), "broadcast": True}
+    try:
+        desk.service.call("POST", f"/v1/psbts/finalize{'?allow_weak_timelock=true' * is_allowed}", body)
+    except ControlError as error:
+        return error.code
+    return None
+
+
+@pytest.mark.parametrize("route", ["typed", "posted"])
+def test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are(desk, route):
+    payer, name = funded_wallet(desk)
+    desk.network.faucet(payer.new_address(), 1_000_000)
+    desk.network.mine()
+    hours = far_hours(desk)
+    file = desk.compile("slow.json", "vault", f"--deadline {in_utc(desk, hours * HOUR)}", recovery=payer.contract_key())
+    timely, late = (signed(desk, name, f"psbt create --to {file['address']}:{it}sat --fee-rate 2") for it in (70_000, 60_000))
+    txid = desk.text(f"tx broadcast {timely}")
+    desk.network.advance_time((hours + 1) * HOUR)
+    assert broadcast(desk, route, late) == "weak-timelock"
+    assert desk.status(file)["unconfirmed_sat"] == 70_000
+    assert broadcast(desk, route, timely) is None
+    assert broadcast(desk, route, signed(desk, name, f"bump {txid} --fee-rate 9")) is None
+    assert broadcast(desk, route, late, is_allowed=True) is None
+    assert broadcast(desk, route, late) is None
+    assert desk.status(file)["unconfirmed_sat"] == 130_000
+
+
+def test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast(desk):
+    desk.text("--dir signer create far", "synod-wallet-cold")
+    desk.text("--dir signer export watch-only -o watched.json", "synod-wallet-cold")
+    desk.text("--dir watcher create far --watch-only watched.json")
+    desk.network.faucet(desk.text("--dir watcher address new"), 1_000_000)
+    desk.network.mine()
+    hours, key = far_hours(desk), desk.text("--dir watcher contract key")
+    address = desk.compile("watched-vault.json", "vault", f"--deadline {in_utc(desk, hours * HOUR)}", recovery=key)["address"]
+    desk.text("--dir watcher contract status watched-vault.json")
+    desk.text(f"--dir watcher psbt create --to {address}:70000sat -o watched.psbt")
+    desk.text("--dir signer psbt sign watched.psbt -o watched.psbt --force --yes", "synod-wallet-cold")
+    desk.network.advance_time((hours + 1) * HOUR)
+    assert code(desk, "--dir watcher tx broadcast watched.psbt") == "weak-timelock"
+
+
+@pytest.mark.parametrize("route", ["typed", "posted"])
+def test_a_signed_claim_or_refund_is_broadcast_into_a_contract_that_has_opened(desk, route):
+    party, name = funded_wallet(desk)
+    claimed, refunded = Swap(desk, 100, "--dir other", party.contract_key()), f"refunded-{route}.json"
+    party.pay(desk.compile(refunded, "inheritance", "--delay 1", heir=party.contract_key())["address"], 300_000)
+    desk.network.mine(2)
+    hours = far_hours(desk)
+    target = desk.compile("opened.json", "vault", f"--deadline {in_utc(desk, hours * HOUR)}", recovery=party.contract_key())["address"]
+    for file, source in ("claim", f"{claimed.name} --preimage-file {claimed.name}.secret"), ("refund", refunded):
+        desk.text(f"-w {name} contract spend {source} --to {target} -o {route}-{file}.psbt --yes")
+    desk.network.advance_time((hours + 1) * HOUR)
+    assert [broadcast(desk, route, f"{route}-{it}.psbt") for it in ("claim", "refund")] == [None, None]
+
+
+def test_a_spend_that_leaves_coins_is_sent_and_exits_with_8_until_none_are_left(desk):
+    file = desk.compile("crowded.json", "vault", "--delay 1")
+    recipients = [{"address": file["address"], "amount_sat": 50_000 + it} for it in range(101)]
+    for _ in range(2):
+        desk.network.wallet("payer").call("POST", "/payments", {"recipients": recipients})
+        desk.network.mine()
+    line = f"-w first contract spend crowded.json --to {SOMEBODY} --yes"
+    first = desk.run(line)
+    assert first.returncode == 8 and "102 coins remain in the contract; run this command again" in first.stderr, first.stderr
+    assert len(desk.esplora(f"/tx/{first.stdout.strip()}")["vin"]) == 100
+    second = desk.json(line)
+    assert (second["error"]["code"], second["data"]["coins_left"]) == ("contract-partial", 2)
+    assert len(desk.esplora(f"/tx/{desk.text(line)}")["vin"]) == 2
+
+
 @pytest.mark.parametrize("maker", ["", "-w first"], ids=["no wallet", "network's wallet"])
 def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
     swap = Swap(desk, 8, maker)
