@@ -33,7 +33,7 @@ const MAX_BYTES: u64 = 8 << 20;
 #[derive(Debug, clap::Args)]
 pub struct Options {
     /// Fail unless this address gets exactly this amount, such as bcrt1q...=0.1btc; may be repeated. A number without a
-    /// unit is in satoshis.
+    /// unit is in satoshis, and is refused under a ticker.
     #[arg(long, value_name = "ADDRESS=AMOUNT")]
     expect: Vec<String>,
     /// Fail unless the output of the one --expect has exactly this reference, such as an invoice number.

@@ -39,7 +39,7 @@ const STDOUT: &str = "-";
 /// Options of `consolidate`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ConsolidateArgs {
-    /// Merge only coins below this amount (50000, 50000sat or 0.0005btc)
+    /// Merge only coins below this amount (50000sat or 0.0005btc)
     #[arg(long, value_name = "AMOUNT")]
     below: Option<String>,
     /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]

@@ -49,7 +49,7 @@ pub(crate) enum ContractCommand {
 pub(crate) struct FundArgs {
     /// The contract file
     file: String,
-    /// Amount: 50000, 50000sat or 0.0005btc
+    /// Amount: 50000sat or 0.0005btc
     amount: String,
     /// Fee rate in sat/vB [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]

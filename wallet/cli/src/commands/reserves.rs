@@ -56,7 +56,7 @@ pub(crate) struct SignArgs {
     /// Prove control of one taproot coin of at least --amount without revealing which (unaudited)
     #[arg(long, requires = "amount")]
     private: bool,
-    /// The amount that a private proof claims: 50000, 50000sat or 0.0005btc
+    /// The amount that a private proof claims: 50000sat or 0.0005btc
     #[arg(long, requires = "private")]
     amount: Option<String>,
     /// The fewest keys that a private proof may hide among; it has all that qualify [default: 16]

@@ -94,7 +94,7 @@ pub(crate) struct TransactionArgs {
 /// Options of `stake bond`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct BondArgs {
-    /// Amount: 50000, 50000sat or 0.0005btc
+    /// Amount: 50000sat or 0.0005btc
     amount: String,
     #[command(flatten)]
     key: KeyArgs,
@@ -108,7 +108,7 @@ pub(crate) struct BondArgs {
 /// Options of `stake delegate`.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct DelegateArgs {
-    /// Amount: 50000, 50000sat or 0.0005btc
+    /// Amount: 50000sat or 0.0005btc
     amount: String,
     /// The sealing key, its delegate hash as `stake validators` lists it, or a founder's name
     #[arg(long, value_name = "KEY")]
@@ -126,7 +126,7 @@ pub(crate) struct UnbondArgs {
     /// Select all stake with this sealing key, delegate hash or founder's name
     #[arg(long, value_name = "KEY", conflicts_with = "outputs")]
     delegate: Option<String>,
-    /// Unbond only this much: 50000, 50000sat or 0.0005btc [default: all]
+    /// Unbond only this much: 50000sat or 0.0005btc [default: all]
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<String>,
     #[command(flatten)]
