@@ -24,7 +24,12 @@ async fn network(engine: &str, members: &[&str]) -> (Deployment, Vec<Process>) {
 }
 
 async fn request_change(node: &Process, data: &str, method: Method, body: &Value) -> StatusCode {
-    let url = format!("{}/v1/members/changes?force=true", node.url);
+    let query = if method == Method::POST {
+        "?force=true"
+    } else {
+        ""
+    };
+    let url = format!("{}/v1/members/changes{query}", node.url);
     let request = node
         .http
         .request(method, url)
