@@ -204,10 +204,10 @@ def test_the_first_start_of_the_service_marks_the_wallets_of_0_9_0_that_it_does_
     (owner.folder / "pow-wallets").rename(shop.files)
     try:
         shop.program.start()
-        wait_for("the service to look at the wallet", (shop.files / "alice.sqlite-mark").exists)
+        wait_for("the service to look at the wallet", (shop.files / "tap.sqlite-mark").exists)
     finally:
         shop.program.kill()
-    owner.environment["SYNOD_WALLET"] = "alice"
+    owner.environment["SYNOD_WALLET"] = "tap"
     assert owner.script("cp -a wallets new; is_copy new; is_copy wallets") == [True, False]
 
 
