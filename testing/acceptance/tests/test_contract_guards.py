@@ -30,6 +30,14 @@ def desk(network):
     return desk
 
 
+@pytest.fixture
+def own_desk(tmp_path):
+    """A desk whose clock no other test has advanced: `far_hours` doubles with each jump, and a mempool forgets after two weeks."""
+    with start(tmp_path) as network:
+        network.mine(11)
+        yield Desk(tmp_path, network)
+
+
 def code(desk, line):
     return (desk.json(line)["error"] or {}).get("code")
 
@@ -213,7 +221,8 @@ def broadcast(desk, route, file, is_allowed=False):
 
 
 @pytest.mark.parametrize("route", ["typed", "posted"])
-def test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are(desk, route):
+def test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are(own_desk, route):
+    desk = own_desk
     payer, name = funded_wallet(desk)
     desk.network.faucet(payer.new_address(), 1_000_000)
     desk.network.mine()
@@ -231,7 +240,8 @@ def test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_f
     assert desk.status(file)["unconfirmed_sat"] == 130_000
 
 
-def test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast(desk):
+def test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast(own_desk):
+    desk = own_desk
     desk.text("--dir signer create far", "synod-wallet-cold")
     desk.text("--dir signer export watch-only -o watched.json", "synod-wallet-cold")
     desk.text("--dir watcher create far --watch-only watched.json")
@@ -247,7 +257,8 @@ def test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast(desk
 
 
 @pytest.mark.parametrize("route", ["typed", "posted"])
-def test_a_signed_claim_or_refund_is_broadcast_into_a_contract_that_has_opened(desk, route):
+def test_a_signed_claim_or_refund_is_broadcast_into_a_contract_that_has_opened(own_desk, route):
+    desk = own_desk
     party, name = funded_wallet(desk)
     claimed, refunded = Swap(desk, 100, "--dir other", party.contract_key()), f"refunded-{route}.json"
     party.pay(desk.compile(refunded, "inheritance", "--delay 1", heir=party.contract_key())["address"], 300_000)
