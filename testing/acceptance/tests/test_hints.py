@@ -40,6 +40,8 @@ EXCEPTIONS = {
     "lab/src/case.rs": {"others", "byzantine"},
     "lab/src/plan.rs": {"others"},
     "services/node/src/events.rs": {"to_api"},
+    "services/node/src/http/members/change.rs": {"followers"},
+    "services/node/src/monitor/consensus.rs": {"followers"},
     "services/node/src/monitor/divergence.rs": {"refusal"},
     "services/wallet/src/http/wallets/signer_key.rs": {"wsh", "tr"},
     "services/wallet/src/lib.rs": {"faucet", "shop"},

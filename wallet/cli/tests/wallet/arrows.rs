@@ -42,6 +42,7 @@ fn the_wallet_depends_on_no_ledger_crate() {
         "synod-api",
         "synod-atomic-file",
         "synod-cli-output",
+        "synod-input",
         "synod-keyfile",
         "synod-payees",
         "synod-payment-text",

@@ -92,6 +92,7 @@ fn no_ledger_crate_is_in_the_cold_tree() {
         [
             "synod-atomic-file",
             "synod-cli-output",
+            "synod-input",
             "synod-keyfile",
             "synod-payment-text",
             "synod-records",
