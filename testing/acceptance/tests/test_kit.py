@@ -225,7 +225,7 @@ def test_mining_without_a_validator_is_refused_before_the_clock_moves(tmp_path):
 
 def test_a_query_in_place_of_the_body_is_refused_and_both_faucets_take_both_fields(kit):
     for name, path in [("control", "/control/v1/mine"), ("miner", "/v1/mine")]:
-        with pytest.raises(ControlError, match="no query parameters"):
+        with pytest.raises(ControlError, match="the field `blocks` of the JSON body"):
             service(kit, name).call("POST", path + "?blocks=5")
     for name, path in [("explorer", "/faucet"), ("control", "/control/v1/faucet")]:
         for field in ["amount", "amount_sat"]:
