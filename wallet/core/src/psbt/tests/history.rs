@@ -119,11 +119,13 @@ fn a_bump_conflicts_with_all_versions_of_one_payment_and_with_nothing_else() {
                     let review = reviewed(last, KIND, &records);
                     let case = format!("{a:03b} {b:03b} {c:03b} {is_same}");
                     assert_eq!(review.fee_bump.map(|it| it.old_fee_sat), expected, "{case}");
-                    let is_refused = !review.refusals(Overrides::default()).is_empty();
-                    assert_eq!(is_refused, expected.is_none() && c & (a | b) != 0, "{case}");
+                    let refusals = review.refusals(Overrides::default());
+                    let needs = |flag| refusals.iter().any(|it| it.flag() == Some(flag));
+                    let replaces = expected.is_none() && c & (a | b) != 0;
+                    assert_eq!(needs("--allow-replacement"), replaces, "{case}");
                     let can_pay_twice = c & a == 0 || (is_same && c & b == 0);
-                    let is_warned = !review.warnings().is_empty();
-                    assert_eq!(is_warned, can_pay_twice, "{case}");
+                    assert_eq!(needs("--allow-repeat"), can_pay_twice, "{case}");
+                    assert_eq!(refusals.is_empty(), !replaces && !can_pay_twice, "{case}");
                 }
             }
         }
