@@ -58,7 +58,7 @@ def test_what_makes_no_sense_is_refused_with_its_reason():
         (["attack", "lying-member", "--nodes", "4", "--byzantine", "4"], "at least one node has to be honest"),
         (["attack", "partition", "--nodes", "4", "--first", "4"], "both sides need a node"),
         (["sim", "replay", "bft: 2s jump 1"], "invalid step `2s jump 1`"),
-        (["compare", "--nodes", "2"], "3..=50"),
+        (["compare", "--nodes", "2"], "from 3 to 50"),
     ]:
         answer = run(*arguments, code=2)
         assert why in answer["error"]["message"], answer

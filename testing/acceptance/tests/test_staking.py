@@ -26,7 +26,7 @@ def test_founders_start_a_long_lived_pos_network(tmp_path):
             if "create-network" in text:
                 assert "loses 5 % of its bond and of the stake delegated to it" in (tmp_path / "errors.log").read_text()
                 assert "Failures: 0 of 2 founders may fail" in (tmp_path / "errors.log").read_text()
-                assert "the founders' coins can be spent from block 102" in (tmp_path / "errors.log").read_text()
+                assert "the first balances can be spent from block 101" in (tmp_path / "errors.log").read_text()
             if "stake validators" in text:
                 assert output.count("commission 5 %") == 2
     finally:
