@@ -93,10 +93,10 @@ def test_only_blocks_that_members_decided_name_their_certifiers(tmp_path):
     assert "Certified by" not in genesis and "signed this block" not in genesis
 
 
-# The last lines of 0.8.0, whose runs had shown the effects of these steps.
+# The last lines that 0.9.0 prints.
 @pytest.mark.parametrize("run, figures", [
     ("pow: 8s kill 1; 20s start 1", "9 blocks, 90 messages; digest b014b2d54acfee9d"),
-    ("dpos: 8s kill 1; 20s start 1", "14 blocks, 133 messages; digest 9845a76f5498092b"),
+    ("dpos rules=3: 8s kill 1; 20s start 1", "14 blocks, 133 messages; digest 8202addda05897f7"),
     ("raft: 8s remove 1", "21 blocks, 1582 messages; digest 0f4660d0e6dedddd"),
 ])
 def test_a_replay_keeps_its_piped_summary(user, run, figures):
