@@ -431,7 +431,11 @@ def test_the_queue_says_why_it_does_not_raise_a_direct_payment(network):
     network.mine()
 
 
-def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(network):
+def test_payouts_that_cannot_be_paid_are_set_aside_and_a_stalled_queue_shows(tmp_path, request):
+    # The gauges count all wallets, and other tests leave restores open.
+    network = Network.up(tmp_path, "--test", "--nodes", "1")
+    request.addfinalizer(network.stop)
+    network.set_fees(1)
     wallet = network.create_wallet("small", 100_000_000)
     wallet.configure_payouts(paused=True, batch_size=10, max_age_s=0, fee_rate=80)
     *small, unfunded, large = (wallet.create_payout(SOMEBODY, sat)["id"] for sat in [2_000] * 19 + [200_000_000, 50_000_000])
