@@ -8,7 +8,7 @@ from network import bearer, get, request
 
 TOLERANT_TAGS = {"esplora", "mempool-v1", "lightning", "p2p"}
 # Values for the parameters of a path. Any other gets 1.
-PATH_VALUES = dict.fromkeys(("txid", "hash"), "1" * 64) | {"name": "alice", "mending": "bump", "fingerprint": "1" * 8}
+PATH_VALUES = dict.fromkeys(("txid", "hash", "payment_hash"), "1" * 64) | {"name": "alice", "mending": "bump", "fingerprint": "1" * 8}
 
 
 def user_operations(endpoint):
