@@ -25,6 +25,8 @@ enum Cli {
     Own(Box<Command>),
     /// Create wallets, send and receive coins, sign PSBTs and stake.
     Wallet(wallet::WalletArgs),
+    /// Call a JSON-RPC method of Bitcoin Core on a running network.
+    Rpc(compat::rpc::RpcArgs),
 }
 
 #[derive(Subcommand)]
@@ -131,6 +133,7 @@ pub fn run() -> ExitCode {
     let as_json = words.iter().any(|word| word == "--json");
     let command = match parse(&words) {
         Ok(Cli::Wallet(args)) => return wallet::run(args),
+        Ok(Cli::Rpc(args)) => return compat::rpc::run(&args),
         Ok(Cli::Own(command)) => *command,
         Err(error) if as_json && error.use_stderr() => {
             let message = error.to_string();

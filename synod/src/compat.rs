@@ -9,6 +9,7 @@ mod bitcoin_cli;
 mod bitcoind;
 mod electrs;
 mod options;
+pub(crate) mod rpc;
 
 use std::ffi::OsString;
 use std::io::Write as _;

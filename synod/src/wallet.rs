@@ -30,7 +30,7 @@ pub(crate) fn run(args: WalletArgs) -> ExitCode {
     }
     let mut words = vec![OsString::from(PROGRAM)];
     words.extend(args.arguments);
-    synod_wallet::cli::run_with(PROGRAM, &words)
+    synod_wallet::cli::run_with(PROGRAM, &words, crate::compat::rpc::method_tip)
 }
 
 /// Refuses to use a network of this machine while the other commands control a remote one, unless the user has chosen.

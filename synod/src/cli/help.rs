@@ -6,6 +6,8 @@ use clap::Command;
 use synod_wallet::help::{overview, show_only};
 use synod_wallet::resolve::TxidPrefix;
 
+use crate::compat::rpc;
+
 const BLOCK_TIME_TIP: &str =
     "to change the block time, run `synod down` and then `synod up --block-time 1s`";
 
@@ -34,7 +36,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Simulate consensus", &["compare", "attack", "sim"]),
     (
         "Work with other tools",
-        &["compat", "doctor", "health", "manuals"],
+        &["rpc", "compat", "doctor", "health", "manuals"],
     ),
 ];
 
@@ -60,7 +62,7 @@ pub(super) fn brief(command: Command) -> Command {
         .mut_subcommand("up", |up| show_only(up, COMMON_UP))
 }
 
-/// Inserts the subcommand that only reads where none is given.
+/// Inserts the subcommand that only reads where none is given, and completes other spellings.
 pub(super) fn with_defaults(words: &[OsString]) -> Vec<OsString> {
     let word = |index: usize| words.get(index).and_then(|it| it.to_str());
     let is_bare = word(2).is_none_or(|it| it.starts_with("--") && it != "--help");
@@ -71,6 +73,7 @@ pub(super) fn with_defaults(words: &[OsString]) -> Vec<OsString> {
         Some("tx") if word(2).is_some_and(|it| it.parse::<TxidPrefix>().is_ok()) => {
             completed.insert(2, "show".into());
         }
+        Some("rpc") => completed = words.iter().map(rpc::as_long_option).collect(),
         Some("version") => completed[1] = "--version".into(),
         _ => {}
     }
@@ -91,9 +94,9 @@ pub(super) fn tip(name: &str) -> Option<String> {
         "reset" | "clean" => return Some("`synod down --delete` erases the network and its wallets; `synod up` then starts a new one".to_owned()),
         "block-time" | "blocktime" | "interval" => return Some(BLOCK_TIME_TIP.to_owned()),
         "cold" => return Some("use the program `synod-wallet-cold`".to_owned()),
-        "miner" | "explorer" | "validator" | "rpc" => return Some(format!("use the program `synod-{name}`")),
+        "miner" | "explorer" | "validator" => return Some(format!("use the program `synod-{name}`")),
         _ if synod_node::cli::command().find_subcommand(name).is_some() && synod_wallet::cli::command().find_subcommand(name).is_none() => return Some(format!("use `synod-node {name}`")),
-        _ => return synod_wallet::cli::command().find_subcommand(name).map(|_| format!("use the subcommand 'wallet {name}'")),
+        _ => return synod_wallet::cli::command().find_subcommand(name).map(|_| format!("use the subcommand 'wallet {name}'")).or_else(|| rpc::method_tip(name)),
     };
     Some(format!("use the subcommand '{meant}'"))
 }

@@ -31,9 +31,9 @@ const WALLET_NOT_SPECIFIED: i32 = -19;
 
 /// The `error` member of a response.
 #[derive(Debug, Deserialize)]
-struct RpcError {
-    code: i32,
-    message: String,
+pub(super) struct RpcError {
+    pub(super) code: i32,
+    pub(super) message: String,
 }
 
 #[derive(Deserialize)]
@@ -43,7 +43,7 @@ struct Response {
 }
 
 /// A result as the server wrote it, so that amounts keep their digits, or the server's error.
-type Outcome = Result<String, RpcError>;
+pub(super) type Outcome = Result<String, RpcError>;
 
 #[tokio::main(flavor = "current_thread")]
 pub(super) async fn run(words: &[OsString]) -> Result<ExitCode> {
@@ -77,22 +77,25 @@ pub(super) async fn run(words: &[OsString]) -> Result<ExitCode> {
     if is_on("stdin") {
         words.extend(lines.collect::<io::Result<Vec<_>>>()?);
     }
-    let server = Server::new(&options, password.filter(|it| !it.is_empty()))?;
-    let outcome = if is_on("generate") {
-        server.generate(&words).await?
-    } else {
-        let (method, words) = words
-            .split_first()
-            .context("too few parameters (need at least command)")?;
-        server
-            .call(method, &parameters(method, words, is_on("named"))?)
-            .await?
-    };
-    Ok(print(&outcome))
+    let user = options.text("rpcuser").unwrap_or_default();
+    let password = password.filter(|it| !it.is_empty());
+    let login = password.map(|it| format!("{user}:{it}"));
+    let server = Server::new(&options, url_of(&options)?, login)?;
+    Ok(print(&server.send(&words).await?))
+}
+
+fn url_of(options: &Options) -> Result<Url> {
+    let (host, port) = host_and_port(options.text("rpcconnect").unwrap_or("127.0.0.1"), 0)?;
+    let port = options.parsed("rpcport")?.or((port != 0).then_some(port));
+    ensure!(
+        options.is_regtest()? || port.is_some(),
+        "Synod runs only regtest, not the main network; add -regtest"
+    );
+    Url::parse(&http_url((host, port.unwrap_or(RPC_PORT)))).context("invalid -rpcconnect")
 }
 
 /// Prints a string bare, other results as JSON, and an error with its code, which is also the exit code.
-fn print(outcome: &Outcome) -> ExitCode {
+pub(super) fn print(outcome: &Outcome) -> ExitCode {
     // A reader that has seen enough does not change the outcome.
     let _ = match outcome {
         Ok(json) => match serde_json::from_str::<Option<String>>(json) {
@@ -120,24 +123,16 @@ fn print(outcome: &Outcome) -> ExitCode {
     ExitCode::from(code.to_le_bytes()[0])
 }
 
-struct Server<'a> {
+pub(super) struct Server<'a> {
     options: &'a Options,
     http: reqwest::Client,
     url: Url,
-    /// Without one, the cookie is used.
-    password: Option<String>,
+    /// `USER:PASSWORD`. Without it, the cookie is used.
+    login: Option<String>,
 }
 
 impl<'a> Server<'a> {
-    fn new(options: &'a Options, password: Option<String>) -> Result<Self> {
-        let (host, port) = host_and_port(options.text("rpcconnect").unwrap_or("127.0.0.1"), 0)?;
-        let port = options.parsed("rpcport")?.or((port != 0).then_some(port));
-        ensure!(
-            options.is_regtest()? || port.is_some(),
-            "Synod runs only regtest, not the main network; add -regtest"
-        );
-        let mut url = Url::parse(&http_url((host, port.unwrap_or(RPC_PORT))))
-            .context("invalid -rpcconnect")?;
+    pub(super) fn new(options: &'a Options, mut url: Url, login: Option<String>) -> Result<Self> {
         if let (Some(wallet), Ok(mut path)) = (options.text("rpcwallet"), url.path_segments_mut()) {
             path.pop_if_empty().extend(["wallet", wallet]);
         }
@@ -152,8 +147,21 @@ impl<'a> Server<'a> {
             options,
             http: http.build()?,
             url,
-            password,
+            login,
         })
+    }
+
+    /// Sends what the words after the options ask for.
+    pub(super) async fn send(&self, words: &[String]) -> Result<Outcome> {
+        let is_on = |name| self.options.flag(name) == Some(true);
+        if is_on("generate") {
+            return self.generate(words).await;
+        }
+        let (method, words) = words
+            .split_first()
+            .context("too few parameters (need at least command)")?;
+        self.call(method, &parameters(method, words, is_on("named"))?)
+            .await
     }
 
     /// Mines blocks to a new address of the wallet.
@@ -204,14 +212,13 @@ impl<'a> Server<'a> {
 
     /// The inner error means that the call was not received, because the server does not run.
     async fn post(&self, body: &str) -> Result<Result<Outcome>> {
-        let cookie_file = self.options.file("rpccookiefile", ".cookie")?;
-        let cookie = || synod_input::read_text(cookie_file.as_ref()?).ok();
-        let user = self.options.text("rpcuser").unwrap_or_default();
-        let login = self
-            .password
-            .as_ref()
-            .map(|it| format!("{user}:{it}"))
-            .or_else(cookie);
+        let login = match &self.login {
+            None => {
+                let cookie_file = self.options.file("rpccookiefile", ".cookie")?;
+                cookie_file.and_then(|it| synod_input::read_text(it).ok())
+            }
+            given => given.clone(),
+        };
         let mut request = self.http.post(self.url.clone()).body(body.to_owned());
         if let Some((user, password)) = login
             .as_deref()
@@ -231,7 +238,7 @@ impl<'a> Server<'a> {
         };
         let status = response.status();
         if status == StatusCode::UNAUTHORIZED {
-            if self.password.is_some() {
+            if self.login.is_some() {
                 bail!("Authorization failed: Incorrect rpcuser or rpcpassword");
             }
             // A starting server writes its cookie after it has bound its port.

@@ -169,17 +169,25 @@ pub fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    run_with("synod-wallet", &Vec::from_iter(std::env::args_os()))
+    run_with("synod-wallet", &Vec::from_iter(std::env::args_os()), |_| {
+        None
+    })
 }
 
 /// Runs a command line, whose hints name `program`.
-pub fn run_with(program: &'static str, words: &[OsString]) -> ExitCode {
+/// `command_tip` may explain an unknown command that this program has elsewhere.
+pub fn run_with(
+    program: &'static str,
+    words: &[OsString],
+    command_tip: fn(&str) -> Option<String>,
+) -> ExitCode {
     let layout = if help::is_brief(words) {
         help::brief
     } else {
         help::grouped
     };
-    let (mut cli, as_json) = match parse::<Cli>(layout(Cli::command(), program), words) {
+    let (mut cli, as_json) = match parse::<Cli>(layout(Cli::command(), program), words, command_tip)
+    {
         Ok(parsed) => parsed,
         Err(exit) => return exit,
     };

@@ -87,10 +87,11 @@ pub fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    let (cli, as_json) = match parse::<Cli>(command(), &Vec::from_iter(std::env::args_os())) {
-        Ok(parsed) => parsed,
-        Err(exit) => return exit,
-    };
+    let (cli, as_json) =
+        match parse::<Cli>(command(), &Vec::from_iter(std::env::args_os()), |_| None) {
+            Ok(parsed) => parsed,
+            Err(exit) => return exit,
+        };
     let invocation = Invocation::new("synod-wallet-cold", &cli.common);
     output::print(invocation.complete(execute(cli)), as_json)
 }

@@ -59,12 +59,14 @@ impl CommonArgs {
 }
 
 /// Parses a command line; a usage error is printed, as an envelope when `--json` is among the words.
+/// `command_tip` may explain an unknown command that another program has.
 ///
 /// # Errors
 /// The exit code that the process ends with.
 pub fn parse<C: FromArgMatches>(
     command: Command,
     words: &[OsString],
+    command_tip: fn(&str) -> Option<String>,
 ) -> Result<(C, bool), ExitCode> {
     let as_json = words.iter().any(|word| word == "--json");
     let is_brief = help::is_brief(words);
@@ -78,8 +80,12 @@ pub fn parse<C: FromArgMatches>(
     } else {
         command
     };
+    let tip = |word: &str| {
+        let own = tip(&name, word).map(str::to_owned);
+        own.or_else(|| command_tip(word).filter(|_| name.is_empty()))
+    };
     help::try_matches(command, words)
-        .map_err(|error| help::suggest(error, words, |word| tip(&name, word).map(str::to_owned)))
+        .map_err(|error| help::suggest(error, words, tip))
         .and_then(|matches| {
             ineffective::check(&matches).and_then(|()| C::from_arg_matches(&matches))
         })
