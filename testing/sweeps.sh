@@ -155,13 +155,13 @@ sweep kubernetes 'the Helm chart and its manual on a real cluster, whose pods fa
 
 # Explorer and JSON-RPC.
 sweep themes 'every page of the explorer in every theme' \
-    'services/explorer/assets/ services/explorer/templates/ services/explorer/src/pages/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
+    'services/explorer/assets/ services/explorer/templates/ services/explorer/src/pages/ services/explorer/src/texts/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
     'SYNOD_ALL_THEMES=1 acceptance test_browser.py -k theme'
 sweep open-pages 'a payment while many explorer pages are open' \
     'crates/support/service/src/' \
     'needs_open_files $(($(scaled 16000) + 500)); SYNOD_OPEN_PAGES=$(scaled 2000) acceptance test_http_settings.py -k open_pages'
 sweep idle-explorer 'an explorer on PostgreSQL that stays idle' \
-    'services/explorer/src/shared_database services/explorer/index/' \
+    'services/explorer/src/state/shared_database services/explorer/index/' \
     'SYNOD_OPERATOR_SEEDS=1 testing/acceptance/postgres.sh testing/acceptance/run.sh tests/test_frozen_explorer.py -k idle'
 sweep webhook-shop 'a shop that keeps its books from webhook events' \
     'crates/support/webhooks/ services/explorer/*/webhooks' \

@@ -25,19 +25,21 @@ use synod_service::{
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
-use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::access::{Editors, Role};
-use crate::config::ExplorerConfig;
 use crate::document::Document;
+use crate::electrum;
 use crate::error::ExplorerError;
-use crate::fees::{self, FeeCache};
-use crate::http::state::Explorer;
-use crate::http::{esplora, mempool_space, v1};
-use crate::{
-    consensus_health, electrum, index_file, proxy, readiness, shared_database, visitors, webhooks,
-};
+use crate::esplora::{self, mempool_space};
+use crate::index_file;
+use crate::proxy;
+use crate::state::access::{Editors, Role};
+use crate::state::config::ExplorerConfig;
+use crate::state::fees::{self, FeeCache};
+use crate::state::{Explorer, consensus_health, readiness, shared_database, webhook_positions};
+use crate::v1;
+use crate::visitors;
+use crate::webhooks;
 
 /// Routes that any page may post to: they need no token and spend nothing without a signature.
 const PUBLIC_WRITES: [&str; 12] = [
@@ -131,7 +133,7 @@ async fn follow_and_serve(
         lightning: Arc::new(Lightning::new(Arc::clone(&config.lightning))?),
         shutdown: shutdown.child(),
         records,
-        webhook_positions: webhooks::FeedPositions::default(),
+        webhook_positions: webhook_positions::FeedPositions::default(),
         may_gain_webhooks: Arc::new(config.database.is_some().into()),
     };
     explorer.names.set_given(explorer.records.names().await?);
@@ -215,8 +217,12 @@ fn spawn_tasks(
         )),
         tokio::spawn(consensus_health::watch(explorer.clone())),
         tokio::spawn(fees::refresh(explorer.clone())),
-        tokio::spawn(crate::pages::restore_wallet_names(explorer.clone())),
-        tokio::spawn(crate::stake::record_missed_slots(explorer.clone())),
+        tokio::spawn(crate::state::wallet_names::restore_wallet_names(
+            explorer.clone(),
+        )),
+        tokio::spawn(crate::state::missed_slots::record_missed_slots(
+            explorer.clone(),
+        )),
         tokio::spawn(webhooks::run(
             explorer.clone(),
             config.handle.clone(),
@@ -313,7 +319,9 @@ impl ServerContext {
         let undocumented = Router::new()
             .nest("/api/v1", shared)
             .with_state(explorer.clone())
-            .layer(axum::middleware::from_fn(crate::http::reply::not_modified))
+            .layer(axum::middleware::from_fn(
+                crate::esplora::reply::not_modified,
+            ))
             .route(
                 "/api/v1/services/{*rest}",
                 any(mempool_space::nothing_is_sold),

@@ -7,9 +7,9 @@
 mod blocks;
 mod connection;
 mod fees;
-mod message;
+pub(crate) mod message;
 mod scripts;
-mod session;
+pub(crate) mod session;
 mod subscriptions;
 mod transactions;
 mod version;
@@ -20,52 +20,16 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use synod_service::SessionPermit;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::task::TaskTracker;
 
 use self::message::RpcError;
 use self::session::Session;
-use crate::http::state::Explorer;
+use crate::state::Explorer;
+use crate::state::config::ElectrumConfig;
 
 /// The wait after the operating system refused a connection.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-
-/// The settings of the Electrum listener.
-#[derive(Clone, Debug)]
-pub struct ElectrumConfig {
-    /// Open connections; a further one gets an error and is closed.
-    pub max_sessions: usize,
-    /// Script subscriptions of one session; a further one is refused.
-    pub max_subscriptions: usize,
-    /// Requests in one batch; a larger batch is refused as a whole.
-    pub max_batch: usize,
-    /// Bytes of one line; a longer one ends the session.
-    pub max_line_bytes: usize,
-    /// Bytes of a batch's response after which its remaining requests are refused.
-    pub max_batch_response_bytes: usize,
-    /// Confirmed transactions of one script; a longer history is refused.
-    pub max_history: usize,
-    /// How long a session may send nothing before it is closed.
-    pub idle_timeout: Duration,
-    /// Each change makes the sessions that subscribed to headers send the tip again.
-    pub repeat_tip: watch::Sender<()>,
-}
-
-impl Default for ElectrumConfig {
-    fn default() -> Self {
-        Self {
-            max_sessions: 256,
-            max_subscriptions: 20_000,
-            max_batch: 1000,
-            max_line_bytes: 2 * 1024 * 1024,
-            max_batch_response_bytes: 16 * 1024 * 1024,
-            max_history: 100_000,
-            idle_timeout: Duration::from_secs(3600),
-            repeat_tip: watch::Sender::default(),
-        }
-    }
-}
 
 /// Serves until shutdown, which closes all sessions.
 ///

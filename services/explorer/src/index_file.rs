@@ -10,8 +10,8 @@ use synod_explorer_index::store::{IndexLocation, Store, Writer};
 use synod_service::DataDir;
 use synod_service::atomic_file::private;
 
-use crate::config::ExplorerConfig;
 use crate::error::ExplorerError;
+use crate::state::config::ExplorerConfig;
 
 /// The file of the index in the data directory.
 const INDEX: &str = "explorer.sqlite";

@@ -10,41 +10,36 @@
 //! May depend on: `synod-explorer-index`, `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: the node's database, ledger rules, keys.
 
-mod access;
+mod actions;
 mod app;
-mod config;
-mod consensus_health;
-mod console;
 mod document;
 mod electrum;
 mod error;
+mod esplora;
 mod export;
-mod faucet;
-mod fees;
-mod handle;
-mod http;
 mod index_file;
 mod instance;
-mod monitor;
 mod pages;
 mod proxy;
-mod readiness;
 mod settings;
-mod shared_database;
-mod stake;
+mod state;
+mod texts;
+mod truncation;
+mod v1;
+mod views;
 mod visitors;
 mod webhooks;
 
 pub use app::{Listeners, openapi, run};
-pub use config::{ExplorerConfig, TOKEN_FILE};
-pub use console::{Console, Operator, Producer, ProducerClient};
-pub use electrum::ElectrumConfig;
 pub use error::ExplorerError;
-pub use faucet::{Faucet, WalletFaucet};
-pub use handle::ExplorerHandle;
 pub use index_file::is_data_file;
 pub use instance::NetworkInstance;
 pub use settings::Arguments;
+pub use state::config::ElectrumConfig;
+pub use state::config::{ExplorerConfig, TOKEN_FILE};
+pub use state::console::{Console, Operator, Producer, ProducerClient};
+pub use state::faucet::{Faucet, WalletFaucet};
+pub use state::handle::ExplorerHandle;
 pub use synod_api::node::Retarget;
 pub use synod_explorer_index::follow::{IdentityError, LiveEvent};
 pub use synod_explorer_index::names::Names;

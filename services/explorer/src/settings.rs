@@ -13,8 +13,13 @@ use synod_service::config::{HttpArguments, HttpSettings, Sources};
 use synod_service::{Shutdown, Token, bind_option};
 use toml::{Table, Value};
 
+use crate::ExplorerConfig;
+use crate::Listeners;
+use crate::Names;
+use crate::Retarget;
+use crate::WalletFaucet;
 use crate::export::Export;
-use crate::{ExplorerConfig, Listeners, Names, Retarget, WalletFaucet, run};
+use crate::run;
 
 /// The prefix of this service's variables in the environment.
 const ENVIRONMENT: &str = "SYNOD_EXPLORER_";

@@ -10,8 +10,9 @@ use synod_service::{Limits, RouteClass};
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::http::state::Explorer;
-use crate::http::{mempool_space, v1};
+use crate::esplora::mempool_space;
+use crate::state::Explorer;
+use crate::v1;
 
 /// Pages that are rendered at once; further ones wait. All open pages reload after a block, and API requests must not
 /// queue for the index behind all of them.

@@ -7,7 +7,6 @@
 mod deliver;
 mod messages;
 mod payments;
-mod positions;
 mod revert;
 mod scan;
 
@@ -16,10 +15,9 @@ use std::time::Duration;
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::sync::Notify;
 
-pub(crate) use self::deliver::{IndexOutbox, new_sender, register_gauge};
-pub(crate) use self::positions::FeedPositions;
-use crate::handle::ExplorerHandle;
-use crate::http::state::Explorer;
+pub(crate) use self::deliver::register_gauge;
+use crate::state::Explorer;
+use crate::state::handle::ExplorerHandle;
 
 /// How often the database is checked for what other explorers changed, and failed work is tried again.
 const POLL: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::message::{Code, Params, RpcError, RpcResult};
 use super::session::Session;
-use crate::fees::rate_within;
+use crate::state::fees::rate_within;
 
 /// Converts satoshis to coins.
 pub(super) fn coins(sat: f64) -> f64 {

@@ -8,7 +8,7 @@ use synod_explorer_index::snapshot::SnapshotError;
 use synod_explorer_index::store::StoreError;
 use synod_primitives::hex;
 
-use crate::http::reply::Refusal;
+use crate::state::refusal::Refusal;
 
 /// The error codes of JSON-RPC and of ElectrumX.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

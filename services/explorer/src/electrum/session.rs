@@ -6,11 +6,11 @@ use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 use synod_explorer_index::snapshot::Snapshot;
 
-use super::ElectrumConfig;
 use super::message::{Call, Code, Params, RpcError, RpcResult};
 use super::subscriptions::Subscriptions;
 use super::version::{Requested, Version};
-use crate::http::state::Explorer;
+use crate::state::Explorer;
+use crate::state::config::ElectrumConfig;
 
 const SERVER_NAME: &str = concat!("Synod ", env!("CARGO_PKG_VERSION"));
 

@@ -9,9 +9,9 @@ use super::blocks::format_branch;
 use super::fees::coins;
 use super::message::{Code, Params, RpcError, RpcResult, format_hash};
 use super::session::Session;
-use crate::http::esplora::body::address_of;
-use crate::http::esplora::broadcast;
-use crate::http::esplora::package::{self, PackageBody};
+use crate::actions::broadcast;
+use crate::actions::package::{self, PackageBody};
+use crate::views::scripts::address_of;
 
 impl Session {
     pub(super) async fn broadcast(&self, params: &Params) -> RpcResult {

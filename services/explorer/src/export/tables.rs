@@ -15,7 +15,7 @@ use synod_records::Change;
 use synod_script::esplora_type;
 
 use super::table_writer::{Column, FILE, Kind, PARTITION_PREFIX, TableWriter};
-use crate::http::esplora::body::address_of;
+use crate::views::scripts::address_of;
 
 pub(super) const BLOCKS_FOLDER: &str = "blocks";
 pub(super) const RECORDS_FOLDER: &str = "records";

@@ -1,5 +1,12 @@
 //! `GET /block/{hash or height}` and `GET /blocks`.
 
+pub(crate) mod audit;
+pub(crate) mod block_map;
+pub(crate) mod block_parts;
+pub(crate) mod header;
+pub(crate) mod proposers;
+pub(crate) mod seal;
+
 use askama::Template;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -12,18 +19,19 @@ use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::{BlockHash, hex};
 
-use super::audit::AuditPart;
-use super::block_filter::{BlockFilter, read_blocks};
-use super::block_map::{self, MappedTransaction};
-use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::html::{self, Html};
-use super::inputs_outputs::owner;
-use super::page::{Page, Visit, respond};
-use super::parts::{Fact, ROWS, Tile, TxRow, depth, fact, legend, mono, rich};
-use super::summary::origin_label;
-use super::texts::Texts;
-use super::{header, proposers, seal};
-use crate::http::state::Explorer;
+use self::audit::AuditPart;
+use self::block_map::MappedTransaction;
+use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{Fact, Tile, TxRow, depth, fact, legend, mono, rich};
+use super::transaction::inputs_outputs::owner;
+use super::transaction::summary::origin_label;
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
+use crate::views::blocks::{find, proposer_ids};
+use crate::views::paths::ROWS;
 
 /// Transactions on one page, and blocks on one.
 const PAGE: u32 = ROWS as u32;
@@ -113,19 +121,6 @@ pub(crate) async fn list(
 ) -> Response {
     let outcome = show_list(&explorer, &visit, &filter).await;
     page_or_error(&explorer, &visit, outcome)
-}
-
-pub(super) async fn find(
-    snapshot: &mut Snapshot,
-    name: &str,
-) -> Result<Option<BlockRecord>, ExploreError> {
-    if let Ok(hash) = name.parse::<BlockHash>() {
-        return snapshot.block(hash).await;
-    }
-    match name.parse() {
-        Ok(height) => Ok(snapshot.reader.block_at(height).await?),
-        Err(_) => Ok(None),
-    }
 }
 
 async fn show(explorer: &Explorer, visit: &Visit, name: &str, query: &BlockQuery) -> PageResult {
@@ -312,7 +307,9 @@ async fn show_list(explorer: &Explorer, visit: &Visit, filter: &BlockFilter) -> 
         .coinbases_up_to(from, proposers::MAX_SQUARES)
         .await?;
     let rules = snapshot.reader.coinbase_rules().await?;
-    let roster = proposers::fetch_roster(explorer).await.unwrap_or_default();
+    let roster = proposer_ids::fetch_roster(explorer)
+        .await
+        .unwrap_or_default();
     let by_height = proposers::identify(explorer, &coinbases, rules, &roster);
     let tile = |record: &BlockRecord| Tile {
         proposer: by_height.get(&record.height).cloned(),

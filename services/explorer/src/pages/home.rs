@@ -1,5 +1,7 @@
 //! `GET /`.
 
+pub(crate) mod consensus_card;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -10,16 +12,16 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, ReorgRecord};
 use synod_explorer_index::{statistics, text};
 
-use super::consensus_card::ConsensusCard;
-use super::failure::{PageResult, page_or_error};
-use super::html::{self, Html};
-use super::page::{Page, Visit, respond};
-use super::parts::{Tile, TxRow, fill, legend, level};
+use self::consensus_card::ConsensusCard;
+use super::common::failure::{PageResult, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{Tile, TxRow, fill, legend, level};
 use super::reorgs::ReorgRow;
 use super::stake::compact;
-use super::summary::Progress;
-use super::texts::Texts;
-use crate::http::state::Explorer;
+use super::transaction::summary::Progress;
+use crate::state::Explorer;
+use crate::texts::Texts;
 
 /// Blocks in the strip and in the chart.
 const STRIP: u32 = 10;
@@ -141,7 +143,7 @@ impl Summary {
                 .map(grouped),
             waiting: text::grouped(pool.len() as u64),
             waiting_size: size(pool),
-            next_fee: super::mempool::next_fee(explorer).await,
+            next_fee: crate::pages::mempool::next_fee(explorer).await,
             chart,
             median,
         }

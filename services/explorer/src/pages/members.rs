@@ -1,5 +1,7 @@
 //! `GET /members`: the members of a permissioned network.
 
+pub(crate) mod votes;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -9,16 +11,16 @@ use synod_api::node::{MemberBody, MemberRole, MemberStatus, ProposedChange};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
-use super::failure::{PageResult, error_page, page_or_error};
-use super::html::{self, Html};
-use super::page::{Page, Visit, respond};
-use super::parts::{Fact, fact, rich};
-use super::proposers::{self, Roster};
-use super::table::{download, name_of, optional, plain, variant};
-use super::texts::Texts;
-use crate::consensus_health::reachable_members;
-use crate::http::reply::Refusal;
-use crate::http::state::Explorer;
+use super::block::proposers;
+use super::common::failure::{PageResult, error_page, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{Fact, fact, rich};
+use super::common::table::{download, name_of, optional, plain, variant};
+use crate::state::Explorer;
+use crate::state::consensus_health::reachable_members;
+use crate::texts::Texts;
+use crate::views::members::{fetch_members, roster};
 
 /// A member.
 struct Row {
@@ -79,19 +81,6 @@ pub(super) async fn members(State(explorer): State<Explorer>, visit: Visit) -> R
     page_or_error(&explorer, &visit, outcome)
 }
 
-/// Queries the node; `None` unless the network is permissioned.
-async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
-    match explorer.node.members().await {
-        Ok(status) => Ok(Some(explorer.monitor.with_faults(status))),
-        // A node responds with 409 under another engine, and 404 where it is too old.
-        Err(error) if matches!(error.status(), Some(404 | 409)) => Ok(None),
-        Err(error) => {
-            tracing::debug!(%error, "cannot fetch the members from the node");
-            Err(Refusal::unavailable("the node is unreachable"))
-        }
-    }
-}
-
 async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>) -> PageResult {
     let (t, now, names) = (
         visit.language.texts(),
@@ -123,11 +112,6 @@ async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>)
         rounds,
     };
     Ok(respond(StatusCode::OK, &page))
-}
-
-pub(super) fn roster(status: &MemberStatus, names: &Names) -> Roster {
-    let keys = status.members.iter().map(|it| it.key.to_string());
-    keys.map(|key| (key.clone(), names.of(&key))).collect()
 }
 
 /// The current step for the home page: the term or round, who leads it, and whether a quorum is reachable.

@@ -1,5 +1,7 @@
 //! `GET /mempool`.
 
+pub(crate) mod projected;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -10,13 +12,14 @@ use synod_explorer_index::pool::PoolView;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
-use super::failure::{PageQuery, PageResult, page_or_error};
+use super::common::failure::{PageQuery, PageResult, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{TxRow, legend, level};
 use super::home::{ProjectedTile, size};
-use super::html::{self, Html};
-use super::page::{Page, Visit, respond};
-use super::parts::{ROWS, TxRow, legend, level};
-use super::texts::Texts;
-use crate::http::state::Explorer;
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::paths::ROWS;
 
 /// Transactions listed.
 const LATEST: usize = 16;
@@ -89,7 +92,7 @@ async fn show(explorer: &Explorer, visit: &Visit, from: Option<usize>) -> PageRe
 /// The fee rate for the next block; a dash while it is unknown.
 pub(super) async fn next_fee(explorer: &Explorer) -> String {
     match explorer.fee_estimates().await {
-        Ok(fees) => text::rate(crate::fees::rate_within(&fees, 1)),
+        Ok(fees) => text::rate(crate::state::fees::rate_within(&fees, 1)),
         Err(_) => "–".to_owned(),
     }
 }

@@ -5,12 +5,9 @@
 mod actions;
 mod diagram;
 mod experiments;
-pub(super) mod nodes_json;
 mod sides;
 mod timeline;
-mod topology;
 mod wallet_actions;
-pub(super) mod wallet_names;
 mod wallets;
 
 use askama::Template;
@@ -25,20 +22,19 @@ use synod_explorer_index::text;
 pub(super) use self::actions::{act, sign_in};
 use self::sides::SideCard;
 use self::timeline::TimelineRow;
-use self::topology::{SeenNode, Topology};
 use self::wallets::DemoWallets;
-pub(super) use self::wallets::{is_demo_wallet, with_wallet_names};
-use super::consensus_card::ConsensusCard;
-use super::failure::{PageResult, page_or_error};
+use super::block::proposers::Proposers;
+use super::common::failure::{PageResult, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::status::ProgressLabel;
+use super::home::consensus_card::ConsensusCard;
 use super::home::{paced_blocks, recent_blocks};
-use super::html::{self, Html};
-use super::node_tips::Standing;
-use super::page::{Page, Visit, respond};
-use super::proposers::Proposers;
-use super::status::ProgressLabel;
-use super::texts::Texts;
-use crate::http::state::Explorer;
-use crate::monitor::{ProducerSample, Sample};
+use super::reorgs::node_tips::Standing;
+use crate::state::Explorer;
+use crate::state::monitor::{ProducerSample, Sample};
+use crate::texts::Texts;
+use crate::views::network::topology::{self, SeenNode, Topology};
 
 #[derive(Template)]
 #[template(path = "network.html")]
@@ -187,7 +183,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         nodes: seen,
         links,
         omitted_count,
-    } = topology::read(explorer, sample, &page).await;
+    } = topology::read(explorer, sample, page.t).await;
     let controls = Controls::of(explorer, &page, &seen).await;
     let mut snapshot = explorer.snapshot().await?;
     let (blocks, first) = recent_blocks(&mut snapshot).await?;
@@ -204,7 +200,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         nodes.push(card);
     }
     let page = NetworkPage {
-        omitted: super::parts::omitted(omitted_count, page.t),
+        omitted: crate::pages::common::parts::omitted(omitted_count, page.t),
         diagram: diagram::draw(&nodes, &links, t),
         page,
         consensus,

@@ -9,18 +9,17 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 use synod_api::records::{Record, RecordStore};
-use synod_explorer_index::explore::{ExploreError, OpenStore, ReadPoint};
 use synod_explorer_index::kv::key_of_cursor;
-use synod_explorer_index::snapshot::Snapshot;
 
 pub(super) use self::write::{WriteCard, describe_write};
-use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::html::{self, Html};
-use super::page::{Page, Visit, respond};
-use super::parts::{Fact, ROWS, fact, rich};
-use super::preferences::encode;
-use super::texts::Texts;
-use crate::http::state::Explorer;
+use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{Fact, fact, rich};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::paths::{ROWS, encode};
+use crate::views::records::find;
 
 /// Versions on a page of a history, which shows whole values.
 const VERSIONS: usize = 10;
@@ -85,17 +84,6 @@ struct RecordPage {
     versions: Vec<VersionCard>,
     has_more_pending: bool,
     later: Option<String>,
-}
-
-/// Finds a store, including a pending one.
-pub(super) async fn find(
-    snapshot: &mut Snapshot,
-    name: &str,
-) -> Result<Option<OpenStore>, ExploreError> {
-    if synod_records::check_name(name).is_err() {
-        return Ok(None);
-    }
-    Ok(snapshot.kv_store(name, ReadPoint::Latest).await?)
 }
 
 fn frame(explorer: &Explorer, visit: &Visit, title: &str, api: String) -> Page {

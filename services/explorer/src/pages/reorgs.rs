@@ -1,5 +1,9 @@
 //! `GET /reorgs`, `/reorg/{id}` and `/reorgs.csv`: the log of reorganizations.
 
+pub(crate) mod fork_tree;
+pub(crate) mod node_tips;
+pub(crate) mod reorg_payments;
+
 use std::ops::Range;
 
 use askama::Template;
@@ -12,16 +16,15 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::ReorgRecord;
 use synod_explorer_index::text;
 
-use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::filter::Dates;
-use super::fork_tree;
-use super::html::{self, Html};
-use super::node_tips::TipRow;
-use super::page::{Page, Visit, respond};
-use super::parts::ROWS;
-use super::table::{BATCH, Columns, last_of_full, plain, stream};
-use super::texts::Texts;
-use crate::http::state::Explorer;
+use self::node_tips::TipRow;
+use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::common::html::{self, Html};
+use super::common::page::{Page, Visit, respond};
+use super::common::table::{BATCH, Columns, last_of_full, plain, stream};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::filter::Dates;
+use crate::views::paths::ROWS;
 
 /// Reorganizations on one page, dropped transactions on the page of one, and those that are listed with each of them.
 const PAGE: u32 = ROWS as u32;

@@ -3,14 +3,14 @@
 mod downloads;
 mod evidence;
 mod finality;
-mod lists;
-pub(super) mod operation;
+pub(crate) mod lists;
+pub(crate) mod operation;
 mod owner;
-mod standing;
+pub(crate) mod standing;
 mod step;
-mod tables;
+pub(crate) mod tables;
 mod validator;
-mod validators;
+pub(crate) mod validators;
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -24,17 +24,17 @@ pub(super) use self::downloads::staker_table;
 pub(super) use self::evidence::{evidence, table as evidence_table};
 pub(super) use self::finality::{finality, table as finality_table};
 pub(super) use self::owner::owner;
-pub(super) use self::step::{fetch_roster, step};
+pub(super) use self::step::step;
 pub(super) use self::tables::operation_label;
-pub(super) use self::validator::{stakers_matching, validator};
+pub(super) use self::validator::validator;
 pub(super) use self::validators::{slots_table, table as validators_table, validators};
-use super::failure::{error_page, not_found_page};
-use super::html::{self, Html};
-use super::page::Visit;
-use super::texts::Texts;
-use crate::http::reply::Refusal;
-use crate::http::state::Explorer;
-use crate::stake::HistoryError;
+use super::common::failure::{error_page, not_found_page};
+use super::common::html::{self, Html};
+use super::common::page::Visit;
+use crate::state::Explorer;
+use crate::state::refusal::Refusal;
+use crate::texts::Texts;
+use crate::views::stake::HistoryError;
 
 /// What a page about stake could not be made for.
 enum StakeError {
@@ -53,13 +53,6 @@ impl From<ClientError> for StakeError {
         tracing::debug!(%error, "cannot fetch the staking state from the node");
         Self::NodeUnreachable
     }
-}
-
-/// Returns whether the network's blocks are sealed by validators; a network that is not known yet
-/// counts as one, so that the node is asked.
-fn has_validators(explorer: &Explorer) -> bool {
-    let network = explorer.follower.network();
-    network.is_none_or(|it| it.is_sealed)
 }
 
 /// The page that says that the node is unreachable.
@@ -114,7 +107,7 @@ fn slot_time(unix: i64, now: i64, t: &Texts) -> Html {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>{{ crate::pages::html::unit() }}</abbr></span>"#
+    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>{{ crate::pages::common::html::unit() }}</abbr></span>"#
 )]
 struct CompactAmount<'a> {
     sats: String,

@@ -1,34 +1,43 @@
 //! `GET /tx/{txid}`.
 
+pub(crate) mod channel;
+pub(crate) mod conflicts;
+pub(crate) mod flow;
+pub(crate) mod inputs_outputs;
+pub(crate) mod merkle_path;
+pub(crate) mod receipt;
+pub(crate) mod relatives;
+pub(crate) mod signers;
+pub(crate) mod summary;
+pub(crate) mod tx_tables;
+
 use askama::Template;
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
-use synod_explorer_index::explore::{ExploreError, Outspend, Settlement, TxStatus, TxView};
+use synod_explorer_index::explore::{Outspend, Settlement, TxStatus, TxView};
 use synod_explorer_index::pool::is_replaceable;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 
-use super::channel;
-use super::conflicts::Conflicts;
-use super::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::flow;
-use super::html::{self, Html};
-use super::inputs_outputs::{InputItem, OutputItem, lock_time, output_path};
-use super::merkle_path;
-use super::naming::Naming;
-use super::page::{Page, Visit, respond};
-use super::parts::{Fact, ROWS, depth, fact, mono, rich};
-use super::receipt;
+use self::conflicts::Conflicts;
+use self::inputs_outputs::{InputItem, OutputItem, lock_time};
+use self::relatives::Relatives;
+use self::summary::Progress;
+use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::common::html::{self, Html};
+use super::common::naming::Naming;
+use super::common::page::{Page, Visit, respond};
+use super::common::parts::{Fact, depth, fact, mono, rich};
 use super::records::WriteCard;
-use super::relatives::Relatives;
-use super::summary::Progress;
-use super::texts::Texts;
-use crate::access::WithRole;
-use crate::http::state::Explorer;
+use crate::state::Explorer;
+use crate::state::access::WithRole;
+use crate::texts::Texts;
+use crate::views::paths::{ROWS, output_path};
+use crate::views::transactions::find;
 
 /// Which inputs and outputs are asked for: one of each, which the page then has.
 #[derive(Clone, Copy, Deserialize)]
@@ -211,23 +220,6 @@ fn ends(
         inputs_part,
         outputs_part,
     }
-}
-
-/// Finds a transaction wherever it is or was.
-pub(super) async fn find(
-    snapshot: &mut Snapshot,
-    txid: Txid,
-    dropped: Option<Dropped>,
-) -> Result<Option<TxView>, ExploreError> {
-    if let Some(view) = snapshot.tx(txid).await? {
-        return Ok(Some(view));
-    }
-    if let Some(view) = snapshot.gone_tx(txid, dropped).await? {
-        return Ok(Some(view));
-    }
-    // Correctness: it may have left the mempool after this reader began and before it took the view.
-    snapshot.reader.restart().await?;
-    snapshot.gone_tx(txid, None).await
 }
 
 fn state(

@@ -7,7 +7,7 @@ use synod_explorer_index::store::{PaymentState, Subscription, Tip, Webhook, Webh
 use synod_webhooks::Batch;
 
 use super::payments::{Change, received_and_sent};
-use crate::http::esplora::body::TxBody;
+use crate::views::bodies::TxBody;
 
 /// Changed payments in one message of the format `mempool`.
 const PAGE: usize = 50;

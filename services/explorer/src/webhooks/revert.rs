@@ -6,8 +6,8 @@ use anyhow::Result;
 use synod_explorer_index::store::{ScanResult, WebhookFormat};
 
 use super::messages::Messages;
-use crate::handle::WebhookControl;
-use crate::http::state::Explorer;
+use crate::state::Explorer;
+use crate::state::handle::WebhookControl;
 
 /// If the database was reverted, queues `network.reverted` and what was pending, after the numbers that were used.
 pub(super) async fn resume(explorer: &Explorer, control: &WebhookControl) -> Result<()> {

@@ -18,10 +18,10 @@ use tokio::time::{sleep, timeout};
 use super::messages::Messages;
 use super::payments::{PaymentScan, TRACKED_BLOCKS};
 use super::{FailureLog, POLL};
-use crate::handle::WebhookControl;
-use crate::http::esplora::parse;
-use crate::http::mempool_space::block_messages;
-use crate::http::state::Explorer;
+use crate::esplora::mempool_space::block_messages;
+use crate::state::Explorer;
+use crate::state::handle::WebhookControl;
+use crate::views::parse;
 
 /// The shortest time between two scans.
 const GAP: Duration = Duration::from_millis(250);

@@ -114,14 +114,14 @@ async fn the_openapi_examples_match_actual_responses() {
     }
     assert!(examples.len() > 40, "{}", examples.len());
     let text = serde_json::to_string_pretty(&examples).expect("json") + "\n";
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/http/examples.json");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/esplora/examples.json");
     if std::env::var_os("SYNOD_UPDATE_OPENAPI").is_some() {
         std::fs::write(&file, &text).expect("written");
     }
     let committed = std::fs::read_to_string(&file).unwrap_or_default();
     assert!(
         committed == text,
-        "src/http/examples.json is out of date; run the tests with SYNOD_UPDATE_OPENAPI=1, twice"
+        "src/esplora/examples.json is out of date; run the tests with SYNOD_UPDATE_OPENAPI=1, twice"
     );
     channels.explorer.stop().await.expect("a clean stop");
     explorer.stop().await.expect("a clean stop");

@@ -12,9 +12,9 @@ use synod_api::payment_text::Ticker;
 use synod_service::ApiError;
 
 use super::{experiments, wallet_actions};
-use crate::console::Console;
-use crate::http::state::Explorer;
-use crate::pages::form::Form;
+use crate::pages::common::form::Form;
+use crate::state::Explorer;
+use crate::state::console::Console;
 
 fn console(explorer: &Explorer) -> Result<&Console, ApiError> {
     let missing = || ApiError::not_found("Only a network of `synod up` can be operated here.");

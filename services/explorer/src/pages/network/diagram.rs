@@ -7,9 +7,9 @@ use std::f64::consts::{FRAC_PI_2, PI, TAU};
 use askama::Template;
 
 use super::NodeCard;
-use crate::pages::html::Html;
-use crate::pages::status::ProgressLabel;
-use crate::pages::texts::Texts;
+use crate::pages::common::html::Html;
+use crate::pages::common::status::ProgressLabel;
+use crate::texts::Texts;
 
 /// The space of a node with its margin; the template draws it around its center.
 const NODE_WIDTH: f64 = 200.0;

@@ -7,9 +7,9 @@ use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
 use synod_service::ApiError;
 
 use super::wallet_actions;
-use crate::console::Console;
-use crate::http::state::Explorer;
-use crate::monitor::{Event, NodeSample};
+use crate::state::Explorer;
+use crate::state::console::Console;
+use crate::state::monitor::{Event, NodeSample};
 
 const NETWORK_PAGE: &str = "../network";
 

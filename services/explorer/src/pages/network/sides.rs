@@ -2,9 +2,9 @@
 
 use synod_explorer_index::text;
 
-use crate::monitor::{NodeSample, Sample, Side};
-use crate::pages::status::ProgressLabel;
-use crate::pages::texts::Texts;
+use crate::pages::common::status::ProgressLabel;
+use crate::state::monitor::{NodeSample, Sample, Side};
+use crate::texts::Texts;
 
 pub(super) struct SideCard {
     pub(super) names: String,

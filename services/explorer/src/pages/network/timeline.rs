@@ -4,11 +4,11 @@ use synod_api::HashHex;
 use synod_api::control::NodeState;
 use synod_explorer_index::text;
 
-use crate::http::state::Explorer;
-use crate::monitor::Event;
-use crate::pages::html::{self, Html};
-use crate::pages::status::ProgressLabel;
-use crate::pages::texts::Texts;
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::status::ProgressLabel;
+use crate::state::Explorer;
+use crate::state::monitor::Event;
+use crate::texts::Texts;
 
 pub(super) struct TimelineRow {
     pub(super) when: Html,

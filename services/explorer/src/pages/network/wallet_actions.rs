@@ -9,11 +9,11 @@ use synod_api::{AmountSat, HashHex, WalletClient};
 use synod_service::ApiError;
 
 use super::actions::invalid;
-use super::wallets::{ACCOUNTS, shown_accounts};
-use crate::console::Console;
-use crate::http::state::Explorer;
-use crate::http::v1::faucet::request_coins;
-use crate::pages::form::Form;
+use crate::actions::faucet::request_coins;
+use crate::pages::common::form::Form;
+use crate::state::Explorer;
+use crate::state::console::Console;
+use crate::state::wallet_names::{ACCOUNTS, shown_accounts};
 
 /// What the faucet pays to a demo wallet at once: ten coins.
 const FUNDS_SAT: u64 = 1_000_000_000;
@@ -122,7 +122,7 @@ async fn create(
             fund(explorer, &address).await?;
         }
     }
-    super::wallet_names::load(explorer, wallets)
+    crate::state::wallet_names::load(explorer, wallets)
         .await
         .map_err(ApiError::internal)
 }

@@ -14,18 +14,13 @@ use synod_explorer_index::pool::PoolView;
 use synod_primitives::Txid;
 use tokio::time::timeout;
 
-use crate::console::Console;
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::page::Page;
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::Page;
 use crate::pages::stake::operation;
+use crate::state::Explorer;
+use crate::state::console::Console;
+use crate::state::wallet_names::shown_accounts;
 
-/// The names in the wallet service and on the page. No other wallet is shown or used.
-pub(super) const ACCOUNTS: [(&str, &str); 3] = [
-    ("demo-alice", "Alice"),
-    ("demo-bob", "Bob"),
-    ("demo-carol", "Carol"),
-];
 const MAX_PAYMENTS: usize = 5;
 /// The payments that are read of each wallet; replaced ones are among them.
 const READ_PAYMENTS: &str = "30";
@@ -33,30 +28,6 @@ const READ_PAYMENTS: &str = "30";
 const SETTLED: u32 = 6;
 /// How long the page waits for the wallet service.
 const WALLET_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Returns [`ACCOUNTS`] as they are shown. Beside a user's `alice`, the demo's Alice is `demo-alice`.
-pub(super) fn shown_accounts(explorer: &Explorer) -> [(&'static str, &'static str); 3] {
-    match explorer.names.has_user_wallets() {
-        true => ACCOUNTS.map(|(wallet, _)| (wallet, wallet)),
-        false => ACCOUNTS,
-    }
-}
-
-/// Returns whether a shown name is that of a demo wallet.
-pub(in crate::pages) fn is_demo_wallet(explorer: &Explorer, name: &str) -> bool {
-    shown_accounts(explorer)
-        .iter()
-        .any(|(_, shown)| *shown == name)
-}
-
-/// Replaces `Alice` with `demo-alice` in a text, and likewise the others.
-pub(in crate::pages) fn with_wallet_names(text: &str) -> String {
-    ACCOUNTS
-        .into_iter()
-        .fold(text.to_owned(), |text, (wallet, name)| {
-            text.replace(name, wallet)
-        })
-}
 
 #[derive(Default)]
 pub(super) struct DemoWallets {

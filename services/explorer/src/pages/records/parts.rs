@@ -7,10 +7,10 @@ use synod_api::records::RecordState;
 use synod_explorer_index::ADDRESSES;
 use synod_script::Address;
 
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::preferences::encode;
-use crate::pages::texts::Texts;
+use crate::pages::common::html::{self, Html};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::paths::encode;
 
 /// Characters of a value that a list shows.
 const PREVIEW: usize = 120;

@@ -8,10 +8,11 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_records::{Change, Condition, Payload};
 
 use super::parts;
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::parts::{Fact, ROWS, fact, rich};
-use crate::pages::texts::Texts;
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::parts::{Fact, fact, rich};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::paths::ROWS;
 
 /// The card of a transaction with a payload.
 pub(crate) struct WriteCard {

@@ -10,12 +10,12 @@ use synod_explorer_index::stake::{
 use synod_explorer_index::text::iso_time;
 
 use super::history_error_page;
-use crate::http::state::Explorer;
-use crate::pages::failure::{PageQuery, not_found_page};
-use crate::pages::filter::Dates;
-use crate::pages::page::Visit;
-use crate::pages::table::{BATCH, Columns, download, optional, plain, stream, variant};
-use crate::stake::{History, HistoryError, commission_rules};
+use crate::pages::common::failure::{PageQuery, not_found_page};
+use crate::pages::common::page::Visit;
+use crate::pages::common::table::{BATCH, Columns, download, optional, plain, stream, variant};
+use crate::state::Explorer;
+use crate::views::filter::Dates;
+use crate::views::stake::{History, HistoryError, commission_rules};
 
 const BLOCKS: Columns<'_, ValidatorBlock> = &[
     ("time", &|row| iso_time(row.time)),

@@ -8,12 +8,13 @@ use synod_api::node::{EvidenceBody, EvidenceKind, EvidenceStatus};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
-use super::{StakeError, has_validators, node_unreachable_page, validator_link};
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::page::{Page, Visit, respond};
-use crate::pages::table::{download, name_of, plain, variant};
-use crate::pages::texts::Texts;
+use super::{StakeError, node_unreachable_page, validator_link};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::table::{download, name_of, plain, variant};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::stake::has_validators;
 
 /// A piece of evidence.
 struct EvidenceRow {

@@ -8,12 +8,13 @@ use synod_api::AmountSat;
 use synod_api::node::{BlockRef, CheckpointWithHeight, EpochVotes, FinalityStatus};
 use synod_explorer_index::text;
 
-use super::{StakeError, has_validators, node_unreachable_page, percent, share};
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::page::{Page, Visit, respond};
-use crate::pages::table::{download, plain};
-use crate::pages::texts::Texts;
+use super::{StakeError, node_unreachable_page, percent, share};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::table::{download, plain};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::stake::has_validators;
 
 /// The votes for a checkpoint.
 struct VoteRow {
@@ -146,7 +147,7 @@ impl VoteRow {
         Self {
             target: checkpoint(&it.target, t),
             source: checkpoint(&it.source, t),
-            votes: super::step::votes(it),
+            votes: crate::pages::stake::step::votes(it),
             weight: total.map_or_else(|| "–".to_owned(), |total| percent(weight, total)),
             share: total.map_or(0, |total| share(weight, total)),
             is_justified: it.is_justified,

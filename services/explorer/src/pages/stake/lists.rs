@@ -9,10 +9,11 @@ use synod_explorer_index::text;
 use synod_service::page::Page;
 
 use super::tables::Table;
-use crate::pages::html::Html;
-use crate::pages::parts::ROWS;
-use crate::pages::texts::Texts;
-use crate::pages::{Dates, chart};
+use crate::pages::common::html::Html;
+use crate::pages::statistics::chart;
+use crate::texts::Texts;
+use crate::views::filter::Dates;
+use crate::views::paths::ROWS;
 
 /// The rows of each list in the overview.
 const OVERVIEW_ROWS: usize = 5;
@@ -143,8 +144,8 @@ impl Sections {
             chart::line(title, &values, t, |sat| {
                 format!(
                     "{} {}",
-                    super::trimmed_coins(text::whole(sat)),
-                    crate::pages::html::unit()
+                    crate::pages::stake::trimmed_coins(text::whole(sat)),
+                    crate::pages::common::html::unit()
                 )
             })
         };

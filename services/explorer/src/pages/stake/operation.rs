@@ -10,9 +10,9 @@ use synod_primitives::{TxOut, Witness};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
 use super::{delegate_link, owner_link};
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::texts::Texts;
+use crate::pages::common::html::{self, Html};
+use crate::state::Explorer;
+use crate::texts::Texts;
 
 /// The stake that an output holds.
 pub(crate) fn program(output: &TxOut) -> Option<StakeProgram> {

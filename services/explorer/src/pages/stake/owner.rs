@@ -13,14 +13,14 @@ use super::history_error_page;
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
 use super::validators::amount;
-use crate::consensus_health::NODE_TIMEOUT;
-use crate::http::state::Explorer;
-use crate::pages::failure::{PageQuery, not_found_page};
-use crate::pages::filter::Dates;
-use crate::pages::html::{self, Html};
-use crate::pages::page::{Page, Visit, respond};
-use crate::pages::parts::{Fact, rich};
-use crate::stake::{History, HistoryError, OwnerReport, add_histories, find_validators};
+use crate::pages::common::failure::{PageQuery, not_found_page};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::parts::{Fact, rich};
+use crate::state::Explorer;
+use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::views::filter::Dates;
+use crate::views::stake::{History, HistoryError, OwnerReport, add_histories, find_validators};
 
 #[derive(Template)]
 #[template(path = "owner.html")]

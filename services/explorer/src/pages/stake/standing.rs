@@ -2,8 +2,8 @@
 
 use synod_api::node::{KeyState, ValidatorDetails};
 
-use crate::pages::html::{self, Html};
-use crate::pages::texts::Texts;
+use crate::pages::common::html::{self, Html};
+use crate::texts::Texts;
 
 /// Returns whether finality counts on a key whose state suggests otherwise.
 fn is_still_needed(details: &ValidatorDetails) -> bool {

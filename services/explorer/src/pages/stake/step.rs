@@ -1,27 +1,18 @@
 //! The current step of an engine with stake, for the home page.
 
 use synod_api::ClientError;
-use synod_api::node::{EpochVotes, ValidatorPage, ValidatorsQuery};
+use synod_api::node::{EpochVotes, ValidatorPage};
 use synod_explorer_index::text;
 use synod_seal::Seal;
 
-use super::validators::{PAGE, roster, turns};
-use crate::http::state::Explorer;
-use crate::pages::html;
-use crate::pages::parts::{Fact, fact, rich};
-use crate::pages::proposers::{self, Proposers, Roster, Schedule};
-use crate::pages::texts::Texts;
-use crate::stake::named_validators;
-
-const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
-    cursor: None,
-    limit: Some(PAGE),
-};
-
-/// Fetches the names of the largest validators.
-pub(in crate::pages) async fn fetch_roster(explorer: &Explorer) -> Result<Roster, ClientError> {
-    Ok(roster(&named_validators(explorer, &FIRST_PAGE).await?))
-}
+use super::validators::turns;
+use crate::pages::block::proposers::{self, Proposers, Schedule};
+use crate::pages::common::html;
+use crate::pages::common::parts::{Fact, fact, rich};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::stake::named_validators;
+use crate::views::stake::roster::{FIRST_PAGE, roster};
 
 pub(super) fn schedule(explorer: &Explorer, found: &ValidatorPage, t: &Texts) -> Schedule {
     Schedule {

@@ -11,13 +11,12 @@ use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
 use synod_service::page::Page;
 
-use super::standing;
 use super::validators::{amount, rate};
-use super::{owner_link, validator_link};
-use crate::http::state::Explorer;
-use crate::pages::html::{self, Html};
-use crate::pages::inputs_outputs::output_link;
-use crate::pages::texts::Texts;
+use super::{owner_link, standing, validator_link};
+use crate::pages::common::html::{self, Html};
+use crate::pages::transaction::inputs_outputs::output_link;
+use crate::state::Explorer;
+use crate::texts::Texts;
 
 pub(super) struct Column {
     pub(super) title: &'static str,

@@ -13,17 +13,16 @@ use synod_primitives::{OutPoint, Txid};
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
 use super::validators::{SlotRow, amount, annual_yield, commission, unattributed_note, uptime};
-use super::{has_validators, history_error_page, owner_link, percent, standing};
-use crate::http::state::Explorer;
-use crate::pages::failure::{PageQuery, not_found_page};
-use crate::pages::filter::Dates;
-use crate::pages::html::{self, Html};
-use crate::pages::inputs_outputs::output_link;
-use crate::pages::page::{Page, Visit, respond};
-use crate::pages::parts::{Fact, fact, mono, rich};
-use crate::pages::search_by_prefix::Hit;
-use crate::pages::texts::Texts;
-use crate::stake::{History, HistoryError, ValidatorReport, commission_rules, find_validators};
+use super::{history_error_page, owner_link, percent, standing};
+use crate::pages::common::failure::{PageQuery, not_found_page};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::parts::{Fact, fact, mono, rich};
+use crate::pages::transaction::inputs_outputs::output_link;
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::filter::Dates;
+use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rules};
 
 /// Slots to come that are listed.
 const TURNS: usize = 16;
@@ -61,43 +60,6 @@ pub(crate) async fn validator(
         Ok(view) => respond(StatusCode::OK, &view),
         Err(error) => history_error_page(&explorer, &visit, error),
     }
-}
-
-/// Finds validators by hash, sealing key or name, or else an owner by its hash.
-pub(crate) async fn stakers_matching(explorer: &Explorer, query: &str) -> Vec<Hit> {
-    if !has_validators(explorer) {
-        return Vec::new();
-    }
-    let is_wanted = |it: &ValidatorDetails| {
-        it.name.as_deref() == Some(query)
-            || it.delegate.to_string() == query
-            || it.key.is_some_and(|key| key.to_string() == query)
-    };
-    let hit = |details: &ValidatorDetails| Hit {
-        kind: "validator",
-        name: details.delegate.to_string(),
-    };
-    match find_validators(explorer, is_wanted).await {
-        Ok(page) if !page.validators.is_empty() => page.validators.iter().map(hit).collect(),
-        _ => Vec::from_iter(indexed_staker(explorer, query).await),
-    }
-}
-
-async fn indexed_staker(explorer: &Explorer, query: &str) -> Option<Hit> {
-    let key: KeyHashHex = query.parse().ok()?;
-    let mut reader = explorer.snapshot().await.ok()?.reader;
-    for (kind, staker) in [
-        ("validator", Staker::Validator(key)),
-        ("owner", Staker::Owner(key)),
-    ] {
-        if reader.has_staked(staker).await.ok()? {
-            return Some(Hit {
-                kind,
-                name: key.to_string(),
-            });
-        }
-    }
-    None
 }
 
 async fn load(

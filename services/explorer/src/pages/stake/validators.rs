@@ -13,23 +13,22 @@ use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
 use super::{
-    StakeError, compact, has_validators, node_unreachable_page, percent, share, slot_time,
-    standing, validator_link,
+    StakeError, compact, node_unreachable_page, percent, share, slot_time, standing, validator_link,
 };
-use crate::http::state::Explorer;
-use crate::pages::failure::{PageQuery, error_page};
-use crate::pages::html::{self, Html};
-use crate::pages::page::{Page, Visit, respond};
-use crate::pages::preferences::encode;
-use crate::pages::proposers::{self, Roster};
-use crate::pages::table::{Columns, coins, download, optional, plain, untrusted, variant};
-use crate::pages::texts::Texts;
-use crate::stake::{
-    Order, RankingQuery, add_histories, apply_names, find_validators, ranked_validators,
+use crate::pages::block::proposers;
+use crate::pages::common::failure::{PageQuery, error_page};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::table::{Columns, coins, download, optional, plain, untrusted, variant};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::paths::encode;
+use crate::views::stake::roster::{PAGE, roster};
+use crate::views::stake::{
+    Order, RankingQuery, add_histories, apply_names, find_validators, has_validators,
+    ranked_validators,
 };
 
-/// Validators on one page.
-pub(super) const PAGE: u32 = 50;
 /// Slots to come that are listed.
 const TURNS: usize = 16;
 
@@ -177,18 +176,11 @@ async fn read_index(
     let mut snapshot = explorer.snapshot().await?;
     let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
     let unattributed = snapshot.reader.unattributed_slots().await?;
-    let schedule = super::step::schedule(explorer, found, t);
+    let schedule = crate::pages::stake::step::schedule(explorer, found, t);
     Ok(IndexedSlots {
         strip: proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip,
         unattributed,
     })
-}
-
-pub(super) fn roster(found: &ValidatorPage) -> Roster {
-    let validators = found.validators.iter();
-    validators
-        .map(|it| (it.delegate.to_string(), it.name.clone()))
-        .collect()
 }
 
 fn frame(explorer: &Explorer, visit: &Visit, has_stake: bool) -> Page {

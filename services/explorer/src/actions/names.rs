@@ -1,0 +1,36 @@
+//! Stores the names that visitors give.
+
+use synod_explorer_index::store::NamedRef;
+use synod_service::ApiError;
+
+use crate::state::Explorer;
+use crate::state::access::READ_ONLY_HINT;
+use crate::state::refusal::Refusal;
+
+/// Names in one request.
+const MAX_NAMES: usize = 10_000;
+
+synod_service::problems! {
+    /// Why names are not taken.
+    NameProblem {
+        /// Visitors of this explorer may change nothing
+        ReadOnly = 403 => "read-only",
+        /// A label is not about an address, a transaction or a key, or there are too many
+        BadName = 422 => "bad-name",
+    }
+}
+
+/// Keeps names that visitors give.
+pub(crate) async fn keep(explorer: &Explorer, names: Vec<NamedRef>) -> Result<(), ApiError> {
+    if !explorer.may_edit() {
+        let detail = "This explorer is read-only for visitors.";
+        return Err(NameProblem::ReadOnly
+            .error(detail)
+            .with_hint(READ_ONLY_HINT));
+    }
+    if names.len() > MAX_NAMES {
+        let detail = "A request may contain at most 10,000 names.";
+        return Err(NameProblem::BadName.error(detail));
+    }
+    Ok(explorer.give_names(names).await.map_err(Refusal::from)?)
+}

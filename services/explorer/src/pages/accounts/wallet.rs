@@ -1,0 +1,193 @@
+//! `GET /wallet?q=`: the balance, transactions and addresses of a descriptor, an extended public key or a named wallet.
+
+use askama::Template;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde::Deserialize;
+use synod_explorer_index::explore::{WalletAddress, WalletScan};
+use synod_explorer_index::text;
+
+use super::scan::{self, branch_and_index};
+use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::parts::TxRow;
+use crate::pages::common::table::{coins, download, name_of, optional, plain, untrusted};
+use crate::pages::transaction::inputs_outputs::owner_with_address;
+use crate::pages::transaction::summary::Progress;
+use crate::state::Explorer;
+use crate::state::wallet_names::is_demo_wallet;
+use crate::views::filter::unless_empty;
+use crate::views::paths::{ROWS, encode};
+use crate::views::scripts::address_of;
+use crate::views::wallet_scan::{self, GapLimit};
+
+/// The transactions that are listed.
+const LATEST: u32 = 20;
+
+/// Whose addresses, and which of them.
+#[derive(Deserialize)]
+pub(crate) struct WalletQuery {
+    q: String,
+    #[serde(default)]
+    from: usize,
+    #[serde(default, deserialize_with = "unless_empty")]
+    gap_limit: Option<GapLimit>,
+}
+
+struct Row {
+    index: String,
+    who: Html,
+    is_used: bool,
+    balance: Html,
+    pending: Option<Html>,
+    tx_count: String,
+}
+
+#[derive(Template)]
+#[template(path = "wallet.html")]
+struct WalletPage {
+    page: Page,
+    query: String,
+    /// `None` for a descriptor or key that the visitor entered.
+    name: Option<String>,
+    is_demo: bool,
+    has_unnamed_addresses: bool,
+    stake_owner: Option<String>,
+    history: Vec<TxRow>,
+    confirmed: Html,
+    pending: Option<Html>,
+    received: Html,
+    used: String,
+    gap_limit: u32,
+    scan: Html,
+    rows: Vec<Row>,
+    csv: String,
+    statement: String,
+    earlier: Option<String>,
+    later: Option<String>,
+}
+
+/// A link to the page of a named wallet.
+pub(crate) fn link(name: &str) -> Html {
+    html::linked(&format!("/wallet?q={}", encode(name)), html::text(name))
+}
+
+/// Shows a wallet.
+pub(crate) async fn wallet(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    PageQuery(asked): PageQuery<WalletQuery>,
+) -> Response {
+    let outcome = render(&explorer, &visit, &asked, false).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+/// `GET /wallet.csv?q=`.
+pub(crate) async fn table(
+    State(explorer): State<Explorer>,
+    visit: Visit,
+    PageQuery(asked): PageQuery<WalletQuery>,
+) -> Response {
+    let outcome = render(&explorer, &visit, &asked, true).await;
+    page_or_error(&explorer, &visit, outcome)
+}
+
+/// Security: the query may be a secret. It is not repeated, so that no picture or saved page has it.
+pub(crate) fn invalid_page(explorer: &Explorer, visit: &Visit, reason: &str) -> Response {
+    let mut frame = visit.clone();
+    "/".clone_into(&mut frame.path);
+    not_found_page(explorer, &frame, visit.language.texts().wallet, reason)
+}
+
+async fn render(
+    explorer: &Explorer,
+    visit: &Visit,
+    asked: &WalletQuery,
+    is_table: bool,
+) -> PageResult {
+    let t = visit.language.texts();
+    let mut found = match wallet_scan::scan(explorer, &asked.q, asked.gap_limit, t).await? {
+        Ok(found) => found,
+        Err(reason) => return Ok(invalid_page(explorer, visit, &reason)),
+    };
+    let WalletScan { addresses, report } = &found.wallet;
+    match (is_table, report.is_complete) {
+        (true, true) => return Ok(write_table(explorer, addresses)),
+        (true, false) => return Ok(scan::incomplete_page(explorer, visit)),
+        (false, _) => {}
+    }
+    let latest = found.snapshot.wallet_txs(addresses, LATEST).await?;
+    let progress = Progress::of(explorer, &found.snapshot, t);
+    let history = TxRow::list(&latest, explorer, t, |view| progress.linked_words(view));
+    Ok(show(explorer, visit, asked, &found.wallet, history))
+}
+
+fn show(
+    explorer: &Explorer,
+    visit: &Visit,
+    asked: &WalletQuery,
+    wallet: &WalletScan,
+    history: Vec<TxRow>,
+) -> Response {
+    let (t, found) = (visit.language.texts(), &wallet.addresses);
+    let from = asked.from.min(found.len().saturating_sub(1)) / ROWS * ROWS;
+    let end = (from + ROWS).min(found.len());
+    let query = format!("{}{}", encode(&asked.q), scan::parameter(asked.gap_limit));
+    let href = |from: usize| format!("/wallet?q={query}&from={from}");
+    let sum = |value: fn(&WalletAddress) -> i64| found.iter().map(value).sum::<i64>();
+    let pending = sum(|it| it.sums.pending_sat());
+    let row = |it: &WalletAddress| Row {
+        index: branch_and_index(&it.branch, it.index),
+        who: owner_with_address(&it.script, &explorer.names, t),
+        is_used: it.is_used(),
+        balance: html::amount(it.sums.confirmed_sat()),
+        pending: (it.sums.mempool.tx_count > 0).then(|| html::change(it.sums.pending_sat())),
+        tx_count: plain(it.sums.chain.tx_count + it.sums.mempool.tx_count),
+    };
+    let used = found.iter().filter(|it| it.is_used()).count();
+    let page = Page::new(explorer, visit, t.wallet).api(format!("/v1/wallet?q={query}"));
+    let named = explorer.names.wallet(&asked.q);
+    let page = WalletPage {
+        page,
+        query: asked.q.clone(),
+        name: named.as_ref().map(|wallet| wallet.name.clone()),
+        is_demo: named.is_some_and(|wallet| is_demo_wallet(explorer, &wallet.name)),
+        has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
+        stake_owner: explorer.names.stake_owner(&asked.q),
+        history,
+        confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),
+        pending: (pending != 0).then(|| html::change(pending)),
+        received: html::amount(sum(|it| it.sums.chain.funded_sat)),
+        used: text::grouped(used as u64),
+        gap_limit: wallet.report.gap_limit,
+        scan: scan::note(&wallet.report, t),
+        rows: found[from..end].iter().map(row).collect(),
+        statement: format!("/statement?wallet={query}"),
+        csv: format!("/wallet.csv?q={query}"),
+        earlier: (from > 0).then(|| href(from - ROWS)),
+        later: (end < found.len()).then(|| href(end)),
+    };
+    respond(StatusCode::OK, &page)
+}
+
+fn write_table(explorer: &Explorer, found: &[WalletAddress]) -> Response {
+    let address = |row: &WalletAddress| optional(address_of(row.script.as_bytes()));
+    download(
+        "wallet",
+        found,
+        &[
+            ("branch", &|row| untrusted(&row.branch)),
+            ("index", &|row| plain(row.index)),
+            ("address", &address),
+            ("name", &|row| name_of(explorer, address(row))),
+            ("transactions", &|row| {
+                plain(row.sums.chain.tx_count + row.sums.mempool.tx_count)
+            }),
+            ("balance_btc", &|row| coins(row.sums.confirmed_sat())),
+            ("unconfirmed_btc", &|row| coins(row.sums.pending_sat())),
+            ("received_btc", &|row| coins(row.sums.chain.funded_sat)),
+        ],
+    )
+}

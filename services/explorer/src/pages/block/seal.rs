@@ -1,0 +1,149 @@
+//! The seal section of a block page: who has sealed the block, and who has certified it.
+
+use askama::Template;
+use synod_explorer_index::explore::{ExploreError, TxView};
+use synod_explorer_index::names::Names;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::store::BlockRecord;
+use synod_explorer_index::text;
+use synod_primitives::hex;
+use synod_seal::{Certificate, Mode, Seal, SealKey, find_seal};
+use tokio::time::timeout;
+
+use crate::pages::common::html::{self, Html};
+use crate::pages::common::parts::{Fact, fact, mono, rich};
+use crate::state::Explorer;
+use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::texts::Texts;
+use crate::views::blocks::proposer_ids::{fetch_roster, signer_id};
+
+/// Returns the facts of the seal in a block's coinbase, the proposer first; none where there is no seal.
+pub(crate) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Texts) -> Vec<Fact> {
+    let Some(seal) = coinbase.and_then(|view| find_seal(&view.transaction).ok()) else {
+        return Vec::new();
+    };
+    let mut facts = if seal.mode == Mode::Bootstrap {
+        vec![
+            fact(t.proposer, t.bootstrap_key),
+            mono(t.sealing_key, seal.key),
+        ]
+    } else if seal.mode.has_members() {
+        member_facts(&seal, &explorer.names, t)
+    } else {
+        validator_facts(explorer, &seal, t).await
+    };
+    facts.push(mono(t.explain.signature, hex::encode(seal.signature)));
+    facts
+}
+
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"<ul class="items">{% for member in members %}<li>{{ member }}</li>{% endfor %}</ul>"#
+)]
+struct MemberList {
+    members: Vec<Html>,
+}
+
+/// Lists the members whose signatures prove an active block final; `None` while there are none.
+///
+/// No member has voted on the genesis block or a bootstrap block, although the node proves them with a later certificate.
+pub(crate) async fn certifiers(
+    explorer: &Explorer,
+    snapshot: &mut Snapshot,
+    record: &BlockRecord,
+    coinbase: Option<&TxView>,
+    t: &Texts,
+) -> Result<Option<Fact>, ExploreError> {
+    let seal = coinbase.and_then(|view| find_seal(&view.transaction).ok());
+    if !seal.is_some_and(|it| it.mode.has_members()) || record.stale.is_some() {
+        return Ok(None);
+    }
+    let next = snapshot.coinbases_up_to(record.height + 1, 1).await?.pop();
+    let next = next.and_then(|(_, coinbase)| find_seal(&coinbase).ok());
+    let stored = next.as_ref().and_then(|it| it.sections.certificate());
+    let certificate = match stored.filter(|it| it.hash == record.hash) {
+        Some(certificate) => Some(certificate.clone()),
+        None => fetch_certificate(explorer, record).await,
+    };
+    Ok(certificate.map(|certificate| {
+        let keys = certificate
+            .signatures
+            .iter()
+            .map(|(key, _)| key.to_string());
+        let members = keys.map(|key| match explorer.names.of(&key) {
+            Some(name) => html::labeled(&name, html::short(&key)),
+            None => html::short(&key),
+        });
+        let members = members.collect();
+        rich(t.explain.certified_by, Html::of(&MemberList { members }))
+    }))
+}
+
+/// Asks the node for a certificate that is not in the next block's seal, as that of the last block.
+async fn fetch_certificate(explorer: &Explorer, record: &BlockRecord) -> Option<Certificate> {
+    let found = timeout(NODE_TIMEOUT, explorer.node.finality_proof(record.hash)).await;
+    Certificate::decode(found.ok()?.ok()?.proof.as_bytes()).ok()
+}
+
+/// Returns the facts of a seal under `pos` or `dpos`.
+async fn validator_facts(explorer: &Explorer, seal: &Seal, t: &Texts) -> Vec<Fact> {
+    let delegate = signer_id(seal);
+    let name = match explorer.names.of(&delegate) {
+        // Only the node knows the name that a validator has registered.
+        None => fetch_roster(explorer)
+            .await
+            .and_then(|mut roster| roster.remove(&delegate)?),
+        label => label,
+    };
+    let mut facts = vec![
+        rich(
+            t.proposer,
+            html::named_link("validator", &delegate, name.as_deref()),
+        ),
+        fact(t.slot, text::grouped(seal.slot.0)),
+        mono(t.sealing_key, seal.key),
+    ];
+    if seal.mode.has_heights() {
+        for (name, height) in [
+            (t.prevoted, seal.prevoted.0),
+            (t.previously_sealed, seal.previously_sealed.0),
+        ] {
+            facts.push(rich(name, html::height_link(height)));
+        }
+    }
+    let votes = seal.sections.votes().count();
+    if votes > 0 {
+        facts.push(fact(t.votes_carried, votes));
+    }
+    facts
+}
+
+/// Returns the facts of a seal in a permissioned network; the slot of `bft` is the height.
+fn member_facts(seal: &Seal, names: &Names, t: &Texts) -> Vec<Fact> {
+    let member = |role, key: SealKey| match names.of(&key.to_string()) {
+        Some(name) => rich(role, html::labeled(&name, html::short(&key.to_string()))),
+        None => mono(role, key),
+    };
+    let (name, number) = match seal.mode {
+        Mode::Raft => (t.term, seal.slot.0),
+        Mode::Paxos => (t.ballot, seal.slot.0),
+        _ => (t.round, seal.round.into()),
+    };
+    let mut facts = vec![
+        member(t.proposer, seal.key),
+        fact(name, text::grouped(number)),
+    ];
+    if let Some(certificate) = seal.sections.certificate() {
+        facts.push(fact(t.decided_by, certificate.signatures.len()));
+    }
+    if let Some(approved) = seal.sections.change() {
+        for (name, key) in [
+            (t.joins, approved.change.joins),
+            (t.leaves, approved.change.leaves),
+        ] {
+            facts.extend(key.map(|key| member(name, key)));
+        }
+    }
+    facts
+}

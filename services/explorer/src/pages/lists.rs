@@ -1,0 +1,4 @@
+//! The lists of transactions and payments.
+
+pub(crate) mod payments;
+pub(crate) mod transactions;

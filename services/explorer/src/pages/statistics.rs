@@ -1,0 +1,5 @@
+//! Charts and rankings.
+
+pub(crate) mod chart;
+pub(crate) mod charts;
+pub(crate) mod miners;

@@ -1,0 +1,5 @@
+//! Pages whose forms change something.
+
+pub(crate) mod developer;
+pub(crate) mod faucet;
+pub(crate) mod names;

@@ -1,0 +1,86 @@
+//! Conflicting transactions: replacements and double spends.
+
+use synod_explorer_index::explore::{Conflict, ExploreError, TxStatus, TxView};
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::text;
+
+use crate::pages::common::html::{self, Html};
+use crate::texts::Texts;
+
+/// One of them, in the order of time.
+pub(crate) struct ConflictRow {
+    pub(crate) when: Html,
+    pub(crate) link: Html,
+    pub(crate) fee: String,
+    pub(crate) rate: String,
+    pub(crate) state: Html,
+}
+
+/// All of them, and what became of the transaction that is looked at.
+pub(crate) struct Conflicts {
+    /// Nothing where there is no other.
+    pub(crate) rows: Vec<ConflictRow>,
+    /// Words for a transaction that is gone.
+    pub(crate) fate: Option<Html>,
+}
+
+impl Conflicts {
+    pub(crate) async fn of(
+        snapshot: &mut Snapshot,
+        view: &TxView,
+        now: i64,
+        t: &Texts,
+    ) -> Result<Self, ExploreError> {
+        let txid = view.transaction.txid();
+        let rivals = snapshot.rivals(view).await?;
+        let next = |index: usize| rivals.get(index + 1);
+        let own = rivals.iter().position(|rival| rival.txid == txid);
+        let link = |txid: synod_primitives::Txid| html::link("tx", &txid.to_string());
+        let fate = match (view.status, own.and_then(next)) {
+            (TxStatus::Confirmed { .. } | TxStatus::Mempool { .. }, _) => None,
+            (_, Some(by)) => Some(html::sentence(t.state_replaced, &[("by", link(by.txid))])),
+            (_, None) => {
+                let parent = snapshot.lost_parent(view).await?;
+                parent.map(|by| html::sentence(t.state_dropped_with, &[("by", link(by))]))
+            }
+        };
+        let rows = rivals.iter().enumerate().map(|(index, rival)| ConflictRow {
+            when: age(rival, now, t),
+            link: match rival.txid == txid {
+                true => html::badge("quiet", t.this_one),
+                false => link(rival.txid),
+            },
+            fee: html::sats(rival.fee_sat),
+            rate: text::rate(rival.fee_rate()),
+            state: state(rival, next(index).is_some(), t),
+        });
+        let rows = match rivals.len() {
+            0 | 1 => Vec::new(),
+            _ => rows.collect(),
+        };
+        Ok(Self { rows, fate })
+    }
+}
+
+/// When it was seen first, as far as that is known.
+fn age(rival: &Conflict, now: i64, t: &Texts) -> Html {
+    match rival.status {
+        TxStatus::Confirmed { time, .. } => html::age(i64::from(time), now, t),
+        TxStatus::Mempool { seen_at } | TxStatus::Left { seen_at, .. } => {
+            html::age(seen_at, now, t)
+        }
+        TxStatus::Stale => html::text("–"),
+    }
+}
+
+fn state(rival: &Conflict, has_next: bool, t: &Texts) -> Html {
+    match rival.status {
+        TxStatus::Confirmed { number, .. } => {
+            html::labeled(t.confirmed, html::height_link(number.height()))
+        }
+        TxStatus::Mempool { .. } => html::badge("pending", t.in_mempool),
+        TxStatus::Stale | TxStatus::Left { .. } if has_next => html::badge("quiet", t.replaced),
+        TxStatus::Stale => html::badge("stale", t.stale),
+        TxStatus::Left { .. } => html::badge("stale", t.dropped_gone),
+    }
+}

@@ -1,0 +1,108 @@
+//! What a request may do. Handlers enforce the [`Role`] that pages show.
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use synod_service::ApiError;
+use tokio::net::TcpListener;
+
+use super::Explorer;
+use super::config::ExplorerConfig;
+use crate::proxy;
+
+/// What a viewer can do to become an editor.
+pub(crate) const READ_ONLY_HINT: &str = "Send the explorer's token, or start it with --editable true. Under `synod up --listen`, \
+     send the network's token.";
+
+/// Each role includes the ones before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Role {
+    /// Reads, broadcasts signed transactions and uses the faucet.
+    Viewer,
+    /// Sets names and mines on a development node.
+    Editor,
+    /// Controls a network of `synod up`.
+    Operator,
+}
+
+/// The visitors who are editors without a token.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Editors {
+    None,
+    Local,
+    All,
+}
+
+impl Editors {
+    /// Unless configured, visitors are editors only where no other machine reaches the pages.
+    pub(crate) fn new(config: &ExplorerConfig, listener: &TcpListener) -> Self {
+        let is_local = listener
+            .local_addr()
+            .is_ok_and(|address| address.ip().is_loopback());
+        match config.is_editable {
+            Some(true) => Self::All,
+            None if is_local
+                && config.token.is_none()
+                && config.access.allowed_hosts.is_empty() =>
+            {
+                Self::Local
+            }
+            _ => Self::None,
+        }
+    }
+}
+
+impl Role {
+    pub(crate) fn new(explorer: &Explorer, request: &Parts) -> Self {
+        if let Some(console) = &explorer.console
+            && console.operator.check(&request.headers).is_ok()
+        {
+            return Self::Operator;
+        }
+        if explorer.token.check(&request.headers).is_ok() {
+            return Self::Editor;
+        }
+        match explorer.editors {
+            Editors::All => Self::Editor,
+            // Security: a proxy on the same machine connects from loopback for every visitor.
+            Editors::Local if !proxy::is_forwarded(request) => Self::Editor,
+            _ => Self::Viewer,
+        }
+    }
+}
+
+/// The service with the role of the request. A handler that extracts the plain state acts as a viewer.
+pub(crate) struct WithRole(pub(crate) Explorer);
+
+impl FromRequestParts<Explorer> for WithRole {
+    type Rejection = std::convert::Infallible;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        explorer: &Explorer,
+    ) -> Result<Self, Self::Rejection> {
+        Ok(Self(Explorer {
+            role: Role::new(explorer, parts),
+            ..explorer.clone()
+        }))
+    }
+}
+
+/// The service, for a request with its token.
+///
+/// Security: the URLs of webhooks hold secrets, so no role gives access to them.
+pub(crate) struct WithToken(pub(crate) Explorer);
+
+impl FromRequestParts<Explorer> for WithToken {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, explorer: &Explorer) -> Result<Self, ApiError> {
+        explorer.token.check(&parts.headers)?;
+        Ok(Self(explorer.clone()))
+    }
+}
+
+impl Explorer {
+    pub(crate) fn may_edit(&self) -> bool {
+        self.role >= Role::Editor
+    }
+}

@@ -1,0 +1,26 @@
+//! The members of a permissioned network.
+
+use synod_api::node::MemberStatus;
+use synod_explorer_index::names::Names;
+
+use super::blocks::proposer_ids::Roster;
+use crate::state::Explorer;
+use crate::state::refusal::Refusal;
+
+/// Queries the node; `None` unless the network is permissioned.
+pub(crate) async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
+    match explorer.node.members().await {
+        Ok(status) => Ok(Some(explorer.monitor.with_faults(status))),
+        // A node responds with 409 under another engine, and 404 where it is too old.
+        Err(error) if matches!(error.status(), Some(404 | 409)) => Ok(None),
+        Err(error) => {
+            tracing::debug!(%error, "cannot fetch the members from the node");
+            Err(Refusal::unavailable("the node is unreachable"))
+        }
+    }
+}
+
+pub(crate) fn roster(status: &MemberStatus, names: &Names) -> Roster {
+    let keys = status.members.iter().map(|it| it.key.to_string());
+    keys.map(|key| (key.clone(), names.of(&key))).collect()
+}

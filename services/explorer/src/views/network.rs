@@ -1,0 +1,3 @@
+//! The nodes, and the state of consensus.
+
+pub(crate) mod topology;

@@ -1,0 +1,130 @@
+//! Statements: the balances, rewards and transactions of a period.
+
+use std::ops::Range;
+
+use serde::Serialize;
+use synod_api::KeyHashHex;
+use synod_explorer_index::explore::{
+    Account, ExploreError, ScanReport, ScanTurn, StatementEntry, StatementTotals,
+};
+use synod_explorer_index::pool::script_key;
+use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::stake::Staker;
+use synod_explorer_index::store::TxNumber;
+use synod_service::page::Paged;
+use utoipa::ToSchema;
+
+use super::filter::{Dates, ScriptId};
+use super::wallet_scan::{self, GapLimit};
+use crate::state::Explorer;
+use crate::texts::Texts;
+
+/// Whose statement it is.
+pub(crate) enum Subject {
+    Script(ScriptId),
+    /// With the stake of an owner.
+    Wallet(String, Option<KeyHashHex>, Option<GapLimit>),
+    Staker(Staker),
+}
+
+/// The owner of a wallet's stake: the given one, or else that of a demo wallet.
+pub(crate) fn stake_owner(
+    explorer: &Explorer,
+    wallet: &str,
+    given: Option<KeyHashHex>,
+) -> Option<KeyHashHex> {
+    given.or_else(|| explorer.names.stake_owner(wallet)?.parse().ok())
+}
+
+/// The totals of a period, and a page of its transactions.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct AccountStatement {
+    /// The first block of the period; null if it has none.
+    first_height: Option<u32>,
+    /// The last one.
+    last_height: Option<u32>,
+    /// The sums of the whole period, not only of this page.
+    pub(crate) totals: StatementTotals,
+    /// The transactions, the oldest first.
+    items: Vec<StatementEntry>,
+    /// Where the scan of a wallet stopped; absent for other subjects.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) scan: Option<ScanReport>,
+}
+
+/// A statement whose entries have not been read yet.
+pub(crate) struct OpenStatement {
+    pub(crate) snapshot: Snapshot,
+    pub(crate) account: Account,
+    pub(crate) blocks: Range<TxNumber>,
+    pub(crate) totals: StatementTotals,
+    pub(crate) scan: Option<ScanReport>,
+    _turn: Option<ScanTurn>,
+}
+
+impl OpenStatement {
+    /// The inner error says what is wrong with a wallet.
+    pub(crate) async fn new(
+        explorer: &Explorer,
+        subject: &Subject,
+        dates: &Dates,
+        t: &Texts,
+    ) -> Result<Result<Self, String>, ExploreError> {
+        let (mut report, mut turn) = (None, None);
+        let (mut snapshot, scripts, staker) = match subject {
+            Subject::Script(script) => (explorer.snapshot().await?, vec![script.key], None),
+            Subject::Staker(staker) => (explorer.snapshot().await?, Vec::new(), Some(*staker)),
+            Subject::Wallet(query, owner, gap_limit) => {
+                let found = match wallet_scan::scan(explorer, query, *gap_limit, t).await? {
+                    Ok(found) => found,
+                    Err(reason) => return Ok(Err(reason)),
+                };
+                (report, turn) = (Some(found.wallet.report), Some(found.turn));
+                let addresses = found.wallet.addresses.iter();
+                (
+                    found.snapshot,
+                    addresses.map(|it| script_key(&it.script)).collect(),
+                    stake_owner(explorer, query, *owner).map(Staker::Owner),
+                )
+            }
+        };
+        let account = snapshot.account(scripts, staker).await?;
+        let blocks = snapshot.blocks_of(&dates.seconds()).await?;
+        let totals = snapshot.statement_totals(&account, &blocks).await?;
+        Ok(Ok(Self {
+            snapshot,
+            account,
+            blocks,
+            totals,
+            scan: report,
+            _turn: turn,
+        }))
+    }
+
+    pub(crate) async fn page(
+        mut self,
+        cursor: Option<i64>,
+        limit: u32,
+    ) -> Result<Paged<AccountStatement>, ExploreError> {
+        let Range { start, end } = self.blocks;
+        let from = cursor
+            .map_or(start, TxNumber::from_column)
+            .clamp(start, end);
+        let (items, next) = self
+            .snapshot
+            .statement_entries(&self.account, from..end, limit)
+            .await?;
+        let body = AccountStatement {
+            first_height: (start < end).then(|| start.height()),
+            last_height: (start < end).then(|| end.height() - 1),
+            totals: self.totals,
+            items,
+            scan: self.scan,
+        };
+        Ok(Paged {
+            body,
+            next_cursor: next.map(|next| next.column().to_string()),
+        })
+    }
+}

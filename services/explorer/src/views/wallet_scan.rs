@@ -1,0 +1,69 @@
+//! The scan behind a wallet's page and statement.
+
+use serde::Deserialize;
+use synod_explorer_index::explore::{ExploreError, ScanTurn, WalletScan};
+use synod_explorer_index::snapshot::Snapshot;
+
+use super::search::search_input;
+use crate::state::Explorer;
+use crate::texts::Texts;
+
+/// The same default and maximum as in the wallet, so that both show the same figures.
+const DEFAULT_GAP: u32 = 500;
+
+const MAX_GAP: u32 = 10_000;
+
+pub(crate) const BAD_GAP: &str = "expected a gap limit from 1 to 10000";
+
+/// The unused addresses in a row after which the scan of a branch stops.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct GapLimit(pub(crate) u32);
+
+impl TryFrom<String> for GapLimit {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let gap = text.trim().parse().ok();
+        gap.filter(|gap| (1..=MAX_GAP).contains(gap))
+            .map(Self)
+            .ok_or(BAD_GAP)
+    }
+}
+
+/// A scanned wallet, with the state that the scan saw.
+pub(crate) struct Scanned {
+    pub(crate) snapshot: Snapshot,
+    pub(crate) wallet: WalletScan,
+    /// Kept while the wallet's history is read, which can cost as much as the scan.
+    pub(crate) turn: ScanTurn,
+}
+
+/// Scans a descriptor, an extended public key or a named wallet. The inner error says what is wrong with the query.
+pub(crate) async fn scan(
+    explorer: &Explorer,
+    query: &str,
+    gap_limit: Option<GapLimit>,
+    t: &Texts,
+) -> Result<Result<Scanned, String>, ExploreError> {
+    // Security: a parser's message could repeat a private key.
+    if search_input::is_secret(query) {
+        return Ok(Err(t.search_secret.to_owned()));
+    }
+    let mut turn = explorer.scanner.turn().await?;
+    let branches = match explorer.names.wallet(query) {
+        Some(wallet) => wallet.branches.clone(),
+        None => match turn.read(query).await? {
+            Ok(branches) => branches,
+            Err(reason) => return Ok(Err(reason)),
+        },
+    };
+    let mut snapshot = explorer.snapshot().await?;
+    let gap_limit = gap_limit.map_or(DEFAULT_GAP, |it| it.0);
+    let found = turn.scan(&mut snapshot, &branches, gap_limit).await?;
+    Ok(found.map(|wallet| Scanned {
+        snapshot,
+        wallet,
+        turn,
+    }))
+}
