@@ -30,7 +30,9 @@ pub use control::ControlClient;
 pub use error::ClientError;
 pub use events::EventStream;
 pub use explorer::ExplorerClient;
-pub use http::{ClientOptions, http_builder, reload_root_certificates};
+pub use http::{
+    ClientOptions, SERVICE_USER_AGENT, http_builder, identify_as_service, reload_root_certificates,
+};
 pub use lightning::LightningClient;
 pub use miner::MinerClient;
 pub use node::NodeClient;

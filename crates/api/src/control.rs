@@ -1,6 +1,7 @@
 //! Control of a whole network: `/control/v1` of `synod up`.
 
 mod checks;
+mod faults;
 mod lease;
 mod steps;
 
@@ -12,6 +13,7 @@ use utoipa::ToSchema;
 pub use self::checks::{
     ClientVerdict, ClientsReport, RunScenario, ScenarioReport, ScenarioStep, StepReport,
 };
+pub use self::faults::{FaultEffect, FaultyService, MAX_FAULT_DELAY_MS, ServiceFault};
 pub use self::lease::{LeaseRequest, NetworkLease};
 pub use self::steps::{
     AdvanceTime, DEFAULT_FILL_SAT_PER_VB, DoubleSpend, DoubleSpendReport, DoubleSpent,

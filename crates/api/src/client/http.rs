@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,6 +24,24 @@ const POOL_IDLE: Duration = Duration::from_secs(4);
 
 /// The media type of raw blocks and transactions.
 pub(super) const OCTETS: &str = "application/octet-stream";
+
+/// The `User-Agent` of the requests that the services of a test network make to each other. The faults that a test asks for
+/// spare them.
+pub const SERVICE_USER_AGENT: &str = concat!("synod-service/", env!("CARGO_PKG_VERSION"));
+
+/// See [`identify_as_service`].
+static IS_SERVICE: AtomicBool = AtomicBool::new(false);
+
+/// Makes all clients that this process creates from now on send [`SERVICE_USER_AGENT`], unless they set their own.
+pub fn identify_as_service() {
+    IS_SERVICE.store(true, Ordering::Relaxed);
+}
+
+fn service_user_agent() -> Option<&'static str> {
+    IS_SERVICE
+        .load(Ordering::Relaxed)
+        .then_some(SERVICE_USER_AGENT)
+}
 
 /// Limits of a client.
 #[derive(Debug, Clone)]
@@ -54,7 +73,10 @@ pub fn http_builder() -> reqwest::ClientBuilder {
     let builder = reqwest::Client::builder();
     #[cfg(feature = "tls")]
     let builder = builder.tls_backend_preconfigured(super::tls::config());
-    builder
+    match service_user_agent() {
+        Some(agent) => builder.user_agent(agent),
+        None => builder,
+    }
 }
 
 /// Reads the root certificates of [`http_builder`] again, if they are in use.
@@ -102,7 +124,9 @@ impl Http {
             .http1_only()
             .connect_timeout(options.connect_timeout)
             .pool_idle_timeout(POOL_IDLE)
-            .user_agent(concat!("synod/", env!("CARGO_PKG_VERSION")))
+            .user_agent(
+                service_user_agent().unwrap_or(concat!("synod/", env!("CARGO_PKG_VERSION"))),
+            )
             .build()
             .map_err(ClientError::from)?;
         Ok(Self {

@@ -15,7 +15,7 @@ use crate::nearest_routes::RouteWords;
 use crate::per_address::RequestRates;
 use crate::stack::{BodyTimeout, Gate, RouteHints, Stack};
 use crate::telemetry::Telemetry;
-use crate::{AccessPolicy, IdempotencyKeys, Limits, Metrics, RouteClass, metrics};
+use crate::{AccessPolicy, IdempotencyKeys, Limits, Metrics, RequestFaults, RouteClass, metrics};
 
 /// The timeout of a request of [`App::transfers`], including its body.
 const TRANSFER_TIMEOUT: Duration = Duration::from_hours(1);
@@ -36,6 +36,7 @@ pub struct App {
     health: Health,
     metrics: Metrics,
     idempotency_keys: IdempotencyKeys,
+    faults: Option<RequestFaults>,
     checks_statuses: bool,
     route_hints: RouteHints,
     route_words: RouteWords,
@@ -63,6 +64,7 @@ impl App {
             health: Health::default(),
             metrics: Metrics::default(),
             idempotency_keys: IdempotencyKeys::default(),
+            faults: None,
             checks_statuses: documented::is_requested(),
             route_hints: |_| None,
             route_words: &[],
@@ -189,6 +191,13 @@ impl App {
         self
     }
 
+    /// Lets a test make requests fail.
+    #[must_use]
+    pub fn faults(mut self, faults: Option<&RequestFaults>) -> Self {
+        self.faults = faults.cloned();
+        self
+    }
+
     /// Returns the router, to be given to [`serve`](crate::serve).
     pub fn build(mut self) -> Router {
         let title = self.document.info.title.clone();
@@ -251,6 +260,7 @@ impl App {
             documented,
             document,
             idempotency_keys: self.idempotency_keys.for_router(),
+            faults: self.faults,
             body_timeout: self.limits.body_timeout,
             max_body_bytes: self.limits.max_body_bytes,
             route_hints: self.route_hints,

@@ -24,6 +24,7 @@ use tower::ServiceExt;
 
 use crate::descriptors::CONNECTIONS;
 use crate::disconnect::run_to_completion;
+use crate::faults::Injected;
 use crate::per_address::AddressSlots;
 use crate::slots::Slots;
 use crate::stream::GuardedStream;
@@ -260,8 +261,13 @@ async fn call(
         let Ok(response) = router.oneshot(request).await;
         response
     };
-    if is_read {
-        return Ok(handler.await);
+    let response = if is_read {
+        handler.await
+    } else {
+        run_to_completion(handler, slots, hard).await?
+    };
+    if response.extensions().get::<Injected>() == Some(&Injected::Loss) {
+        return Err(io::ErrorKind::ConnectionAborted.into());
     }
-    run_to_completion(handler, slots, hard).await
+    Ok(response)
 }

@@ -21,12 +21,15 @@ use crate::disconnect::cancel_on_disconnect;
 use crate::docs::LazyDocument;
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
+use crate::faults::Injected;
 use crate::nearest_routes::{self, RouteWords};
 use crate::per_address::{AddressSlot, AddressSlots, RequestRates};
 use crate::request_id::{self, RequestId};
 use crate::slots::Slots;
 use crate::telemetry::{RequestSpan, Telemetry};
-use crate::{AccessPolicy, ApiError, IdempotencyKeys, Limits, Metrics, RouteClass, index};
+use crate::{
+    AccessPolicy, ApiError, IdempotencyKeys, Limits, Metrics, RequestFaults, RouteClass, index,
+};
 
 /// A route's maximum request body size in bytes, in the request's extensions.
 #[derive(Debug, Clone, Copy)]
@@ -57,6 +60,7 @@ pub(crate) struct Stack {
     pub(crate) documented: Option<DocumentedStatuses>,
     pub(crate) document: LazyDocument,
     pub(crate) idempotency_keys: IdempotencyKeys,
+    pub(crate) faults: Option<RequestFaults>,
     pub(crate) body_timeout: Duration,
     pub(crate) max_body_bytes: usize,
     pub(crate) route_hints: RouteHints,
@@ -146,7 +150,9 @@ async fn handle_request(
     };
     let responding = context.scope(respond(&stack, request, next));
     let mut response = responding.instrument(span.clone()).await;
-    if let Some(documented) = &stack.documented {
+    if let Some(documented) = &stack.documented
+        && response.extensions().get::<Injected>().is_none()
+    {
         response = documented.check(&method, &route, response);
     }
     stack
@@ -194,9 +200,15 @@ async fn respond(stack: &Stack, request: Request, next: Next) -> Response {
     if index::is_requested(&request) {
         return index::respond(&stack.document);
     }
+    let handling = async {
+        match &stack.faults {
+            Some(faults) => Box::pin(faults.apply(request, next)).await,
+            None => next.run(request).await,
+        }
+    };
     // Correctness: a panic in a handler ends that request only. Locks that it held are poisoned
     // and refused, never used half-changed.
-    match AssertUnwindSafe(next.run(request)).catch_unwind().await {
+    match AssertUnwindSafe(handling).catch_unwind().await {
         Ok(response) => response,
         Err(panic) => {
             let cause = panic

@@ -8,7 +8,7 @@ use super::{ControlClient, LONG_WORK_TIMEOUT};
 use crate::client::SLOW_TIMEOUT;
 use crate::control::{
     AdvanceTime, DoubleSpend, DoubleSpendReport, DoubleSpent, DroppedTransactions, FeeLevel,
-    FillMempool, FilledMempool, LoadReport, NetworkTime, SendLoad, StopNetwork,
+    FillMempool, FilledMempool, LoadReport, NetworkTime, SendLoad, ServiceFault, StopNetwork,
 };
 use crate::{ClientError, HashHex};
 
@@ -71,6 +71,13 @@ impl ControlClient {
         let path = ["control", "v1", "time", "advance"];
         let request = self.http.post(&path, &AdvanceTime { seconds });
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
+    }
+
+    /// Makes the next request to a path of a service fail, unless [`Self::heal`] or a revert comes first:
+    /// `POST /control/v1/faults`.
+    pub async fn fail(&self, fault: &ServiceFault) -> Result<(), ClientError> {
+        let request = self.http.post(&["control", "v1", "faults"], fault);
+        self.http.empty(request).await
     }
 
     /// Sends payments at a steady rate, and returns at the end: `POST /control/v1/load` (token).
