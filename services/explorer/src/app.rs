@@ -25,21 +25,17 @@ use synod_service::{
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::document::Document;
-use crate::electrum;
 use crate::error::ExplorerError;
 use crate::esplora::{self, mempool_space};
-use crate::index_file;
-use crate::proxy;
 use crate::state::access::{Editors, Role};
 use crate::state::config::ExplorerConfig;
 use crate::state::fees::{self, FeeCache};
 use crate::state::{Explorer, consensus_health, readiness, shared_database, webhook_positions};
-use crate::v1;
-use crate::visitors;
-use crate::webhooks;
+use crate::{electrum, index_file, proxy, v1, visitors, webhooks};
 
 /// Routes that any page may post to: they need no token and spend nothing without a signature.
 const PUBLIC_WRITES: [&str; 12] = [

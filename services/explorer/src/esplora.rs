@@ -49,6 +49,7 @@ mod txs_outspends;
 
 use axum::http::{StatusCode, Uri, header};
 use axum::response::IntoResponse;
+use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
 use self::documented::revalidated;

@@ -1,7 +1,7 @@
 //! The explorer's own API under `/v1`.
 
 mod address;
-pub(crate) mod blocks;
+mod blocks;
 mod certificates;
 mod charts;
 mod condition;
@@ -9,10 +9,10 @@ mod events;
 mod faucet;
 mod miners;
 mod names;
-pub(crate) mod network;
+mod network;
 mod payment_proof;
 mod payments;
-mod records;
+pub(crate) mod records;
 mod reorgs;
 mod results;
 mod reward_outputs;
@@ -24,9 +24,9 @@ mod transaction;
 mod transactions;
 mod wallet;
 mod webhook_deliveries;
-mod webhooks;
+pub(crate) mod webhooks;
 
-use synod_service::idempotent_payment;
+use synod_service::{idempotent_payment, routes};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::Explorer;

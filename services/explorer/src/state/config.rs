@@ -10,6 +10,7 @@ use synod_explorer_index::names::Names;
 use synod_service::auth::TokenError;
 use synod_service::upstreams::Nodes;
 use synod_service::{AccessPolicy, Limits, Token};
+use tokio::sync::watch;
 
 use super::console::Console;
 use super::faucet::Faucet;

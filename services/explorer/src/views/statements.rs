@@ -46,7 +46,7 @@ pub(crate) struct AccountStatement {
     /// The sums of the whole period, not only of this page.
     pub(crate) totals: StatementTotals,
     /// The transactions, the oldest first.
-    items: Vec<StatementEntry>,
+    pub(crate) items: Vec<StatementEntry>,
     /// Where the scan of a wallet stopped; absent for other subjects.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

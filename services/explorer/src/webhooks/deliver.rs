@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use prometheus_client::metrics::gauge::Gauge;
 use synod_service::{ApiError, Metrics};
-use synod_webhooks::Sender;
+use synod_webhooks::{Outbox, Sender};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;

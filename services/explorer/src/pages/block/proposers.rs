@@ -13,9 +13,9 @@ use synod_explorer_index::reward::CoinbaseRules;
 use synod_primitives::Transaction;
 
 use self::diagram::Diagram;
-pub(crate) use self::epochs::{Schedule, slots};
-pub(crate) use self::leaders::rounds;
-pub(crate) use self::mining::{MAX_BARS, miners};
+pub(in crate::pages) use self::epochs::{Schedule, slots};
+pub(in crate::pages) use self::leaders::rounds;
+pub(in crate::pages) use self::mining::{MAX_BARS, miners};
 use crate::pages::common::html::{self, Html};
 use crate::state::Explorer;
 use crate::texts::Texts;

@@ -155,8 +155,8 @@ fn tooltips(values: &[(i64, f64)], label: impl Fn(&(i64, f64)) -> (f64, String))
 
 #[cfg(test)]
 mod tests {
-    use super::super::texts::Language;
     use super::*;
+    use crate::texts::Language;
 
     #[test]
     fn ticks_are_round() {

@@ -138,8 +138,8 @@ fn is_whole_base58(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::texts::Language;
     use super::*;
+    use crate::texts::Language;
 
     const ADDRESS: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
 
