@@ -157,6 +157,9 @@ sweep kubernetes 'the Helm chart and its manual on a real cluster, whose pods fa
 sweep themes 'every page of the explorer in every theme' \
     'services/explorer/assets/ services/explorer/templates/ services/explorer/src/pages/ services/explorer/src/texts/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
     'SYNOD_ALL_THEMES=1 acceptance test_browser.py -k theme'
+sweep large-network 'every read of the node, the explorer and JSON-RPC on a network with 100,000 blocks and payments, against one with 1,000' \
+    'services/explorer/index/src/store migrations/explorer crates/node/sqlite/src/reader testing/acceptance/tests/large_network/' \
+    'SYNOD_LARGE_NETWORK=$(scaled 100000 2000) acceptance test_large_network.py -k small_one -s'
 sweep open-pages 'a payment while many explorer pages are open' \
     'crates/support/service/src/' \
     'needs_open_files $(($(scaled 16000) + 500)); SYNOD_OPEN_PAGES=$(scaled 2000) acceptance test_http_settings.py -k open_pages'
