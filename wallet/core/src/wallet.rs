@@ -11,6 +11,7 @@ mod ancestry;
 mod assemble;
 mod blocks;
 mod build;
+#[cfg(test)]
 mod builder_wallet;
 mod bump;
 mod chain_limits;

@@ -77,18 +77,8 @@ impl Wallet {
         is_repeatable: bool,
         timelock: Timelock,
     ) -> Result<Transaction, BuildError> {
-        let is_dust = |output: &TxOut| {
-            output.value.is_dust(&output.script_pubkey) && !output.script_pubkey.is_op_return()
-        };
-        if let Some(index) = parts.outputs.iter().position(is_dust) {
-            return Err(BuildError::Dust(index));
-        }
-        let mut transaction = Transaction {
-            version: Version::TWO,
-            lock_time: LockTime::from_height(self.height()).unwrap_or(LockTime::ZERO),
-            input: Vec::new(),
-            output: parts.outputs.clone(),
-        };
+        let lock_time = LockTime::from_height(self.height()).unwrap_or(LockTime::ZERO);
+        let mut transaction = without_inputs(parts.outputs.clone(), lock_time)?;
         let selection = self.select(&parts, transaction.weight(), is_repeatable)?;
         let timelock = timelock.condition().csv;
         transaction
@@ -179,12 +169,20 @@ impl Wallet {
 
     /// Returns the PSBT of a transaction, with the fields that BDK's builder would give it.
     pub(super) fn describe(&self, transaction: Transaction) -> Result<Psbt, BuildError> {
+        self.describe_with(transaction, |outpoint| self.describe_foreign(outpoint))
+    }
+
+    /// As [`Self::describe`]; `foreign` describes the inputs that spend no coin of the wallet.
+    pub(super) fn describe_with(
+        &self,
+        transaction: Transaction,
+        foreign: impl Fn(OutPoint) -> Option<psbt::Input>,
+    ) -> Result<Psbt, BuildError> {
         let mut psbt = Psbt::from_unsigned_tx(transaction).map_err(invalid)?;
         for input in 0..psbt.inputs.len() {
             let outpoint = psbt.unsigned_tx.input[input].previous_output;
             let Some(((keychain, index), spent)) = self.graph.index.txout(outpoint) else {
-                let foreign = self.describe_foreign(outpoint);
-                psbt.inputs[input] = foreign.ok_or(BuildError::UnknownCoin(outpoint))?;
+                psbt.inputs[input] = foreign(outpoint).ok_or(BuildError::UnknownCoin(outpoint))?;
                 continue;
             };
             if self.descriptors.kind() != ScriptKind::Pkh {
@@ -223,6 +221,25 @@ impl Wallet {
             ..psbt::Input::default()
         })
     }
+}
+
+/// Begins a transaction, unless one of its outputs is dust.
+pub(super) fn without_inputs(
+    outputs: Vec<TxOut>,
+    lock_time: LockTime,
+) -> Result<Transaction, BuildError> {
+    let is_dust = |output: &TxOut| {
+        output.value.is_dust(&output.script_pubkey) && !output.script_pubkey.is_op_return()
+    };
+    if let Some(index) = outputs.iter().position(is_dust) {
+        return Err(BuildError::Dust(index));
+    }
+    Ok(Transaction {
+        version: Version::TWO,
+        lock_time,
+        input: Vec::new(),
+        output: outputs,
+    })
 }
 
 /// Hides which output is the change, and the order of the selection.
@@ -304,7 +321,6 @@ mod tests {
                     .builder_wallet(&wallet.spendable_coins(&[]))
                     .expect("a wallet");
                 let mut builder = reference
-                    .wallet
                     .build_tx()
                     .coin_selection(LargestFirstCoinSelection);
                 builder

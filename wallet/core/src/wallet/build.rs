@@ -1,9 +1,7 @@
 //! Building payments: recipients, coin selection, change, replacement. The result is always a PSBT.
 
-use bdk_wallet::{
-    bitcoin::{Address, Amount, FeeRate, OutPoint, Psbt, Transaction, Txid, absolute::LockTime},
-    coin_selection::InsufficientFunds,
-    error::CreateTxError,
+use bdk_wallet::bitcoin::{
+    Address, Amount, FeeRate, OutPoint, Psbt, Transaction, Txid, absolute::LockTime,
 };
 
 use crate::{
@@ -539,28 +537,6 @@ fn lock_height(tip: u32, random: [u8; 2]) -> u32 {
         tip.saturating_sub(u32::from(back) % MAX_LOCKED_BACK)
     } else {
         tip
-    }
-}
-
-pub(super) fn create_error(error: CreateTxError) -> BuildError {
-    match error {
-        CreateTxError::CoinSelection(InsufficientFunds { needed, available }) => {
-            BuildError::InsufficientFunds {
-                needed_sat: needed.to_sat(),
-                available_sat: available.to_sat(),
-            }
-        }
-        CreateTxError::NoUtxosSelected => BuildError::NothingToSpend,
-        CreateTxError::NoRecipients => BuildError::Recipients,
-        CreateTxError::OutputBelowDustLimit(index) => BuildError::Dust(index),
-        CreateTxError::FeeRateTooLow { required } => {
-            BuildError::FeeTooLow(required.to_sat_per_kwu() * 4)
-        }
-        CreateTxError::FeeTooLow { required } => BuildError::Other(format!(
-            "the fee must be at least {} sat",
-            required.to_sat()
-        )),
-        other => BuildError::Other(other.to_string()),
     }
 }
 

@@ -1,34 +1,22 @@
-//! A temporary BDK wallet that builds one stake transaction. It contains only the offered coins, marked as
-//! confirmed, but a copy of all scripts.
+//! A BDK wallet, whose transactions the tests compare with ours. It contains only the transactions of some coins, marked as
+//! confirmed.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use bdk_wallet::{
     ChangeSet, KeychainKind, LoadParams,
-    bitcoin::{OutPoint, ScriptBuf},
     chain::{ConfirmationBlockTime, DescriptorExt as _, Indexer as _, local_chain, tx_graph},
 };
 
 use super::{BuildError, Wallet, view::Coin};
 use crate::USUAL_COINBASE_MATURITY;
 
-/// A builder's wallet, and what it must leave alone.
-pub(super) struct BuilderWallet {
-    pub(super) wallet: bdk_wallet::Wallet,
-    /// Outputs that come with the given coins' transactions and are not given themselves.
-    pub(super) excluded: Vec<OutPoint>,
-    /// Where change goes: the first change address that nothing has paid to.
-    pub(super) change: ScriptBuf,
-}
-
 impl Wallet {
     /// Makes a builder's wallet of some coins.
-    pub(super) fn builder_wallet(&self, coins: &[&Coin]) -> Result<BuilderWallet, BuildError> {
+    pub(super) fn builder_wallet(&self, coins: &[&Coin]) -> Result<bdk_wallet::Wallet, BuildError> {
         let broken = |reason: &str| BuildError::Other(reason.to_owned());
-        let given: BTreeSet<OutPoint> = coins.iter().map(|coin| coin.outpoint).collect();
-        let parents: BTreeSet<_> = given.iter().map(|outpoint| outpoint.txid).collect();
+        let parents: BTreeSet<_> = coins.iter().map(|coin| coin.outpoint.txid).collect();
         let mut transactions = tx_graph::ChangeSet::default();
-        let mut excluded = Vec::new();
         let first = self.blocks.down_from(0).next();
         let anchor = ConfirmationBlockTime {
             block_id: first.ok_or_else(|| broken("the first block is not known"))?,
@@ -39,14 +27,11 @@ impl Wallet {
                 continue;
             };
             let transaction = Arc::clone(&known.transaction);
-            let outputs = (0..).zip(&transaction.output);
-            let outputs = outputs.map(|(vout, _)| OutPoint::new(txid, vout));
-            excluded.extend(outputs.filter(|outpoint| !given.contains(outpoint)));
             transactions.anchors.insert((anchor, txid));
             transactions.txs.insert(transaction);
         }
 
-        let (change_index, change) = self.change_address()?;
+        let (change_index, _) = self.change_address()?;
         let mut indexer = self.graph.index.initial_changeset();
         let internal = self.graph.index.get_descriptor(KeychainKind::Internal);
         let internal = internal.ok_or_else(|| broken("no change descriptor"))?;
@@ -79,10 +64,6 @@ impl Wallet {
         let wallet = params
             .load_wallet_no_persist(stored)
             .map_err(|error| BuildError::Other(error.to_string()))?;
-        Ok(BuilderWallet {
-            wallet: wallet.ok_or_else(|| broken("the wallet is empty"))?,
-            excluded,
-            change,
-        })
+        wallet.ok_or_else(|| broken("the wallet is empty"))
     }
 }

@@ -3,22 +3,23 @@
 //! Consensus: a registration is output 0 and the stake that it registers is output 1; votes may be at any other position.
 //! Stake inputs pass their liability on to the stake outputs in order (ADR 28), so slashable stake moves to one output per input.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bdk_wallet::{
-    TxOrdering,
+    Utxo, WeightedUtxo,
     bitcoin::{
-        Amount, FeeRate, OutPoint, Psbt, PublicKey, ScriptBuf, Sequence, Transaction, Weight,
-        absolute::LockTime, psbt::Input,
+        Amount, FeeRate, OutPoint, Psbt, PublicKey, ScriptBuf, Sequence, Transaction, TxIn, Weight,
+        absolute::LockTime, psbt::Input, secp256k1::rand::rngs::OsRng,
     },
-    coin_selection::LargestFirstCoinSelection,
-    tx_builder::{AddForeignUtxoError, TxBuilder},
+    coin_selection::{CoinSelectionAlgorithm, Excess, LargestFirstCoinSelection},
 };
 
 use super::{
     BuildError, Wallet,
     ancestry::Ancestry,
-    build::{create_error, tip_lock},
+    assemble::{in_key_order, weighted, without_inputs},
+    build::tip_lock,
+    funding::output,
     view::Coin,
 };
 use crate::stake::{
@@ -231,6 +232,14 @@ impl StakePlan {
     }
 }
 
+/// A stake transaction without its inputs.
+struct Layout {
+    outputs: Vec<(ScriptBuf, Amount)>,
+    /// The script of a last output, which gets what the fee leaves.
+    rest: ScriptBuf,
+    lock: LockTime,
+}
+
 impl Wallet {
     /// Builds a stake transaction.
     ///
@@ -311,18 +320,16 @@ impl Wallet {
         } else {
             tip_lock(self.height())
         };
-        let mut wallet_to_build = self.builder_wallet(&[])?;
-        let builder = wallet_to_build.wallet.build_tx();
-        let mut builder = builder.coin_selection(ancestry.selection(LargestFirstCoinSelection));
-        builder
-            .manually_selected_only()
-            .fee_rate(plan.fee_rate)
-            .nlocktime(lock)
-            .set_recipients(outputs)
-            .ordering(TxOrdering::Untouched)
-            .drain_to(to.unwrap_or(wallet_to_build.change));
-        spend_stake(&mut builder, plan)?;
-        let psbt = match builder.finish().map_err(create_error) {
+        let layout = Layout {
+            outputs,
+            rest: match to {
+                Some(script) => script,
+                None => self.change_address()?.1,
+            },
+            lock,
+        };
+        let selection = ancestry.selection(LargestFirstCoinSelection);
+        let psbt = match self.fund_stake(plan, layout, (&[], &[]), &selection) {
             Err(BuildError::InsufficientFunds { .. }) => return Err(BuildError::StakeBelowFee),
             built => built?,
         };
@@ -344,21 +351,66 @@ impl Wallet {
         optional: &[&Coin],
         ancestry: Ancestry,
     ) -> Result<Psbt, BuildError> {
-        let mut wallet_to_build = self.builder_wallet(&[required, optional].concat())?;
-        let required: Vec<OutPoint> = required.iter().map(|coin| coin.outpoint).collect();
-        let builder = wallet_to_build.wallet.build_tx();
-        let mut builder = builder.coin_selection(ancestry.selection(self.least_waste()));
-        builder
-            .add_utxos(&required)
-            .map_err(|error| BuildError::Other(error.to_string()))?
-            .fee_rate(plan.fee_rate)
-            .nlocktime(tip_lock(self.height()))
-            .unspendable(wallet_to_build.excluded)
-            .drain_to(wallet_to_build.change)
-            .ordering(TxOrdering::Untouched);
-        spend_stake(&mut builder, plan)?;
-        builder.set_recipients(plan.outputs()?);
-        builder.finish().map_err(create_error)
+        let layout = Layout {
+            outputs: plan.outputs()?,
+            rest: self.change_address()?.1,
+            lock: tip_lock(self.height()),
+        };
+        let selection = ancestry.selection(self.least_waste());
+        self.fund_stake(plan, layout, (required, optional), &selection)
+    }
+
+    /// Spends the plan's stake, all `required` coins, and the `optional` ones that are needed beside them.
+    fn fund_stake(
+        &self,
+        plan: &StakePlan,
+        layout: Layout,
+        (required, optional): (&[&Coin], &[&Coin]),
+        selection: &impl CoinSelectionAlgorithm,
+    ) -> Result<Psbt, BuildError> {
+        let outputs = layout.outputs.into_iter();
+        let outputs = outputs.map(|(script, amount)| output(amount, script));
+        let mut transaction = without_inputs(outputs.collect(), layout.lock)?;
+        let fee = plan.fee_rate * transaction.weight();
+        let mut values = transaction.output.iter().map(|it| it.value);
+        let target = values.try_fold(fee, Amount::checked_add);
+        let target = target.ok_or(BuildError::Recipients)?;
+        let satisfaction = self.satisfaction_weight()?;
+        let candidates =
+            |coins: &[&Coin]| Vec::from_iter(coins.iter().map(|coin| weighted(coin, satisfaction)));
+        let mut optional = in_key_order(optional);
+        optional.retain(|coin| required.iter().all(|it| it.outpoint != coin.outpoint));
+        let stake = stake_inputs(plan);
+        let mut spent = candidates(required);
+        spent.extend(stake.iter().map(|(outpoint, input)| WeightedUtxo {
+            satisfaction_weight: Weight::from_wu(WITNESS_WEIGHT),
+            utxo: Utxo::Foreign {
+                outpoint: *outpoint,
+                sequence: Sequence::ENABLE_RBF_NO_LOCKTIME,
+                psbt_input: Box::new(input.clone()),
+            },
+        }));
+        let (optional, rate) = (candidates(&optional), plan.fee_rate);
+        let selected = selection
+            .coin_select(spent, optional, rate, target, &layout.rest, &mut OsRng)
+            .map_err(|lack| BuildError::InsufficientFunds {
+                needed_sat: lack.needed.to_sat(),
+                available_sat: lack.available.to_sat(),
+            })?;
+        let inputs = selected.selected.iter().map(|coin| TxIn {
+            previous_output: coin.outpoint(),
+            sequence: Sequence::ENABLE_RBF_NO_LOCKTIME,
+            ..TxIn::default()
+        });
+        transaction.input.extend(inputs);
+        match selected.excess {
+            Excess::Change { amount, .. } => transaction.output.push(output(amount, layout.rest)),
+            Excess::NoChange { .. } if transaction.output.is_empty() => {
+                return Err(BuildError::StakeBelowFee);
+            }
+            Excess::NoChange { .. } => {}
+        }
+        self.describe_with(transaction, |outpoint| stake.get(&outpoint).cloned())
     }
 
     /// Returns the scripts of the owner's stake in the transactions that the wallet knows.
@@ -440,19 +492,12 @@ fn sum(coins: &[StakeCoin]) -> Result<Amount, BuildError> {
     sum.ok_or(BuildError::StakeCoins)
 }
 
-fn spend_stake<S>(builder: &mut TxBuilder<'_, S>, plan: &StakePlan) -> Result<(), BuildError> {
-    let Some(tag) = plan.action.tag() else {
-        return Ok(());
-    };
-    for coin in plan.action.coins() {
-        let input = stake_input(coin, tag, plan);
-        let weight = Weight::from_wu(WITNESS_WEIGHT);
-        let sequence = Sequence::ENABLE_RBF_NO_LOCKTIME;
-        builder
-            .add_foreign_utxo_with_sequence(coin.outpoint(), input, weight, sequence)
-            .map_err(|error: AddForeignUtxoError| BuildError::Other(error.to_string()))?;
-    }
-    Ok(())
+/// Describes the stake outputs that a plan spends.
+fn stake_inputs(plan: &StakePlan) -> BTreeMap<OutPoint, Input> {
+    let coins = plan.action.coins().iter();
+    coins
+        .filter_map(|coin| Some((coin.outpoint(), stake_input(coin, plan.action.tag()?, plan))))
+        .collect()
 }
 
 fn stake_input(coin: &StakeCoin, tag: StakeTag, plan: &StakePlan) -> Input {
