@@ -8,6 +8,8 @@ use bdk_wallet::bitcoin::{
     Address, OutPoint, ScriptBuf, TxIn, Txid,
     absolute::LOCK_TIME_THRESHOLD,
     hashes::{Hash as _, sha256d},
+    opcodes::all::{OP_CLTV, OP_CSV},
+    psbt::Input,
 };
 use serde::Serialize;
 
@@ -90,15 +92,27 @@ impl Review {
                 Err(finding) => self.findings.push(finding),
             }
         }
+        if self.can_be_repeat() {
+            let repeated = others.iter().rfind(|it| this.repeats(it));
+            self.findings
+                .extend(repeated.map(|it| Finding::SamePaymentSigned(it.txid)));
+        }
+    }
+
+    /// Returns `false` for the transactions that only look like a repeated payment. Refusing those could cost coins.
+    fn can_be_repeat(&self) -> bool {
         // Each renewal of a bond has the same output, and pays nobody.
         let moves_stake = self.inputs.iter().any(|it| it.stake.is_some())
             && !self
                 .outputs
                 .iter()
                 .any(|it| matches!(it.role, Role::Payment));
-        let repeated = others.iter().rfind(|it| !moves_stake && this.repeats(it));
-        self.findings
-            .extend(repeated.map(|it| Finding::SamePaymentSigned(it.txid)));
+        // A spend that empties timed contracts races their other branches.
+        let is_racing = self.outputs.len() == 1
+            && self.contracts.len() == self.psbt.inputs.len()
+            && self.psbt.inputs.iter().all(is_timed);
+        // A fee bump adds no payment.
+        !(moves_stake || is_racing || self.fee_bump.is_some())
     }
 
     /// Returns what a fee bump must keep; `None` if the fee is unknown, or a signature would also fit other transactions.
@@ -161,6 +175,13 @@ impl Review {
         }
         hash_sorted(lines)
     }
+}
+
+fn is_timed(input: &Input) -> bool {
+    input.witness_script.as_ref().is_some_and(|script| {
+        let mut opcodes = script.instructions().filter_map(|it| it.ok()?.opcode());
+        opcodes.any(|it| it == OP_CLTV || it == OP_CSV)
+    })
 }
 
 fn has_delay(input: &TxIn) -> bool {

@@ -6,7 +6,6 @@ mod device;
 mod inspect;
 mod output;
 mod qr;
-mod repeats;
 mod show;
 mod sign;
 mod sign_shared;

@@ -102,7 +102,6 @@ pub(super) fn sign(
         revealed: revealed.max_each(chain_state.revealed),
     };
     let mut reviews = psbt::review_batch(psbts, context, chain_state);
-    reviews.iter_mut().for_each(super::repeats::excuse);
     super::name_paid_wallets(session, &mut reviews);
     let warnings: BTreeMap<_, _> = reviews
         .iter()

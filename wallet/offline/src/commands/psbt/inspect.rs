@@ -112,7 +112,6 @@ fn review_all(
         }
     }
     for review in &mut reviews {
-        super::repeats::excuse(review);
         let is_foreign = public.is_some() && review.inputs.iter().all(|it| !it.is_own);
         if is_foreign && review.refusals(Overrides::default()).is_empty() {
             review.findings.push(Finding::NothingToSign);

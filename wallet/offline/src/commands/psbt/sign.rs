@@ -93,8 +93,7 @@ pub fn sign_with(
         signed: payload.signed(),
         revealed: payload.revealed().max_each(revealed),
     };
-    let mut review = psbt::review(psbt, context);
-    super::repeats::excuse(&mut review);
+    let review = psbt::review(psbt, context);
     let (permitted, warnings) = approve(review)?;
     let (record, revealed) = (permitted.record().clone(), permitted.revealed());
     let signed = permitted.sign(&keystore.keys()?)?;

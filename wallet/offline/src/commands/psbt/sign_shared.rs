@@ -115,7 +115,5 @@ fn review(
         signed,
         revealed,
     };
-    let mut review = psbt::review(psbt.clone(), context);
-    super::repeats::excuse(&mut review);
-    review
+    psbt::review(psbt.clone(), context)
 }
