@@ -12,6 +12,7 @@ mod format;
 mod payload;
 mod reopen;
 mod signer;
+mod test_passphrase;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,7 @@ pub use self::{
         SignedTerms,
     },
     reopen::KeystoreKey,
+    test_passphrase::TEST_PASSPHRASE,
 };
 use crate::{
     ErrorKind,
@@ -190,11 +192,20 @@ impl Keystore {
         if password.is_empty() {
             return Err(KeystoreError::EmptyPassword);
         }
+        Self::create_with(path, new, |header| header.derive_key(password))
+    }
+
+    /// As [`Self::create`]; `key_of` returns the key of the new header, and may replace its salt.
+    fn create_with(
+        path: &Path,
+        new: &NewKeystore,
+        key_of: impl FnOnce(&mut Header) -> Result<EncryptionKey, KeystoreError>,
+    ) -> Result<Self, KeystoreError> {
         format::check_kdf(new.kdf)?;
         let keys = AccountKeys::from_seed(&new.words.seed()[..], new.kind, new.account)?;
         let descriptors = keys.descriptors();
-        let header = Header::new(&descriptors, new.birthday, new.kdf)?;
-        let key = header.derive_key(password)?;
+        let mut header = Header::new(&descriptors, new.birthday, new.kdf)?;
+        let key = key_of(&mut header)?;
         let payload = Payload::new(&new.words, new.kind, new.account);
         let lock = lock_private_file(path)?;
         create_private_file(path, &format::seal(&header, &key, &payload)?)?;

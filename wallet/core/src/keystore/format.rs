@@ -42,7 +42,7 @@ pub struct Header {
     /// How the password becomes the key.
     pub kdf: KdfParams,
     /// The salt, 16 bytes in hex.
-    salt: String,
+    pub(super) salt: String,
     /// The receiving descriptor.
     pub external: String,
     /// The change descriptor.

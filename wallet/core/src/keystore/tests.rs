@@ -41,6 +41,16 @@ fn code(path: &Path, password: &str) -> Result<(), &'static str> {
 }
 
 #[test]
+fn a_keystore_for_tests_opens_with_the_key_that_its_passphrase_derives() {
+    let directory = tempfile::tempdir().expect("temporary directory");
+    let path = directory.path().join("vault.wallet");
+    Keystore::create_for_tests(&path, &new_keystore()).expect("created");
+    let keystore = Keystore::open(&path, TEST_PASSPHRASE).expect("opens");
+    assert_eq!(keystore.payload().words(), ABOUT);
+    assert_eq!(keystore.header().kdf, KdfParams::default());
+}
+
+#[test]
 fn a_keystore_opens_with_its_password_only() {
     let (_directory, path) = created();
     let keystore = Keystore::open(&path, "right").expect("opens");
