@@ -16,6 +16,8 @@ use crate::wallet::{
 
 /// The recalled transactions and inputs that any wallet keeps. Each takes one to two kilobytes.
 const MIN_CAPACITY: usize = 5000;
+/// A larger wallet keeps one for this many coins and addresses, which determine what removing them costs.
+const LOADED_PER_RECALLED: usize = 8;
 
 /// A part of the settled history.
 #[derive(Debug, Default)]
@@ -87,7 +89,7 @@ impl Wallet {
         })
     }
 
-    /// Removes all excerpts once they outweigh the coins and addresses, which determine what removing them costs.
+    /// Removes all excerpts once they exceed the capacity.
     ///
     /// # Errors
     /// When the descriptors are refused.
@@ -96,7 +98,8 @@ impl Wallet {
         let Some(checkpoint) = &mut self.checkpoint else {
             return Ok(());
         };
-        if checkpoint.recalled.size <= MIN_CAPACITY.max(checkpoint.coins.len() + scripts) {
+        let capacity = (checkpoint.coins.len() + scripts) / LOADED_PER_RECALLED;
+        if checkpoint.recalled.size <= MIN_CAPACITY.max(capacity) {
             return Ok(());
         }
         // BDK cannot remove anything from a graph.
@@ -124,12 +127,15 @@ impl Wallet {
             }
         }
         let first_seen = graph.first_seen.clone();
+        let marks = ScriptMarks::of(&self.graph.index);
+        // Speed: the old index is freed first, because it is most of the wallet's memory. Only the descriptors can fail below.
+        self.graph = Graph::new(index_of(&self.descriptors, Index::new(0, true))?);
         let (trimmed, _) = Graph::from_changeset(kept, |stored| {
             index_of(
                 &self.descriptors,
                 Index::from_changeset(LOOKAHEAD, true, stored),
             )
-            .map(|index| with_scripts_of(index, &self.graph.index))
+            .map(|index| marks.apply(index))
         })?;
         self.graph = trimmed;
         restore_first_seen(&mut self.graph, first_seen);
@@ -139,21 +145,33 @@ impl Wallet {
     }
 }
 
-/// Copies what a change set lacks: how far a running scan looks ahead, and which scripts are used.
-fn with_scripts_of(mut index: Index, previous: &Index) -> Index {
-    let scripts = previous.inner().all_spks();
-    for keychain in [KeychainKind::External, KeychainKind::Internal] {
-        if let Some(((_, last), _)) = scripts
-            .range((keychain, 0)..=(keychain, u32::MAX))
-            .next_back()
-        {
-            let _already_stored = index.lookahead_to_target(keychain, *last);
+/// What the change set of an index lacks.
+struct ScriptMarks {
+    /// How far a running scan looks ahead.
+    last: Vec<(KeychainKind, u32)>,
+    used: Vec<(KeychainKind, u32)>,
+}
+
+impl ScriptMarks {
+    fn of(index: &Index) -> Self {
+        let scripts = index.inner().all_spks();
+        let last = [KeychainKind::External, KeychainKind::Internal]
+            .into_iter()
+            .filter_map(|it| scripts.range((it, 0)..=(it, u32::MAX)).next_back());
+        let all = scripts.keys().copied();
+        Self {
+            last: last.map(|(key, _)| *key).collect(),
+            used: all.filter(|it| index.is_used(it.0, it.1)).collect(),
         }
     }
-    for &(keychain, number) in scripts.keys() {
-        if previous.is_used(keychain, number) {
+
+    fn apply(self, mut index: Index) -> Index {
+        for (keychain, last) in self.last {
+            let _already_stored = index.lookahead_to_target(keychain, last);
+        }
+        for (keychain, number) in self.used {
             index.mark_used(keychain, number);
         }
+        index
     }
-    index
 }
