@@ -202,6 +202,14 @@ impl Wallet {
         }
     }
 
+    /// Returns the block of the [`SyncPosition`], and the scripts whose transactions are known up to it.
+    pub fn synced_scripts(&self) -> Option<(BlockId, Vec<ScriptBuf>)> {
+        let height = self.position.height?;
+        let hash = self.blocks.at(height)?;
+        let scripts = self.scripts(|keychain| 0..self.watched(keychain));
+        Some((BlockId { height, hash }, scripts))
+    }
+
     /// Forgets the blocks that neither confirm a transaction nor are near the tip.
     pub(super) fn thin_blocks(&mut self) {
         self.blocks.thin(
