@@ -136,7 +136,7 @@ impl Columns {
     pub(super) fn unread_references(&self, data: &[Row]) -> Option<String> {
         let mut titles = self.titles.iter().flatten().enumerate();
         let (_, title) = titles.find(|(at, title)| {
-            vocabulary::has_any(&words(title), "reference references")
+            vocabulary::has_any(&words(title), "reference references ref refs")
                 && self.named.is_none_or(|named| named != *at)
                 && data.iter().any(|row| !row.cell(*at).is_empty())
         })?;
