@@ -19,6 +19,9 @@ use super::{
     error::{of_failure, of_hot, of_sweep},
 };
 
+/// The [`StoredSpend::branch`] of a sweep whose scan has stopped at its limit.
+const INCOMPLETE: &str = "incomplete";
+
 /// A request to sweep keys into a wallet.
 pub(crate) struct SweepRequest<'a> {
     pub(crate) wallet: &'a OpenWallet,
@@ -69,6 +72,7 @@ impl SweepRequest<'_> {
             fee_sat: amount(fee.to_sat())?,
             coins: count(transaction.input.len()),
             coins_left: sweep.coins_left,
+            scan_incomplete: sweep.branch == INCOMPLETE,
         })
     }
 
@@ -101,8 +105,13 @@ impl SweepRequest<'_> {
     async fn sign(&self) -> Result<StoredSpend, ApiError> {
         let sweep = self.prepare(false).await?;
         check_unattended(&sweep.review).map_err(|e| of_failure(&e))?;
+        let branch = if sweep.body.scan_incomplete {
+            INCOMPLETE
+        } else {
+            ""
+        };
         Ok(StoredSpend {
-            branch: String::new(),
+            branch: branch.to_owned(),
             psbt: sweep.finalized().map_err(of_sweep)?,
             coins_left: sweep.body.coins_left,
         })

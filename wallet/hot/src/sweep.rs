@@ -35,8 +35,6 @@ pub struct PreparedSweep {
     pub review: Review,
     /// The response, still without a txid.
     pub body: SweepBody,
-    /// Whether the scan of a descriptor ended at [`MAX_SWEEP_ADDRESSES`], before its gap limit.
-    pub is_cut_off: bool,
     /// Whether it leaves coins that a later sweep can take. Those that are worth less than their own fee do not count.
     pub has_rest: bool,
 }
@@ -124,6 +122,7 @@ impl PreparedSweep {
             fee_sat: amount(review.fee_sat.unwrap_or_default())?,
             coins: count(review.inputs.len()),
             coins_left: count(found - review.inputs.len()),
+            scan_incomplete: is_cut_off,
         };
         Ok(Self {
             has_rest: deferred > 0 || leaves_value(&sweep, &keys, all, fee_rate),
@@ -131,7 +130,6 @@ impl PreparedSweep {
             sweep,
             review,
             body,
-            is_cut_off,
         })
     }
 

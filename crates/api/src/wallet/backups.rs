@@ -71,6 +71,9 @@ pub struct SweepBody {
     pub coins: u32,
     /// The number of coins that stay: immature, worth less than their fee, or too many for one transaction.
     pub coins_left: u32,
+    /// True if the scan stopped at 100,000 addresses of a descriptor. Later ones may hold coins, so keep the keys. Absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub scan_incomplete: bool,
 }
 
 // Security: passphrases and keys never reach a log.

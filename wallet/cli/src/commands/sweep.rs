@@ -91,7 +91,7 @@ pub(crate) async fn run(hot: &HotSession, args: &SweepArgs) -> Result<Output, Fa
 
 /// Says why the keys are still needed after a sweep.
 fn remainder(sweep: &PreparedSweep) -> Option<String> {
-    if sweep.is_cut_off {
+    if sweep.body.scan_incomplete {
         return Some(format!(
             "the scan is incomplete: it stopped at {MAX_SWEEP_ADDRESSES} addresses of a descriptor, and later ones may hold coins; keep the keys"
         ));

@@ -18,7 +18,7 @@ const MAX_CONTRACT_TRANSACTIONS: u32 = 10_000;
 /// A transaction that spends coins outside the wallet: an unsigned contract spend, or a signed sweep.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredSpend {
-    /// The name of the branch; empty for a sweep.
+    /// The name of the branch. That of a sweep is empty, unless its scan was incomplete.
     pub branch: String,
     /// The transaction; secrets are not stored.
     pub psbt: Psbt,
