@@ -407,7 +407,8 @@ def test_the_text_of_a_status_has_the_open_amount_and_marks_an_unconfirmed_spend
     status = desk.text("contract status will.json")
     assert "owner: open now\n" in status and "heir: open now for 0.10000000 BTC; closed for 0.70000000 BTC, where it opens at" in status
     spent = desk.json(f"-w second contract spend will.json --to {SOMEBODY} --yes")
-    assert spent["error"]["code"] == "contract-partial" and "once the branch is open for them" in spent["error"]["message"]
+    assert spent["error"]["code"] == "contract-partial"
+    assert "1 coin remains" in spent["error"]["message"] and "once the branch is open for it" in spent["error"]["message"]
     assert f"spent by {spent['data']['txid']}\n  unconfirmed" in desk.text("contract status will.json")
     desk.network.mine()
     status = desk.text("contract status will.json")

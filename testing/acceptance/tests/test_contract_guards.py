@@ -286,6 +286,16 @@ def test_a_spend_that_leaves_coins_is_sent_and_exits_with_8_until_none_are_left(
     assert len(desk.esplora(f"/tx/{desk.text(line)}")["vin"]) == 2
 
 
+def test_a_spend_that_leaves_only_dust_succeeds_with_a_warning(desk):
+    file = desk.compile("dusted.json", "inheritance", "--delay 2")
+    payer = desk.network.wallet("payer")
+    payer.pay(file["address"], 50_000)
+    desk.network.mine(2)
+    payer.pay(file["address"], 546)
+    spent = desk.run(f"-w second contract spend dusted.json --to {SOMEBODY} --yes")
+    assert spent.returncode == 0 and "1 coin remains in the contract" in spent.stderr, spent.stderr
+
+
 @pytest.mark.parametrize("maker", ["", "-w first"], ids=["no wallet", "network's wallet"])
 def test_a_late_first_claim_is_refused_and_every_later_one_is_sent(desk, maker):
     swap = Swap(desk, 8, maker)

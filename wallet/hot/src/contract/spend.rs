@@ -19,6 +19,9 @@ use crate::{
     request::Request,
 };
 
+/// The highest dust limit of a standard output: the least that anyone can be sure to get relayed.
+const DUST: Amount = Amount::from_sat(546);
+
 /// Where the coins of a contract go.
 #[derive(Debug, Clone)]
 pub struct Destination {
@@ -35,6 +38,8 @@ pub struct UnsignedSpend {
     pub psbt: Psbt,
     /// How many coins stay in the contract for now.
     pub rest: usize,
+    /// Whether all of those are dust, or unconfirmed and left out for their small value. Anyone can send such coins.
+    pub is_rest_dust: bool,
     /// What a claim's signer should know about the other party's refund.
     pub notes: Vec<String>,
     /// The chain state for reviewing its timelocks.
@@ -52,6 +57,7 @@ impl ContractSpender<'_, '_> {
         (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, SpendError> {
         let mut coins = self.state.next_inputs(branch);
+        let mut skipped = Vec::from_iter(coins.iter().map(ContractCoin::outpoint));
         let mut shown = self.secrets.iter().filter(|it| branch.takes(it));
         if shown.any(|it| self.unpublished.contains(it.sha256()))
             && is_unconfirmed_dust(&self.state.coins)
@@ -67,6 +73,7 @@ impl ContractSpender<'_, '_> {
                 let all = coins.len();
                 remove_costly(&mut coins, wallet, fee_rate);
                 let costly = all - coins.len();
+                skipped.retain(|outpoint| coins.iter().all(|it| it.outpoint() != *outpoint));
                 limit_ancestors(&mut coins, wallet);
                 let parents = unconfirmed_funding(&coins).into_keys();
                 (wallet.ancestor_fee(parents, fee_rate), costly)
@@ -93,6 +100,11 @@ impl ContractSpender<'_, '_> {
         registered.await?;
         let rest = self.state.coins.len() - coins.len();
         let mut spend = UnsignedSpend::again((psbt, rest), wallet).await?;
+        let spent = Vec::from_iter(coins.iter().map(ContractCoin::outpoint));
+        spend.is_rest_dust = self.state.coins.iter().all(|coin| {
+            let outpoint = coin.outpoint();
+            coin.amount() <= DUST || spent.contains(&outpoint) || skipped.contains(&outpoint)
+        });
         spend.effective_rate = (ancestor_fee > Amount::ZERO).then_some(fee_rate);
         spend.notes = self.refund_notes(branch, &coins, wallet);
         Ok(spend)
@@ -158,6 +170,7 @@ impl UnsignedSpend {
         Ok(Self {
             psbt,
             rest,
+            is_rest_dust: false,
             notes: Vec::new(),
             chain_state,
             effective_rate: None,

@@ -123,11 +123,13 @@ pub(super) async fn run(hot: &HotSession, args: &SpendArgs) -> Result<Output, Fa
     }
     let locked = state.coins.len() - state.free_coins(branch).count();
     let left = remainder(draft.rest, locked, args);
-    let coins_left = json!(draft.rest);
+    let (coins_left, is_partial) = (json!(draft.rest), !draft.is_rest_dust);
     let output = finish(hot, args, &party, branch, draft).await?;
     let output = output.with("coins_left", coins_left);
     // A refusal could lose a race for the coins, so the spend is sent first.
-    if let (Some(txid), Some(left)) = (output.sent_txid(), &left) {
+    if let (Some(txid), Some(left)) = (output.sent_txid(), &left)
+        && is_partial
+    {
         let message = format!("{txid} was sent, but {left}");
         return Err(Failure::new(Exit::Timeout, "contract-partial", message)
             .with_output(output.data().clone(), txid));
@@ -166,13 +168,19 @@ fn remainder(rest: usize, locked: usize, args: &SpendArgs) -> Option<String> {
     } else {
         " without --pay"
     };
+    let (remain, them) = match rest {
+        1 => ("coin remains", "it"),
+        _ => ("coins remain", "them"),
+    };
     let when = if rest == locked {
-        " once the branch is open for them"
+        format!(" once the branch is open for {them}")
     } else {
-        ""
+        String::new()
     };
     (rest > 0).then(|| {
-        format!("{rest} coins remain in the contract; run this command again{without} to spend them{when}")
+        format!(
+            "{rest} {remain} in the contract; run this command again{without} to spend {them}{when}"
+        )
     })
 }
 
