@@ -84,12 +84,23 @@ pub struct Config {
     pub keep_open: usize,
     /// Whether wallets use the database of the explorer's network; not for a directory that belongs to one network.
     pub follows_network: bool,
+    /// What the service knows about a network that `synod up` runs.
+    pub local_network: LocalNetwork,
     /// The accepted hosts and origins.
     pub access: AccessPolicy,
     /// Limits of the listener.
     pub limits: Limits,
     /// The clock of the wallets.
     pub clock: Clock,
+}
+
+/// The options of a local network that concern its wallets.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct LocalNetwork {
+    /// Whether it runs under `--test`. The key of the clients' test passphrase is then not derived for each new wallet.
+    pub is_test: bool,
+    /// Whether it makes blocks only on request.
+    pub is_manual: bool,
 }
 
 impl Config {
@@ -105,6 +116,7 @@ impl Config {
             unlock: Vec::new(),
             keep_open: KEEP_OPEN,
             follows_network: false,
+            local_network: LocalNetwork::default(),
             access: AccessPolicy {
                 is_publicly_readable: false,
                 ..AccessPolicy::default()
@@ -203,6 +215,7 @@ async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> 
         config.clock.clone(),
     );
     wallets.follows_network = config.follows_network;
+    wallets.local_network = config.local_network;
     let wallets = Arc::new(wallets);
     wallets.finish_moves();
     wallets.open_test_wallets().await?;

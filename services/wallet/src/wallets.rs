@@ -65,7 +65,7 @@ pub use self::{
     registry::KEEP_OPEN,
     unlocked::MAX_UNLOCKED,
 };
-use crate::{feed::Feed, webhooks::Webhooks};
+use crate::{LocalNetwork, feed::Feed, webhooks::Webhooks};
 
 /// How often a balance is read while stake or contracts keep changing; then the request gets 503.
 const MAX_BALANCE_READS: usize = 10;
@@ -81,6 +81,7 @@ pub struct Wallets {
     pub(crate) clock: Clock,
     /// See [`crate::Config::follows_network`].
     pub(crate) follows_network: bool,
+    pub(crate) local_network: LocalNetwork,
     /// Held while a backup collects a wallet's files, so that a rename or deletion waits for it. It is taken before `moves`.
     backups: NameLocks,
     /// Written during a rename or a deletion, which takes the wallet out of the registry. Locked before `name_locks`.
@@ -110,6 +111,7 @@ impl Wallets {
             keep_open,
             clock,
             follows_network: false,
+            local_network: LocalNetwork::default(),
             backups: NameLocks::default(),
             moves: RwLock::default(),
             name_locks: NameLocks::default(),

@@ -7,7 +7,9 @@ use synod_wallet_core::{
     bitcoin::bip32::Xpriv,
     descriptors::Descriptors,
     keys::{AccountKeys, ScriptKind},
-    keystore::{KdfParams, Keystore, KeystoreError, NewKeystore, create_private_file},
+    keystore::{
+        KdfParams, Keystore, KeystoreError, NewKeystore, TEST_PASSPHRASE, create_private_file,
+    },
     mnemonic::{SeedWords, WordCount},
     watch_only::WatchOnly,
 };
@@ -92,7 +94,15 @@ impl Wallets {
         let new = new.with_defaults(first)?;
         let new_words = is_new.then(|| Zeroizing::new(new.words.as_str().to_owned()));
         let path = self.home.keystore(&name);
-        let keystore = blocking(move || Ok(Keystore::create(&path, &new, &passphrase)?)).await?;
+        let is_for_tests = self.local_network.is_test && passphrase.as_str() == TEST_PASSPHRASE;
+        let keystore = blocking(move || {
+            Ok(if is_for_tests {
+                Keystore::create_for_tests(&path, &new)?
+            } else {
+                Keystore::create(&path, &new, &passphrase)?
+            })
+        });
+        let keystore = keystore.await?;
         let opening = WalletAccess::of(&keystore)?;
         let wallet = self.open_new(&name, opening).await?;
         // A failure must not cost the caller the seed words. Syncs are then slower, and the first ends the recovery.

@@ -9,12 +9,13 @@ use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
 use synod_wallet::network::copies;
 use synod_wallet_core::keys::ScriptKind;
-use synod_wallet_service::{self as service, Clock, Config, Wallets};
+use synod_wallet_service::{self as service, Clock, Config, LocalNetwork, Wallets};
 use tokio::net::TcpListener;
 
 use super::group::Group;
 use super::seeded_wallets;
 use crate::data_dir::layout::{WALLET, WALLETS};
+use crate::data_dir::saved_options::Mine;
 use crate::data_dir::{clock, instance, token};
 use crate::defaults::FAUCET_WALLET;
 use crate::up::network::Network;
@@ -50,6 +51,10 @@ impl WalletService {
         config.explorer = esplora_url.to_owned();
         config.sync_interval = SYNC_INTERVAL;
         config.clock = Clock::of_network(clock::setting);
+        config.local_network = LocalNetwork {
+            is_test: args.test,
+            is_manual: args.mine == Some(Mine::Manual),
+        };
         config.unlock.clone_from(&args.unlock);
         config.access = args.http_settings().access(config.access);
         let wallets = service::open_wallets(&config).await?;
