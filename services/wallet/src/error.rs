@@ -17,6 +17,7 @@ use synod_wallet_offline::exit::Failure;
 
 pub(crate) use self::contracts::{of_contract, of_contract_failure};
 use self::refusal::{LIST_WALLETS, Refusal};
+pub(crate) use self::wallet::of_hot_without_blocks;
 pub use self::{
     contracts::of_spend,
     operations::{of_record, of_reserves, of_staking, of_sweep},

@@ -12,11 +12,11 @@ use synod_wallet_hot::{
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{
-    AppState, OpenWallet,
+    AppState, OpenWallet, WalletsError,
     block_wait::BlockWait,
     bodies::{broadcast_deadline, paid_body},
     dry_run::preview,
-    error::of_hot,
+    error::{of_hot, of_hot_without_blocks},
 };
 
 /// A request to spend from a wallet.
@@ -26,6 +26,8 @@ pub(crate) struct Spend<'a> {
     request: Request,
     pub(crate) deadline: Instant,
     wait: Option<BlockWait<'a>>,
+    /// Whether the network makes blocks only on request.
+    is_manual: bool,
 }
 
 impl<'a> Spend<'a> {
@@ -36,6 +38,7 @@ impl<'a> Spend<'a> {
             request,
             deadline: broadcast_deadline(state).deadline(),
             wait: None,
+            is_manual: state.wallets.local_network.is_manual,
         }
     }
 
@@ -89,9 +92,13 @@ impl<'a> Spend<'a> {
                 Err(error) => return self.repeat().await?.ok_or(error),
             };
             let (wallet, explorer, deadline) = (self.wallet, self.explorer, self.deadline);
-            Ok(match self.wait {
-                Some(wait) => Box::pin(wait.pay(wallet, explorer, order, deadline)).await?,
-                None => wallet.pay(explorer, &order, sleep_until(deadline)).await?,
+            let paid = match self.wait {
+                Some(wait) => Box::pin(wait.pay(wallet, explorer, order, deadline)).await,
+                None => wallet.pay(explorer, &order, sleep_until(deadline)).await,
+            };
+            paid.map_err(|error| match error {
+                WalletsError::Hot(error) if self.is_manual => of_hot_without_blocks(error),
+                error => error.into(),
             })
         })
     }

@@ -156,8 +156,8 @@ def test_payments_wait_for_a_block_unsigned_and_hold_up_no_other_request(network
         for headers in {"Prefer": "wait=1"}, {"Prefer": "wait=soon"}, None:
             refusal = pay(network, headers).json
             assert refusal["code"] == "tx-rejected"
+            assert all(it in refusal["hint"] for it in ("only on request", "`synod mine`", "more coins", "`--mine auto`"))
         assert not any(it.done() for it in waiting)
-        assert "Prefer: wait" in refusal["hint"] and "/payouts" in refusal["hint"]
         assert shop.payments(request_id="one") == []
         network.mine()
     assert [it.result().status for it in waiting] == [201] * 3
@@ -186,6 +186,18 @@ def test_a_payment_waits_if_a_recipient_has_filled_its_chain(network, shop):
         assert pay(network, {"Prefer": "wait=1"}, unconfirmed=True).status == 422
         network.mine()
     assert waiting.result().status == 201
+
+
+def test_a_loop_of_200_waiting_payments_succeeds_on_a_test_network_that_mines_by_itself(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1", "--mine=auto", "--wallet=shop=1btc") as network:
+        assert [pay(network, WAIT).status for _ in range(200)] == [201] * 200
+
+
+def test_the_refusal_recommends_the_header_where_blocks_come_by_themselves(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1", "--block-time=1h", "--wallet=shop=1btc") as network:
+        fill_chain(network)
+        hint = pay(network).json["hint"]
+        assert "Prefer: wait" in hint and "/payouts" in hint and "on request" not in hint
 
 
 @pytest.mark.skipif("SYNOD_LOOP_PAYMENTS" not in os.environ, reason="SYNOD_LOOP_PAYMENTS is not set")

@@ -63,9 +63,7 @@ pub fn of_hot(error: HotError) -> ApiError {
                 .with_retry_after(Duration::from_secs(1))
                 .with_hint("GET /v1/wallets/{name}/payout-queue shows why it is delayed.");
         }
-        HotError::Explorer(ExplorerError::Rejected(reason))
-            if reason.contains("too-long-mempool-chain") =>
-        {
+        _ if is_chain_too_long(&error) => {
             "With the header `Prefer: wait=30`, POST /v1/wallets/{name}/payments waits up to 30 seconds for that block. For many recipients, use POST /v1/wallets/{name}/payouts."
         }
         HotError::Held(..) => {
@@ -83,4 +81,18 @@ pub fn of_hot(error: HotError) -> ApiError {
         _ => return refusal.into(),
     };
     ApiError::from(refusal).with_hint(hint)
+}
+
+/// As [`of_hot`], on a network that makes blocks only on request. A payment would wait for one in vain.
+pub(crate) fn of_hot_without_blocks(error: HotError) -> ApiError {
+    if !is_chain_too_long(&error) {
+        return of_hot(error);
+    }
+    of_hot(error).with_hint(
+        "This network mines only on request, so no block comes by itself. Mine one (`synod mine`, or `mine()` in a client), give the wallet more coins, each good for 25 payments per block, or start the network with `--mine auto` and send the header `Prefer: wait=30`.",
+    )
+}
+
+fn is_chain_too_long(error: &HotError) -> bool {
+    matches!(error, HotError::Explorer(ExplorerError::Rejected(reason)) if reason.contains("too-long-mempool-chain"))
 }
