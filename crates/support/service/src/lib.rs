@@ -62,6 +62,7 @@ mod stream;
 pub mod sub_path;
 mod telemetry;
 mod trailing_slash;
+mod turns;
 pub mod upstreams;
 
 pub use access::AccessPolicy;
@@ -103,6 +104,7 @@ pub use synod_time::{
     Backoff, Quota, duration_in, iso_time, parse_duration, parse_period, seconds_in,
 };
 pub use trailing_slash::ignore_trailing_slash;
+pub use turns::{Turns, off_runtime};
 
 /// The return type of a service's entry functions. It is boxed so that a program that starts the
 /// service does not compile all of it again.
