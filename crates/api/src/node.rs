@@ -59,7 +59,7 @@ pub use terms::{
 };
 pub use transaction::{
     InputBody, PackageResult, PackageTransaction, PrevoutBody, SubmitTransaction, TestTransaction,
-    TransactionBlock, TransactionBody, TransactionOutputBody,
+    TransactionBlock, TransactionBody, TransactionContext, TransactionOutputBody,
 };
 pub use validator::{DelegateStatus, StakeTotals, Turn, ValidatorPage, ValidatorsQuery};
 pub use validator_details::{KeyState, ValidatorDetails};

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{ClientError, RequestContext, SLOW_TIMEOUT};
+use super::{ClientError, RequestContext, SLOW_TIMEOUT, Unparsed};
 use crate::problem::{self, Problem};
 
 /// The most bytes of a problem document that are read.
@@ -90,7 +90,7 @@ pub fn reload_root_certificates() -> std::io::Result<()> {
 }
 
 /// A pending response. Speed: boxed, so that it is compiled once and not in every caller.
-type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
+pub(super) type Reading = Pin<Box<dyn Future<Output = Result<Bytes, ClientError>> + Send>>;
 
 /// A service: its root, its token, and the limits on its responses.
 #[derive(Clone)]
@@ -260,10 +260,11 @@ impl Http {
         &self,
         request: RequestBuilder,
     ) -> Result<T, ClientError> {
-        let bytes = self
-            .read(request.header(ACCEPT, "application/json"))
-            .await?;
-        serde_json::from_slice(&bytes).map_err(|error| ClientError::Body(error.to_string()))
+        Unparsed::new(self.read_json(request).await?).parse()
+    }
+
+    pub(super) fn read_json(&self, request: RequestBuilder) -> Reading {
+        self.read(request.header(ACCEPT, "application/json"))
     }
 
     pub(super) async fn bytes(&self, request: RequestBuilder) -> Result<Bytes, ClientError> {

@@ -97,9 +97,7 @@ impl NodeClient {
 
     /// Reads `GET /v1/blocks/{hash}` with transaction ids.
     pub async fn block(&self, hash: HashHex) -> Result<BlockBody, ClientError> {
-        self.http
-            .json(self.http.get(&["v1", "blocks", &hash.to_string()], &[]))
-            .await
+        self.block_unparsed(hash).await?.parse()
     }
 
     /// Reads `GET /v1/blocks/{hash}?transactions=full`.
@@ -191,13 +189,21 @@ impl NodeClient {
         &self,
         transaction: impl Into<Bytes>,
     ) -> Result<SubmitTransaction, ClientError> {
+        self.submit_transaction_within(transaction, None).await
+    }
+
+    /// Like [`Self::submit_transaction_unless_orphan`], and rejects a fee rate above a limit.
+    pub async fn submit_transaction_within(
+        &self,
+        transaction: impl Into<Bytes>,
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<SubmitTransaction, ClientError> {
+        let limit = max_fee_sat_kvb.map(|it| it.to_string());
+        let mut query = vec![("hold_orphan", "false")];
+        query.extend(limit.as_deref().map(|it| ("max_fee_sat_kvb", it)));
         let request = self
             .http
-            .request(
-                Method::POST,
-                &["v1", "transactions"],
-                &[("hold_orphan", "false")],
-            )
+            .request(Method::POST, &["v1", "transactions"], &query)
             .header(CONTENT_TYPE, OCTETS)
             .body(transaction.into());
         self.http.json(request).await

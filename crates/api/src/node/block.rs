@@ -40,6 +40,10 @@ pub struct HeaderBody {
     pub is_final: bool,
     /// The next block of the active chain.
     pub next_block_hash: Option<HashHex>,
+    /// The block's transactions; 0 if the node has only ever had its header.
+    #[serde(default)]
+    #[schema(required)]
+    pub transaction_count: u32,
     /// The 80 bytes of the header.
     pub header: HexBytes,
 }
@@ -56,8 +60,6 @@ pub struct BlockBody {
     pub stripped_size: u32,
     /// Weight units.
     pub weight: u32,
-    /// Transactions.
-    pub transaction_count: u32,
     /// New coins that the coinbase transaction may make.
     pub subsidy_sat: AmountSat,
     /// Fees of the block's transactions; null when the block was never connected.

@@ -35,6 +35,9 @@ pub struct OutputBody {
     pub is_coinbase: bool,
     /// Blocks of the active chain from its own on.
     pub confirmations: u32,
+    /// The tip that the confirmations are counted to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub best_block_hash: Option<HashHex>,
     /// The input that spends it.
     pub spender: Option<SpenderBody>,
 }

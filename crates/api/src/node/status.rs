@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::ChainStatus;
+
 /// The node's progress and settings.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NodeStatus {
     /// How many blocks the valid headers with the most work are ahead of the tip.
     pub headers_ahead: u32,
@@ -18,6 +20,9 @@ pub struct NodeStatus {
     pub has_full_rbf: bool,
     /// The first blocks that soft forks apply to.
     pub activations: ActivationHeights,
+    /// The response of `GET /v1/chain`, with `?chain=true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chain: Option<ChainStatus>,
 }
 
 /// The heights from which soft forks apply. Taproot always applies.

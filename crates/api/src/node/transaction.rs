@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::coins::UtxoBody;
 use crate::{AmountSat, HashHex, HexBytes};
 
 /// A transaction: `GET /v1/transactions/{txid}`.
@@ -53,6 +54,21 @@ pub struct TransactionBlock {
     pub position: u32,
     /// The block's time in Unix seconds.
     pub time: u32,
+}
+
+/// A transaction's bytes and its place in the chain: `GET /v1/transactions/{txid}/context`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TransactionContext {
+    /// The whole transaction.
+    pub raw: HexBytes,
+    /// The block of the active chain that holds it; null while it is in the mempool.
+    pub block_hash: Option<HashHex>,
+    /// That block's time in Unix seconds.
+    pub block_time: Option<u32>,
+    /// Blocks of the active chain from its own on; 0 without one.
+    pub confirmations: u32,
+    /// The coins that a confirmed transaction spent, with `?spent=true`; otherwise empty.
+    pub spent: Vec<UtxoBody>,
 }
 
 /// An input of a transaction.

@@ -43,7 +43,7 @@ pub(super) async fn getblockstats(call: Call) -> Result<Value> {
         "mediantime": block.header.median_time,
         "subsidy": block.subsidy_sat,
         "time": block.header.time,
-        "txs": block.transaction_count,
+        "txs": block.header.transaction_count,
     });
     let parts = [
         of_block,

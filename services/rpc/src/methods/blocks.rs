@@ -127,7 +127,7 @@ pub(crate) fn block_header(block: &BlockBody) -> Value {
         "bits": header.bits,
         "difficulty": header.difficulty,
         "chainwork": header.chainwork,
-        "nTx": block.transaction_count,
+        "nTx": header.transaction_count,
         "previousblockhash": (header.height > 0).then_some(header.previous_block_hash),
         "nextblockhash": header.next_block_hash,
     }))

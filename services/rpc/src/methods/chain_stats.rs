@@ -135,7 +135,7 @@ async fn count_transactions(context: &Context, mut hash: HashHex) -> Result<u64>
             break;
         }
         let block = find_block(&context.node, hash).await?;
-        missing.push((hash, block.transaction_count));
+        missing.push((hash, block.header.transaction_count));
         hash = block.header.previous_block_hash;
     }
     for (hash, count) in missing.into_iter().rev() {

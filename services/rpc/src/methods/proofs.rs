@@ -59,7 +59,7 @@ pub(super) async fn verifytxoutproof(call: Call) -> Result<Value> {
         .filter(|block| block.header.status == TipStatus::Active)
         .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Block not found in chain"))?;
     // Security: with a wrong count, a proof can pass off an inner node of the tree as a transaction.
-    if block.transaction_count != proof.txn.num_transactions() {
+    if block.header.transaction_count != proof.txn.num_transactions() {
         return Ok(json!([]));
     }
     Ok(txids.iter().map(ToString::to_string).collect())

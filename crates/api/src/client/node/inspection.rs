@@ -3,13 +3,13 @@
 use bytes::Bytes;
 
 use super::NodeClient;
-use crate::client::SLOW_TIMEOUT;
+use crate::client::{SLOW_TIMEOUT, Unparsed};
 use crate::node::admission::{Admit, Admitted};
 use crate::node::coins::{CoinScan, ScanCoins, SpentCoins, UtxoSetStats};
 use crate::node::dev_block::{DevBlock, DevBlockMined};
 use crate::node::mempool_lookup::{FoundEntries, LookUpEntries, MempoolTxids, Priorities};
 use crate::node::status::NodeStatus;
-use crate::node::{Prioritise, Priority};
+use crate::node::{BlockBody, HeaderBody, Prioritise, Priority, TransactionContext};
 use crate::{ClientError, HashHex};
 
 /// # Errors
@@ -18,6 +18,43 @@ impl NodeClient {
     /// Reads `GET /v1/node`.
     pub async fn node_status(&self) -> Result<NodeStatus, ClientError> {
         self.http.json(self.http.get(&["v1", "node"], &[])).await
+    }
+
+    /// Reads `GET /v1/node?chain=true`.
+    pub async fn node_status_with_chain(&self) -> Result<NodeStatus, ClientError> {
+        let request = self.http.get(&["v1", "node"], &[("chain", "true")]);
+        self.http.json(request).await
+    }
+
+    /// Reads `GET /v1/chain/headers?from=&limit=` in raw form: 80 bytes for each header.
+    pub async fn headers_raw(&self, from: u32, limit: u32) -> Result<Bytes, ClientError> {
+        let (from, limit) = (from.to_string(), limit.to_string());
+        let query = [("from", from.as_str()), ("limit", limit.as_str())];
+        let request = self.http.get(&["v1", "chain", "headers"], &query);
+        self.http.bytes(request).await
+    }
+
+    /// Reads `GET /v1/blocks/{hash}/header`.
+    pub async fn header(&self, hash: HashHex) -> Result<HeaderBody, ClientError> {
+        let path = ["v1", "blocks", &hash.to_string(), "header"];
+        self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Like [`Self::block`], but leaves the parsing to the caller.
+    pub async fn block_unparsed(&self, hash: HashHex) -> Result<Unparsed<BlockBody>, ClientError> {
+        let request = self.http.get(&["v1", "blocks", &hash.to_string()], &[]);
+        self.http.read_json(request).await.map(Unparsed::new)
+    }
+
+    /// Reads `GET /v1/transactions/{txid}/context?spent=`.
+    pub async fn transaction_context(
+        &self,
+        txid: HashHex,
+        has_spent: bool,
+    ) -> Result<TransactionContext, ClientError> {
+        let path = ["v1", "transactions", &txid.to_string(), "context"];
+        let query = Vec::from_iter(has_spent.then_some(("spent", "true")));
+        self.http.json(self.http.get(&path, &query)).await
     }
 
     /// Reads `GET /v1/blocks/{hash}/spent`.
@@ -48,8 +85,13 @@ impl NodeClient {
 
     /// Reads `GET /v1/mempool/txids`.
     pub async fn mempool_txids(&self) -> Result<MempoolTxids, ClientError> {
+        self.mempool_txids_unparsed().await?.parse()
+    }
+
+    /// Like [`Self::mempool_txids`], but leaves the parsing to the caller.
+    pub async fn mempool_txids_unparsed(&self) -> Result<Unparsed<MempoolTxids>, ClientError> {
         let request = self.http.get(&["v1", "mempool", "txids"], &[]);
-        self.http.json(request).await
+        self.http.read_json(request).await.map(Unparsed::new)
     }
 
     /// Looks up entries by `POST /v1/mempool/lookup`.

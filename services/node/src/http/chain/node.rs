@@ -40,6 +40,7 @@ pub(crate) async fn get_node(State(state): State<AppState>) -> Result<Json<NodeS
         min_relay_fee_sat_kvb: policy.min_relay_fee.sat_per_kvb().unsigned_abs(),
         has_full_rbf: policy.full_rbf,
         activations,
+        chain: None,
     }))
 }
 

@@ -153,6 +153,7 @@ fn body(outpoint: OutPoint, output: &TxOut, status: OutputStatus) -> OutputBody 
         height: None,
         is_coinbase: false,
         confirmations: 0,
+        best_block_hash: None,
         spender: None,
     }
 }

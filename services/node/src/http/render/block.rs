@@ -1,6 +1,6 @@
 //! Blocks in the form of the API, with fees and spent outputs from their undo data.
 
-use synod_api::node::{BlockBody, BlockTransactions, Finalized, TransactionBlock};
+use synod_api::node::{BlockBody, BlockTransactions, Finalized, HeaderBody, TransactionBlock};
 use synod_chainspec::ChainSpec;
 use synod_ledger::{BlockUndo, Coin, Rules};
 use synod_primitives::{Block, Transaction};
@@ -52,11 +52,13 @@ pub(crate) fn block(
         )
     };
     Ok(BlockBody {
-        header: header(located, finalized),
+        header: HeaderBody {
+            transaction_count: narrow(block.transactions().len() as u64),
+            ..header(located, finalized)
+        },
         size: narrow(block.size() as u64),
         stripped_size: narrow(block.stripped_size() as u64),
         weight: narrow(block.weight().0),
-        transaction_count: narrow(block.transactions().len() as u64),
         subsidy_sat: amount(Rules::from(spec).subsidy(located.record.height)),
         fees_sat: fees,
         transactions,

@@ -26,6 +26,7 @@ pub(crate) fn header(located: &LocatedBlock, finalized: Option<&Finalized>) -> H
         confirmations: located.confirmations(),
         is_final: is_final(located, finalized),
         next_block_hash: located.next.map(block_hash),
+        transaction_count: record.transaction_count,
         header: HexBytes::from(header.encode().as_slice()),
     }
 }
