@@ -17,8 +17,9 @@ use crate::work::{Difficulty, TemplateError, Times, Work};
 const MIN_BACKOFF: Duration = Duration::from_millis(100);
 /// The longest wait between two attempts to reach the node.
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
-/// The minimum age of a template before a mempool change replaces it. A new tip replaces it at
-/// once.
+/// The minimum age of a template with transactions before a mempool change replaces it. An empty
+/// template is replaced at once, since a policy may be waiting for the first transaction. So is any
+/// template at a new tip.
 const MEMPOOL_PAUSE: Duration = Duration::from_secs(1);
 /// The name of the network with trivial proof of work, where `bits` is always the limit.
 const REGTEST: &str = "regtest";
@@ -77,6 +78,7 @@ struct Chain {
 struct Known {
     longpoll_id: String,
     received: Instant,
+    is_empty: bool,
 }
 
 /// A template and when it was requested.
@@ -200,7 +202,8 @@ impl Follower {
         let mut asked = Instant::now();
         if let Some(known) = known.filter(|_| for_mempool) {
             let pause = MEMPOOL_PAUSE.saturating_sub(known.received.elapsed());
-            if !pause.is_zero()
+            if !known.is_empty
+                && !pause.is_zero()
                 && let Ok(template) = timeout(pause, self.fetch_template(&query)).await
             {
                 let template = template?;
@@ -236,6 +239,7 @@ impl Follower {
         let known = Known {
             longpoll_id: response.template.longpoll_id.clone(),
             received: times.received,
+            is_empty: response.template.transaction_count == 0,
         };
         let height = response.template.height;
         let (mut chain_id, mut difficulty) = (None, Difficulty::Adjusting);

@@ -3,12 +3,18 @@
 use std::time::{Duration, Instant};
 
 use synod_api::miner::MiningPolicy;
+use synod_service::upstreams::MAX_TIP_LEAD_S;
 
 use crate::work::{Difficulty, Work};
 
 /// How many blocks are mined without waiting on a new chain at the easiest target. After 101 blocks
 /// the first coinbase output is mature and can be spent.
 pub(crate) const FIRST_BLOCKS: u32 = 101;
+
+/// How far blocks for transactions may run ahead of the node's clock where they cost no work. Header
+/// times must rise by a second every six blocks, so this allows a burst of 1,800 blocks. It is half
+/// the lead at which other services avoid a node.
+const MAX_LEAD: Duration = Duration::from_secs(MAX_TIP_LEAD_S as u64 / 2);
 
 /// What the miner should do now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +59,8 @@ pub(crate) fn follows_mempool(policy: MiningPolicy) -> bool {
 /// Decides whether to search a template now.
 ///
 /// Requested blocks are always mined. Otherwise the miner waits while a block's time would be ahead
-/// of the node's clock, so that a burst of transactions cannot drive header times into the future.
+/// of the node's clock, or for a transaction more than [`MAX_LEAD`] ahead, so that a stream of
+/// transactions cannot drive header times far into the future.
 /// This does not apply to a new chain's [`FIRST_BLOCKS`], or under `auto` where the difficulty
 /// adjusts, since blocks never come that fast there.
 #[must_use]
@@ -85,7 +92,10 @@ pub(crate) fn decide(work: &Work, situation: &PolicyInput) -> Decision {
         MiningPolicy::Interval if is_due => search_if_asked_since(work, due),
         MiningPolicy::Auto | MiningPolicy::Interval => Decision::WaitUntil(due),
     };
-    let ahead = work.ahead_of_clock(situation.now);
+    let mut ahead = work.ahead_of_clock(situation.now);
+    if has_transactions && follows_mempool(policy) && work.difficulty() != Difficulty::Adjusting {
+        ahead = ahead.saturating_sub(MAX_LEAD);
+    }
     match wanted {
         Decision::Search if !ahead.is_zero() => Decision::WaitUntil(situation.now + ahead),
         other => other,
@@ -275,17 +285,30 @@ mod tests {
     }
 
     #[test]
-    fn payments_do_not_drive_header_times_into_the_future() {
+    fn payments_drive_header_times_at_most_five_minutes_into_the_future() {
         let early = |height| Template {
-            min_time: 2003,
+            min_time: 2303,
             ..at(height, 1)
         };
         for policy in [MiningPolicy::Auto, MiningPolicy::OnTx] {
+            let at_limit = Template {
+                min_time: 2300,
+                ..at(200, 1)
+            };
+            let decision = Case::free(at_limit, Duration::ZERO).decide(policy).0;
+            assert_eq!(decision, Decision::Search);
             let (waiting, since) = Case::free(early(200), Duration::ZERO).decide(policy);
             assert_eq!(waiting, Decision::WaitUntil(since + Duration::from_secs(3)));
             let first = Case::free(early(50), Duration::ZERO).decide(policy);
             assert_eq!(first.0, Decision::Search);
         }
+        let empty = Template {
+            min_time: 2003,
+            ..at(200, 0)
+        };
+        let (waiting, since) = Case::free(empty, BLOCK_TIME).decide(MiningPolicy::Auto);
+        let due = since + BLOCK_TIME + Duration::from_secs(3);
+        assert_eq!(waiting, Decision::WaitUntil(due));
         let mut hard = Case::free(early(200), Duration::ZERO);
         hard.difficulty = Difficulty::Adjusting;
         assert_eq!(hard.decide(MiningPolicy::Auto).0, Decision::Search);
