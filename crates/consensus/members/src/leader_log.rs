@@ -105,6 +105,10 @@ pub trait ReplicatedLog: Sized + Send + Sync {
     /// Starts an election at once if this member led before its restart. It must not depose a newer leader.
     fn resume_leadership(&mut self);
 
+    /// Starts an election at once if the log has never had a leader, and this member is the one
+    /// that the timeouts would elect.
+    fn start_first_election(&mut self);
+
     /// Returns the blocks that [`ReplicatedLog::receive`] would append for a message.
     fn entries(&self, message: &[u8]) -> MessageEntries;
 
@@ -231,7 +235,7 @@ impl<L: ReplicatedLog> LeaderLog<L> {
             // once it has synced the chain. So wait until blocks stop arriving.
             let open_at = context.chain().tip_connected_at().plus(QUIET_MS);
             self.has_lost_memory = context.chain().last_signed(&own).is_some();
-            if self.has_lost_memory || context.now < open_at {
+            if self.has_lost_memory || (context.now < open_at && !is_new_test_network(context)) {
                 self.open_at = Some(open_at).filter(|_| !self.has_lost_memory);
                 return;
             }
@@ -239,13 +243,15 @@ impl<L: ReplicatedLog> LeaderLog<L> {
         let members = context.chain().members();
         let log = L::open(members, &own, saved.map(|(_, bytes)| bytes));
         self.has_lost_memory = saved.is_some() && log.is_none();
-        self.resume = (saved.map_or(0, |_| RESUME_ATTEMPTS), context.now);
+        let may_campaign = saved.is_some() || context.local.skips_idle_blocks;
+        let attempts = if may_campaign { RESUME_ATTEMPTS } else { 0 };
+        self.resume = (attempts, context.now);
         self.log = log.map(|it| (changes, it));
         self.last_tick = context.now;
     }
 
     /// Lets a former leader start an election at once, so that a network whose members all
-    /// restarted does not wait for the election timeout.
+    /// restarted does not wait for the election timeout. Neither does a new test network.
     ///
     /// Correctness: this waits until all members have responded to a ping, since their responses
     /// reveal whether this member's data was rolled back.
@@ -258,7 +264,14 @@ impl<L: ReplicatedLog> LeaderLog<L> {
             && let Some((_, log)) = &mut self.log
         {
             self.resume = (attempts - 1, context.now.plus(Self::tick_ms(context)));
-            if catch_panic(|| log.resume_leadership()).is_none() {
+            let is_new = is_new_test_network(context);
+            let campaign = || {
+                log.resume_leadership();
+                if is_new {
+                    log.start_first_election();
+                }
+            };
+            if catch_panic(campaign).is_none() {
                 self.log = None;
             }
         }
@@ -369,6 +382,21 @@ impl<L: ReplicatedLog> LeaderLog<L> {
             .as_ref()
             .is_some_and(|(number, _)| number.to_le_bytes() == *changes)
     }
+}
+
+/// Returns whether blocks are made only on request, and all members have reported that they have
+/// none above the bootstrap. Such a network has no blocks to wait for, and no leader to depose.
+fn is_new_test_network(context: &Context<'_>) -> bool {
+    let (chain, local) = (context.chain(), &context.local);
+    let (members, first) = (chain.members(), chain.settings().bootstrap_height);
+    let is_at_first = |key: &SealKey| {
+        let reported = local.peers.find(key).and_then(|it| it.height);
+        local.own_key() == Some(*key) || reported == Some(first)
+    };
+    local.skips_idle_blocks
+        && chain.tip().height == first
+        && local.peers.have_all_responded(members)
+        && members.keys().iter().all(is_at_first)
 }
 
 /// Returns whether the tip is above the bootstrap and this node has no certificate for it.

@@ -264,6 +264,16 @@ impl ReplicatedLog for PaxosLog {
         }));
     }
 
+    fn start_first_election(&mut self) {
+        // The library's election prefers the highest id. A second call replaces a lost prepare.
+        let (own, promise) = (self.node.get_pid(), self.node.get_promise());
+        let is_highest = usize::try_from(own) == Ok(self.members.keys().len());
+        let has_no_rival = promise.pid == 0 || promise.pid == own;
+        if is_highest && has_no_rival && self.former_term.is_none() && !self.is_leading() {
+            self.node.try_become_leader();
+        }
+    }
+
     fn entries(&self, message: &[u8]) -> MessageEntries {
         let Ok(Message::SequencePaxos(message)) =
             postcard::from_bytes::<Message<BlockEntry>>(message)

@@ -284,6 +284,16 @@ impl ReplicatedLog for RaftLog {
         }
     }
 
+    fn start_first_election(&mut self) {
+        let state = &self.node.raft;
+        if state.term == 0 && state.randomized_election_timeout() == ELECTION_TICKS {
+            let _ = self.node.campaign();
+            // The library may have drawn a timeout although term and role are the same.
+            self.timed = None;
+            self.choose_timeout();
+        }
+    }
+
     fn entries(&self, message: &[u8]) -> MessageEntries {
         let raft = &self.node.raft;
         let message = Message::parse_from_bytes(message).unwrap_or_default();
