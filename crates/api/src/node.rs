@@ -36,7 +36,7 @@ pub use chain::{
     BlockProduction, BlockRef, ChainStatus, ChainTip, ChainTips, Finalized, HeaderPage,
     SnapshotStatus, StakeTerms, StateDigest, TipStatus,
 };
-pub use dev::{DevClock, DevDecide, DevForward, DevHash, DevMine, DevMined, DevTime};
+pub use dev::{DevClock, DevDecide, DevForward, DevHash, DevMine, DevMined, DevSlot, DevTime};
 pub use duty::{CheckpointBody, Duties, DutiesQuery, DutiesTip, SealDuty, SignedVote, VoteDuty};
 pub use event::{Event, EventKind, NewestEvent, RemovalReason, Topic};
 pub use evidence::{

@@ -91,6 +91,8 @@ pub(crate) enum Unrecorded {
 pub(crate) struct DoppelgangerWatch {
     unrecorded: Unrecorded,
     read: VecDeque<HashHex>,
+    /// The height of the tip at the last scan.
+    read_height: Option<u32>,
     /// Milliseconds during which the chain was followed.
     watched_ms: u64,
     last_steady_ms: Option<u64>,
@@ -197,8 +199,11 @@ impl DoppelgangerWatch {
     ) -> Result<(), WatchError> {
         let keys = &self.with_unrecorded(node, keys).await?;
         let mut prefetched = HashMap::new();
-        if self.read.is_empty() {
-            prefetched = last_blocks(node, height).await.unwrap_or_default();
+        let unread = self
+            .read_height
+            .map_or(u32::MAX, |read| height.saturating_sub(read));
+        if unread > 1 {
+            prefetched = last_blocks(node, height, unread).await.unwrap_or_default();
         }
         let mut next = tip;
         let mut fresh = Vec::new();
@@ -224,6 +229,7 @@ impl DoppelgangerWatch {
         }
         // Mark the blocks as read only now, so that a failed scan is repeated in full.
         self.read.extend(fresh.into_iter().rev());
+        self.read_height = Some(height);
         while self.read.len() > REMEMBERED {
             self.read.pop_front();
         }
@@ -231,10 +237,14 @@ impl DoppelgangerWatch {
     }
 }
 
-/// Fetches the last [`LOOK_BACK`] blocks up to `height` in one request. The node may return fewer,
-/// or lack the route.
-async fn last_blocks(node: &NodeClient, height: u32) -> Option<HashMap<HashHex, Bytes>> {
-    let count = u32::try_from(LOOK_BACK).ok()?;
+/// Fetches the last blocks up to `height` in one request, at most [`LOOK_BACK`]. The node may return
+/// fewer, or lack the route.
+async fn last_blocks(
+    node: &NodeClient,
+    height: u32,
+    wanted: u32,
+) -> Option<HashMap<HashHex, Bytes>> {
+    let count = wanted.min(u32::try_from(LOOK_BACK).ok()?);
     let body = node
         .blocks_raw(height.saturating_sub(count - 1), count)
         .await

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use synod_api::node::ChainStatus;
+use synod_api::node::{ChainStatus, MAX_HEADERS};
 use synod_api::{ClientError, HashHex, NodeClient};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::data_dir::clock::save_clock;
 use crate::failure::{Exit, Failure};
@@ -22,8 +22,6 @@ const BLOCK_LIMIT: Duration = Duration::from_secs(60);
 const MAX_EMPTY_SLOTS: u32 = 200;
 /// The code of the failure when either limit is reached.
 pub(super) const NOT_SEALED: &str = "not-sealed";
-/// The pause after a slot without a block, in which a validator may have been reconnecting.
-const EMPTY_SLOT_PAUSE: Duration = Duration::from_millis(20);
 /// The timeout for a block to reach the other nodes before the next slot.
 const SPREAD_LIMIT: Duration = Duration::from_secs(5);
 /// The most transactions of each mempool that are copied to the others.
@@ -58,13 +56,25 @@ pub(super) async fn blocks_within(
         let decided = try_join_all(nodes.iter().map(|node| node.dev_decide(last)));
         decided.await.map(drop).map_err(failed)
     } else {
-        run_slots(nodes, before.clone(), last, max_empty_slots).await
+        run_slots(nodes, &before, last, max_empty_slots).await
     };
     save_clock(data, first.dev_clock().await.map_err(failed)?)?;
     made?;
+    hashes(first, before.height + 1, last).await
+}
+
+/// Reads the hashes of a range of heights.
+async fn hashes(node: &NodeClient, first: u32, last: u32) -> Result<Vec<HashHex>, Failure> {
     let mut hashes = Vec::new();
-    for height in before.height + 1..=last {
-        hashes.push(first.block_at(height).await.map_err(failed)?.header.hash);
+    for from in (first..=last).step_by(MAX_HEADERS as usize) {
+        let limit = MAX_HEADERS.min(last - from + 1);
+        let page = node.headers(from, limit).await.map_err(failed)?;
+        if page.items.len() < limit as usize {
+            let message = format!("the node at {} lacks block {last}", node.root());
+            return Err(Failure::new(Exit::Refused, "not-relayed", message)
+                .hint("`synod net heal` ends delays and losses between the nodes"));
+        }
+        hashes.extend(page.items.iter().map(|header| header.hash));
     }
     Ok(hashes)
 }
@@ -72,21 +82,28 @@ pub(super) async fn blocks_within(
 /// Runs slots until the chain has a height.
 async fn run_slots(
     nodes: &[NodeClient],
-    mut tip: ChainStatus,
+    tip: &ChainStatus,
     last: u32,
     max_empty_slots: u32,
 ) -> Result<(), Failure> {
-    let (mut since, mut empty_slots) = (Instant::now(), 0);
-    while let Some(first) = nodes.first().filter(|_| tip.height < last) {
-        let now = first.dev_clock().await.map_err(failed)?.unix.max(tip.time);
-        let slots = try_join_all(nodes.iter().map(|node| node.dev_slot(now)));
-        slots.await.map_err(failed)?;
-        let before = std::mem::replace(&mut tip, level_chains(nodes).await?);
-        if tip.height > before.height {
+    let Some(first) = nodes.first() else {
+        return Ok(());
+    };
+    let mut now = first.dev_clock().await.map_err(failed)?.unix.max(tip.time);
+    let (mut height, mut since, mut empty_slots) = (tip.height, Instant::now(), 0);
+    while height < last {
+        let ends = try_join_all(nodes.iter().map(|node| node.dev_slot(now))).await;
+        let ends = ends.map_err(failed)?;
+        now = ends.iter().map(|end| end.unix).fold(now, u32::max);
+        let reached = match ends.iter().all(|end| end.height == ends[0].height) {
+            true => ends[0].height,
+            false => level_chains(nodes).await?.height,
+        };
+        if reached > std::mem::replace(&mut height, reached) {
             (since, empty_slots) = (Instant::now(), 0);
         } else if since.elapsed() < BLOCK_LIMIT && empty_slots < max_empty_slots {
+            // The nodes have waited for a block, so a validator had time to reconnect.
             empty_slots += 1;
-            sleep(EMPTY_SLOT_PAUSE).await;
         } else {
             let message = format!("no validator has sealed a block in {empty_slots} slots");
             return Err(Failure::new(Exit::Timeout, NOT_SEALED, message)
@@ -117,6 +134,9 @@ async fn level_chains(nodes: &[NodeClient]) -> Result<ChainStatus, Failure> {
 /// # Errors
 /// A node does not respond.
 pub(super) async fn share_mempools(nodes: &[NodeClient]) -> Result<(), Failure> {
+    if nodes.len() == 1 {
+        return Ok(());
+    }
     let pages = nodes.iter().map(|it| it.mempool_entries(None, MAX_SHARED));
     let pages = try_join_all(pages).await;
     let pages = pages.map_err(|error| Failure::of_request("a mempool cannot be read", &error))?;

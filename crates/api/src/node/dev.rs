@@ -45,6 +45,17 @@ pub struct DevClock {
     pub is_fixed: bool,
 }
 
+/// The end of a slot: `POST /dev/v1/slot`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DevSlot {
+    /// The time of the node's clock in Unix seconds.
+    pub unix: u32,
+    /// True while the clock is stopped at a set time.
+    pub is_fixed: bool,
+    /// The height of the node's chain.
+    pub height: u32,
+}
+
 /// Names a block: `POST /dev/v1/chain/invalidate` and `/reconsider`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -5,7 +5,7 @@ use reqwest::Method;
 use super::NodeClient;
 use crate::client::SLOW_TIMEOUT;
 use crate::control::{DroppedTransactions, FeeLevel};
-use crate::node::{DevClock, DevDecide, DevForward};
+use crate::node::{DevClock, DevDecide, DevForward, DevSlot};
 use crate::{ClientError, HashHex};
 
 /// # Errors
@@ -19,7 +19,7 @@ impl NodeClient {
     }
 
     /// Runs the first slot after a time: `POST /dev/v1/slot`.
-    pub async fn dev_slot(&self, unix: u32) -> Result<DevClock, ClientError> {
+    pub async fn dev_slot(&self, unix: u32) -> Result<DevSlot, ClientError> {
         let request = self.http.post(&["dev", "v1", "slot"], &DevForward { unix });
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }

@@ -4,9 +4,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::extract::State;
-use synod_api::node::{DevClock, DevForward, SealDuty};
+use synod_api::node::{DevClock, DevForward, DevSlot, SealDuty};
 use synod_service::{ApiError, Json};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::clock;
 use crate::http::error;
@@ -19,8 +19,12 @@ const DUTY_LIMIT: Duration = Duration::from_secs(5);
 const GRACE_PER_BYTE: Duration = Duration::from_micros(10);
 /// Its limit, which keeps the response within a client's timeout of 30 seconds.
 const MAX_GRACE: Duration = Duration::from_secs(15);
-/// How often the duties are checked meanwhile.
-const DUTY_POLL: Duration = Duration::from_millis(1);
+/// How long a node without a block to seal waits for that of another node. It saves the caller from polling for it.
+const ARRIVAL_LIMIT: Duration = Duration::from_millis(25);
+/// How often open votes are checked.
+const VOTE_POLL: Duration = Duration::from_millis(1);
+/// How often open seals are checked while the tip stays the same.
+const SEAL_POLL: Duration = Duration::from_millis(20);
 
 /// Runs a slot at once.
 #[utoipa::path(
@@ -31,12 +35,12 @@ const DUTY_POLL: Duration = Duration::from_millis(1);
                    Send the same request to all nodes. Only for `pos` and `dpos` under `synod up`.",
     security(("bearer" = [])),
     request_body = DevForward,
-    responses((status = 200, description = "The clock", body = DevClock), DevControlProblem)
+    responses((status = 200, description = "The clock and the height", body = DevSlot), DevControlProblem)
 )]
 pub(crate) async fn run_slot(
     State(state): State<AppState>,
     Json(request): Json<DevForward>,
-) -> Result<Json<DevClock>, ApiError> {
+) -> Result<Json<DevSlot>, ApiError> {
     super::check_shared_clock(&state)?;
     let Some(slots) = state.stake.slots else {
         return Err(DevControlProblem::NoSlots.error("This network's engine has no slots."));
@@ -44,38 +48,57 @@ pub(crate) async fn run_slot(
     let since_ms = (u64::from(request.unix) * 1000).saturating_sub(slots.start_ms);
     let slot = since_ms / slots.slot_ms + 1;
     state.stake.requested_slot.store(slot, Ordering::Relaxed);
-    clock::forward_to(slots.slot_start_ms(slot) / 1000);
+    let start_s = slots.slot_start_ms(slot) / 1000;
+    clock::forward_to(start_s);
     state.chain.fire_timers().await;
     // The chain thread handles requests in order, so after this one the duties exist.
     let barrier = || state.chain.query(|_, _| Ok(()));
     barrier().await.map_err(error::unavailable)?;
     let duties = &state.stake.duties;
     let requested = duties.open(&duties.subscribed_keys(), true, slots.slot_start_ms(slot));
-    let done = async {
-        loop {
-            let open = duties.open(&duties.subscribed_keys(), true, clock::now_ms());
-            if open.seals.is_empty() && open.votes.is_empty() {
-                return;
-            }
-            sleep(DUTY_POLL).await;
-        }
-    };
-    let _ = timeout(DUTY_LIMIT, done).await;
+    if requested.seals.is_empty() {
+        let has_block = || u64::from(state.chain.view().header.time) >= start_s;
+        let _ = timeout(ARRIVAL_LIMIT, wait_for_tip(&state, has_block)).await;
+    }
+    let _ = timeout(DUTY_LIMIT, wait_for_duties(&state)).await;
     if let Some(duty) = requested.seals.last() {
         wait_for_late_block(&state, duty).await;
     }
     // A duty is removed just before readers see its block.
     barrier().await.map_err(error::unavailable)?;
-    Ok(super::time::get_time().await)
+    let Json(DevClock { unix, is_fixed }) = super::time::get_time().await;
+    Ok(Json(DevSlot {
+        unix,
+        is_fixed,
+        height: state.chain.view().height.0,
+    }))
+}
+
+/// Waits until no duty is open, or the node stops.
+async fn wait_for_duties(state: &AppState) {
+    let (duties, mut tips) = (&state.stake.duties, state.chain.tip_changes());
+    loop {
+        let open = duties.open(&duties.subscribed_keys(), true, clock::now_ms());
+        let pause = match (open.votes.is_empty(), open.seals.is_empty()) {
+            (true, true) => return,
+            (true, false) => SEAL_POLL,
+            (false, _) => VOTE_POLL,
+        };
+        if let Ok(Err(_)) = timeout(pause, tips.changed()).await {
+            return;
+        }
+    }
+}
+
+/// Waits until a condition on the tip holds, or the node stops.
+async fn wait_for_tip(state: &AppState, holds: impl Fn() -> bool) {
+    let mut tips = state.chain.tip_changes();
+    while !holds() && tips.changed().await.is_ok() {}
 }
 
 /// Correctness: a caller that sees no block runs another slot, and would get two blocks for one.
 async fn wait_for_late_block(state: &AppState, duty: &SealDuty) {
     let size = u32::try_from(duty.block.as_bytes().len()).unwrap_or(u32::MAX);
-    let arrived = async {
-        while state.chain.view().height.0 < duty.height {
-            sleep(DUTY_POLL).await;
-        }
-    };
+    let arrived = wait_for_tip(state, || state.chain.view().height.0 >= duty.height);
     let _ = timeout(MAX_GRACE.min(GRACE_PER_BYTE * size), arrived).await;
 }
