@@ -96,7 +96,7 @@ async fn follow_and_serve(
         indexer.clear().await?;
     }
     indexer.apply_backlog().await?;
-    let (clock, catch_up_timeout) = (Clock::default(), config.catch_up_timeout);
+    let (clock, catch_up_timeout) = (Clock::new(config.process_clock), config.catch_up_timeout);
     let (follower, handle) = Follower::new(
         indexer,
         node.clone(),

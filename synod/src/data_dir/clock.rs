@@ -23,6 +23,14 @@ pub(crate) fn setting() -> NetworkClock {
     }
 }
 
+/// Reads this process's clock, as the nodes report it.
+pub(crate) fn reading() -> DevClock {
+    DevClock {
+        unix: u32::try_from(clock::now()).unwrap_or(u32::MAX),
+        is_fixed: clock::is_fixed(),
+    }
+}
+
 /// Saves a reading of the clock, with its jumps so far.
 ///
 /// # Errors

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use synod_api::node::DevClock;
 use tokio::time::timeout;
 
 use crate::node::Node;
@@ -29,6 +30,8 @@ pub struct Clock {
     setting: Arc<Mutex<Setting>>,
     /// Calls before this instant need no new reading.
     valid_until: Arc<tokio::sync::Mutex<Option<Instant>>>,
+    /// Reads the clock of a node in this process.
+    local: Option<fn() -> DevClock>,
 }
 
 /// How the network's clock differs from the machine's.
@@ -39,6 +42,14 @@ pub(crate) struct Setting {
 }
 
 impl Clock {
+    /// Creates a clock that calls `local`, if there is one, instead of sending requests to the node.
+    pub fn new(local: Option<fn() -> DevClock>) -> Self {
+        Self {
+            local,
+            ..Self::default()
+        }
+    }
+
     /// Unix seconds.
     pub fn now(&self) -> i64 {
         let setting = self.setting();
@@ -71,6 +82,11 @@ impl Clock {
     }
 
     async fn read(&self, node: &Node, max_age: Duration) {
+        if let Some(local) = self.local {
+            let reading = local();
+            self.set(reading.unix.into(), reading.is_fixed);
+            return;
+        }
         let requested = Instant::now();
         let mut valid_until = self.valid_until.lock().await;
         if valid_until.is_some_and(|until| requested < until + max_age) {

@@ -70,6 +70,8 @@ pub struct ExplorerConfig {
     pub esplora_waits_for_index: bool,
     /// The settings of the Electrum listener.
     pub electrum: ElectrumConfig,
+    /// Reads the clock of the process, if the node shares it; otherwise the node is asked for the time.
+    pub process_clock: Option<fn() -> synod_api::node::DevClock>,
     /// Kept by a program that restarts the service within its process.
     pub handle: ExplorerHandle,
 }
@@ -128,6 +130,7 @@ impl ExplorerConfig {
             max_scan_keys: MAX_SCAN_KEYS,
             esplora_waits_for_index: false,
             electrum: ElectrumConfig::default(),
+            process_clock: None,
             handle: ExplorerHandle::default(),
         }
     }

@@ -15,7 +15,7 @@ use synod_wallet_service::Wallets;
 
 use super::group::Group;
 use crate::data_dir::layout::EXPLORER;
-use crate::data_dir::{instance, token};
+use crate::data_dir::{clock, instance, token};
 use crate::defaults::FAUCET_WALLET;
 use crate::up::network::{Network, members, sealing};
 use crate::up::nodes::node_control;
@@ -64,6 +64,7 @@ pub(in crate::up) fn start(
     config.esplora_waits_for_index = true;
     config.caches_fees = false;
     config.has_small_pages = true;
+    config.process_clock = Some(clock::reading);
     config.handle = network.memory.explorer.clone();
     config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
