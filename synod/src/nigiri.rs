@@ -227,6 +227,7 @@ impl Network {
             blocks: 1,
             to: None,
             node: None,
+            until_final: false,
             network: self.args.clone(),
         };
         match mine::run(&args).await {

@@ -160,7 +160,15 @@ export class Network {
   /** Pays an address; returns the transaction's id. */
   faucet(address: string, amountSat: number | bigint): Promise<string>;
   /** Mines blocks, and returns their hashes when all nodes and the explorer have them. */
-  mine(blocks?: number, options?: { to?: string; node?: string }): Promise<string[]>;
+  mine(
+    blocks?: number,
+    options?: {
+      to?: string;
+      node?: string;
+      /** Mine on until the last of these blocks is final; under pow, until it has six confirmations. */
+      untilFinal?: boolean;
+    },
+  ): Promise<string[]>;
   /** Waits for a height, a transaction or finality; with none of them until all have the same tip. */
   wait(wanted?: {
     height?: number;

@@ -162,8 +162,9 @@ class Network {
 
   /** Mines blocks, and returns their hashes when all nodes and the explorer have them. */
   async mine(blocks = 1, options = {}) {
-    const { to, node } = checkOptions(options, 'to', 'node');
-    return (await this.#control.request('POST', 'mine', { blocks, to, node })).blocks;
+    const { to, node, untilFinal } = checkOptions(options, 'to', 'node', 'untilFinal');
+    const path = untilFinal ? 'mine?until_final=true' : 'mine';
+    return (await this.#control.request('POST', path, { blocks, to, node })).blocks;
   }
 
   /** Waits for a height, a transaction or finality; with none of them until all have the same tip. */

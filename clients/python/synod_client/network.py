@@ -181,10 +181,13 @@ class Network:
         body = {"address": address, "amount_sat": amount_sat}
         return str(self._control.request("POST", "faucet", body)["txid"])
 
-    def mine(self, blocks: int = 1, to: Optional[str] = None, node: Optional[str] = None) -> List[str]:
-        """Mines blocks, and returns their hashes when all nodes and the explorer have them."""
+    def mine(self, blocks: int = 1, to: Optional[str] = None, node: Optional[str] = None, *, until_final: bool = False) -> List[str]:
+        """Mines blocks, and returns their hashes when all nodes and the explorer have them.
+
+        With `until_final` it mines on until the last of them is final; under pow, until it has six confirmations.
+        """
         body = {"blocks": blocks, "to": to, "node": node}
-        return list(self._control.request("POST", "mine", body)["blocks"])
+        return list(self._control.request("POST", "mine", body, query="until_final=true" if until_final else "")["blocks"])
 
     def wait(
         self,

@@ -135,6 +135,16 @@ impl Network {
         Ok(self.control.mine(&blocks).await?.blocks)
     }
 
+    /// Mines until the next block is final, or under `pow` has six confirmations; returns the hashes of all blocks.
+    pub async fn mine_until_final(&self) -> Result<Vec<HashHex>, NetworkError> {
+        let first = MineNetworkBlocks {
+            blocks: 1,
+            to: None,
+            node: None,
+        };
+        Ok(self.control.mine_until_final(&first).await?.blocks)
+    }
+
     /// Waits for a height, a transaction or finality; by default until all have the same tip.
     pub async fn wait(&self, what: WaitFor) -> Result<Reached, NetworkError> {
         Ok(self.control.wait(&what).await?)

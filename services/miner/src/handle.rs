@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Weak};
 
+use synod_api::Payout;
 use synod_api::miner::{MinedBlock, MinerStatus};
 use tokio::sync::watch;
 
@@ -32,6 +33,14 @@ impl MinerHandle {
     pub fn status(&self) -> Option<MinerStatus> {
         let run = self.0.borrow().upgrade()?;
         Some(run.state.status())
+    }
+
+    /// Returns the addresses that blocks pay, if the service runs.
+    #[must_use]
+    pub fn payout(&self) -> Option<Payout> {
+        let run = self.0.borrow().upgrade()?;
+        let controls = run.state.controls.borrow();
+        Some(controls.payout.clone())
     }
 
     /// Adds blocks that the node mined on this miner's behalf to the miner's statistics.

@@ -1,27 +1,29 @@
 //! `synod mine`: mines blocks immediately, with the transactions in all nodes' mempools.
 
+mod finality;
 mod progress;
+mod source;
 
 use std::collections::HashSet;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use futures_util::future::{BoxFuture, join_all, try_join_all};
 use reqwest::Method;
 use serde_json::json;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks};
-use synod_api::miner::{MAX_MINE_BLOCKS, MinedBlock, MiningPolicy};
+use synod_api::miner::{MAX_MINE_BLOCKS, MinedBlock};
 use synod_api::node::MempoolEntry;
-use synod_api::{AmountSat, HashHex, MinerClient, NodeClient};
+use synod_api::{AmountSat, HashHex, NodeClient};
 use synod_explorer::ExplorerHandle;
 use synod_miner::MinerHandle;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::source::{Source, has_free_blocks};
 use super::condition::Condition;
 use super::network::{RunningNetwork, Services};
-use super::{NetworkArgs, obstacle, outside_validators, produce, quorum, resolve, step};
-use crate::defaults::{FAUCET_BLOCKS, HARDEST_BITS};
+use super::{NetworkArgs, outside_validators, quorum, resolve, step};
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
 
@@ -29,8 +31,8 @@ use crate::output::CommandOutput;
 const REQUEST_TIME: Duration = Duration::from_secs(2);
 /// The initial batch size at minimum difficulty.
 const FREE_BATCH: u32 = 128;
-/// From this many such blocks on, the node mines them even beside a miner that is not idle.
-const BULK_BLOCKS: u32 = 10;
+/// The initial batch size for empty blocks that are signed.
+const SIGNED_BATCH: u32 = 32;
 /// The timeout for all nodes and the explorer to have the last block.
 const SPREAD_LIMIT: Duration = Duration::from_secs(60);
 /// How long the explorer of this process is watched before the services are asked for the block.
@@ -56,6 +58,9 @@ pub struct MineArgs {
     /// Mine on this node, such as one behind a partition, and wait for its side alone.
     #[arg(long, value_name = "NAME")]
     pub(crate) node: Option<String>,
+    /// Mine on until the last of these blocks is final; under pow, until it has six confirmations.
+    #[arg(long)]
+    pub(crate) until_final: bool,
     #[command(flatten)]
     pub(crate) network: NetworkArgs,
 }
@@ -76,7 +81,10 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
         node: args.node.clone(),
     };
     outside_validators::warn_before_moving_clock(&args.network).await;
-    let path = "mine?cancel_on_disconnect=true";
+    let path = match args.until_final {
+        true => "mine?cancel_on_disconnect=true&until_final=true",
+        false => "mine?cancel_on_disconnect=true",
+    };
     let mining = step::request(&args.network, Method::POST, path, &request);
     let mined: NetworkBlocks = progress::show_while(args, mining).await?;
     let text = match mined.blocks.as_slice() {
@@ -87,85 +95,145 @@ pub async fn run(args: &MineArgs) -> Result<CommandOutput, Failure> {
     Ok(CommandOutput::new(json!(mined), text).warn(warnings))
 }
 
-/// Executes the step that [`run`] requests. If it is cancelled, the blocks so far stay.
+/// A request for blocks, and what it uses of the network's process.
+pub(crate) struct Job<'a> {
+    pub(crate) request: &'a MineNetworkBlocks,
+    /// Whether to mine on until the last requested block is final.
+    pub(crate) until_final: bool,
+    pub(crate) explorer: &'a ExplorerHandle,
+    pub(crate) miner: &'a MinerHandle,
+    /// Waits until the wallets have reacted to the blocks so far.
+    pub(crate) settle: &'a (dyn Fn() -> BoxFuture<'a, ()> + Sync),
+    /// Ends the job early; the blocks so far stay.
+    pub(crate) cancelled: &'a CancellationToken,
+}
+
+/// Executes the step that [`run`] requests.
 pub(crate) async fn execute(
     network: &NetworkArgs,
-    explorer: &ExplorerHandle,
-    miner: &MinerHandle,
-    args: &MineNetworkBlocks,
-    cancelled: &CancellationToken,
+    job: &Job<'_>,
 ) -> Result<NetworkBlocks, Failure> {
     let mut network = RunningNetwork::find(network).await?;
-    let source = Source::of(&mut network.services, miner, args).await?;
-    quorum::require(
-        network.services.clone(),
-        mine(&mut network, explorer, &source, args, cancelled),
-    )
-    .await
+    let source = Source::of(&mut network.services, job).await?;
+    quorum::require(network.services.clone(), mine(&mut network, &source, job)).await
 }
 
 async fn mine(
     network: &mut RunningNetwork,
-    explorer: &ExplorerHandle,
     source: &Source,
-    args: &MineNetworkBlocks,
-    cancelled: &CancellationToken,
+    job: &Job<'_>,
 ) -> Result<NetworkBlocks, Failure> {
     let node = match source {
-        Source::Node(node, ..) => node,
-        Source::Miner(_) | Source::Signers(..) => network.services.first_node()?,
+        Source::Node(node, ..) => node.clone(),
+        Source::Miner(_) | Source::Signers(..) => network.services.first_node()?.clone(),
     };
-    catch_up(&network.services, node).await;
-    if let Source::Node(node, ..) = source {
-        gather_payments(network, node).await?;
+    catch_up(&network.services, &node).await;
+    if matches!(source, Source::Node(..)) {
+        gather_payments(network, &node).await?;
     }
-    let mut mined: Vec<HashHex> = Vec::new();
-    let is_free = args.blocks > 1
-        && matches!(source, Source::Node(..))
-        && has_free_blocks(&network.services).await;
-    let mut batch = if is_free { FREE_BATCH } else { 1 };
-    while let Some(left) = args.blocks.checked_sub(count(&mined)).filter(|it| *it > 0) {
-        let started = Instant::now();
+    let is_signed = matches!(source, Source::Signers(..));
+    let mut wanted = job.request.blocks;
+    let mut mined = Vec::new();
+    if is_signed {
+        sign_blocks(source, &node, wanted, job, &mut mined).await?;
+    } else {
+        if job.until_final {
+            wanted += finality::POW_CONFIRMATIONS - 1;
+        }
+        let is_free = wanted > 1
+            && matches!(source, Source::Node(..))
+            && has_free_blocks(&network.services).await;
+        let batch = if is_free { FREE_BATCH } else { 1 };
+        mine_batches(source, wanted, batch, job, &mut mined).await?;
+    }
+    if is_signed && job.until_final {
+        finality::mine_on(network, source, job, &mut mined).await?;
+    }
+    if let Some(&last) = mined.last() {
+        let counted = async {
+            if let Source::Node(_, _, Some(miner)) = source
+                && let Some(block) = mined_block(&node, last).await
+            {
+                miner.count_found(count(&mined), block);
+            }
+        };
+        let ((), shown) = tokio::join!(counted, wait_for_block(network, job.explorer, last));
+        shown?;
+    }
+    Ok(NetworkBlocks { blocks: mined })
+}
+
+/// Has blocks signed. While there are payments they come one by one, so that the next block includes what wallets send
+/// in response to the last one. The empty ones after that come in batches, also for the explorer.
+async fn sign_blocks(
+    source: &Source,
+    node: &NodeClient,
+    wanted: u32,
+    job: &Job<'_>,
+    mined: &mut Vec<HashHex>,
+) -> Result<(), Failure> {
+    loop {
+        mined.extend(source.mine(1).await?);
+        if count(mined) >= wanted || job.cancelled.is_cancelled() {
+            return Ok(());
+        }
+        (job.settle)().await;
+        if node.chain().await.is_ok_and(|it| it.mempool_count == 0) {
+            break;
+        }
+    }
+    let _burst = job.explorer.expect_blocks();
+    mine_batches(source, wanted, SIGNED_BATCH, job, mined).await
+}
+
+/// Adds blocks to `mined` until it has the wanted number, with a first request for `batch`.
+async fn mine_batches(
+    source: &Source,
+    wanted: u32,
+    mut batch: u32,
+    job: &Job<'_>,
+    mined: &mut Vec<HashHex>,
+) -> Result<(), Failure> {
+    while count(mined) < wanted && !job.cancelled.is_cancelled() {
+        let (started, size) = (Instant::now(), batch.min(wanted - count(mined)));
         // The miner stops with its connection. The other sources finish their batch.
         tokio::select! {
-            blocks = source.mine(batch.min(left)) => mined.extend(blocks?),
-            () = cancelled.cancelled(), if matches!(source, Source::Miner(_)) => {}
-        }
-        if cancelled.is_cancelled() {
-            break;
+            blocks = source.mine(size) => mined.extend(blocks?),
+            () = job.cancelled.cancelled(), if matches!(source, Source::Miner(_)) => {}
         }
         // Where blocks cost work, many in one request would take longer than a request may.
         batch = if started.elapsed() < REQUEST_TIME {
-            batch.saturating_mul(2)
+            batch.saturating_mul(2).min(MAX_MINE_BLOCKS)
         } else {
             (batch / 2).max(1)
         };
     }
-    if let Some(last) = mined.last() {
-        if let Source::Node(node, _, Some(miner)) = source
-            && let Some(block) = mined_block(node, *last).await
-        {
-            miner.count_found(count(&mined), block);
-        }
-        // A block that the explorer shows is on the chain of the only node.
-        let is_shown = network.services.all_nodes.len() == 1
-            && timeout(WATCH_LIMIT, explorer.wait_for_tip(*last)).await == Ok(true);
-        if !is_shown {
-            Condition::Block(*last).wait(network, SPREAD_LIMIT).await?;
-        }
+    Ok(())
+}
+
+/// Waits until all nodes and the explorer have a block.
+async fn wait_for_block(
+    network: &mut RunningNetwork,
+    explorer: &ExplorerHandle,
+    hash: HashHex,
+) -> Result<(), Failure> {
+    // Speed: the explorer is usually the last to have the block, so that the other nodes need one request each.
+    let is_shown = network.services.has_explorer
+        && timeout(WATCH_LIMIT, explorer.wait_for_tip(hash)).await == Ok(true);
+    // A block that the explorer shows is on the chain of the only node.
+    if !is_shown || network.services.all_nodes.len() > 1 {
+        Condition::Block(hash).wait(network, SPREAD_LIMIT).await?;
     }
-    Ok(NetworkBlocks { blocks: mined })
+    Ok(())
 }
 
 /// Waits, up to a limit, until a node has as much work as the other nodes of its side. Blocks that it made right after a
 /// restart or a partition would otherwise be stale.
 pub(super) async fn catch_up(network: &Services, node: &NodeClient) {
-    let mut most = None;
-    for other in &network.nodes {
-        if other.client.root() != node.root() {
-            most = most.max(work(&other.client).await);
-        }
-    }
+    let others = network.nodes.iter().map(|other| &other.client);
+    let others = others.filter(|other| other.root() != node.root());
+    let reads: Vec<_> = others.map(work).collect();
+    let most = join_all(reads).await.into_iter().flatten().max();
     if most.is_none() {
         return;
     }
@@ -181,33 +249,6 @@ pub(super) async fn catch_up(network: &Services, node: &NodeClient) {
 /// Reads the work of a node's chain, big-endian.
 async fn work(node: &NodeClient) -> Option<[u8; 32]> {
     Some(node.chain().await.ok()?.chainwork.to_bytes())
-}
-
-/// Returns whether the network's blocks cost next to no work, however many are mined.
-async fn has_free_blocks(network: &Services) -> bool {
-    if network.endpoints.network == "regtest" {
-        return true;
-    }
-    let Ok(node) = network.first_node() else {
-        return false;
-    };
-    let parameters = node.chain_parameters().await.unwrap_or_default();
-    parameters.hardest_bits == Some(HARDEST_BITS.0.into())
-}
-
-/// Returns the miner's payout address if the first node can mine in its place, which takes fewer requests: the blocks cost no
-/// work, the miner is not stopped, and its address stays the same for all of them.
-async fn payout_for_node(network: &Services, miner: &MinerHandle, blocks: u32) -> Option<String> {
-    if !has_free_blocks(network).await {
-        return None;
-    }
-    let node = network.first_node().ok()?;
-    let (status, chain) = (miner.status()?, node.chain().await.ok()?);
-    let has_switched = status.height > Some(FAUCET_BLOCKS);
-    let has_one_payout = has_switched || chain.height + blocks <= FAUCET_BLOCKS;
-    // A miner that mines by itself could compete for the same height.
-    let is_worthwhile = status.policy == MiningPolicy::Manual || blocks >= BULK_BLOCKS;
-    (status.running && has_one_payout && is_worthwhile).then_some(status.payout)
 }
 
 /// Describes a block as the miner's status does.
@@ -226,97 +267,18 @@ fn count(blocks: &[HashHex]) -> u32 {
     u32::try_from(blocks.len()).unwrap_or(u32::MAX)
 }
 
-/// Who mines the blocks.
-enum Source {
-    /// The miner, with its configured payout address.
-    Miner(MinerClient),
-    /// A node, with the payout address and the miner whose status counts the blocks.
-    Node(NodeClient, String, Option<MinerHandle>),
-    /// The validators or members of these nodes, in the network of this data directory.
-    Signers(PathBuf, Vec<NodeClient>),
-}
-
-impl Source {
-    async fn of(
-        network: &mut Services,
-        miner: &MinerHandle,
-        args: &MineNetworkBlocks,
-    ) -> Result<Self, Failure> {
-        let named = args
-            .node
-            .as_deref()
-            .map(|it| network.select_node(it))
-            .transpose()?;
-        network.first_node()?;
-        let Some(client) = network.miner.clone() else {
-            if args.to.is_some() {
-                let message = "signed blocks pay the address of their validator or member";
-                return Err(Failure::new(Exit::Refused, "not-mined", message)
-                    .hint("leave --to out, or use `synod faucet`"));
-            }
-            if !network.has_members() {
-                network.check_shared_clock("not-mined").await?;
-                obstacle::check_validators(network)?;
-            }
-            return Ok(Self::Signers(
-                network.place.directory()?.to_owned(),
-                network.clients(),
-            ));
-        };
-        // The miner would wait for unreachable nodes.
-        let is_whole = network.nodes.len() == network.all_nodes.len();
-        let is_miners_node = network.nodes[0].name == network.all_nodes[0].name;
-        let is_plain = named.is_none() && args.to.is_none() && is_whole && is_miners_node;
-        if is_plain {
-            // On regtest, the miner's status leaves out bulk blocks.
-            let is_counted = args.blocks < BULK_BLOCKS || network.endpoints.network != "regtest";
-            let credited = is_counted.then(|| miner.clone());
-            return Ok(match payout_for_node(network, miner, args.blocks).await {
-                Some(payout) => Self::Node(network.first_node()?.clone(), payout, credited),
-                None => Self::Miner(client),
-            });
-        }
-        let payout = match &args.to {
-            Some(address) => address.clone(),
-            None => {
-                let status = client.status().await;
-                let status =
-                    status.map_err(|error| Failure::of_request("no block was mined", &error))?;
-                status.payout
-            }
-        };
-        let node = match named {
-            Some(node) => node,
-            None => network.first_node()?.clone(),
-        };
-        Ok(Self::Node(node, payout, None))
-    }
-
-    async fn mine(&self, blocks: u32) -> Result<Vec<HashHex>, Failure> {
-        let mined = match self {
-            Self::Miner(miner) => miner.mine(blocks).await.map(|it| it.blocks),
-            Self::Node(node, address, _) => {
-                node.dev_mine(blocks, address).await.map(|it| it.blocks)
-            }
-            Self::Signers(data, nodes) => return produce::blocks(data, nodes, blocks).await,
-        };
-        mined.map_err(|error| Failure::of_request("no block was mined", &error))
-    }
-}
-
 /// Waits a moment until all nodes have the payments that one of them has now, as the miner does before its blocks.
 /// A transaction that a node's policy rejects never arrives.
 async fn gather_payments(network: &mut RunningNetwork, miner: &NodeClient) -> Result<(), Failure> {
     if network.services.nodes.len() == 1 {
         return Ok(());
     }
-    let known = mempool(miner).await?;
-    let mut missing = Vec::new();
-    let others = network.services.nodes.iter();
-    for node in others.filter(|it| it.client.root() != miner.root()) {
-        let payments = mempool(&node.client).await?;
-        missing.extend(payments.into_iter().filter(|txid| !known.contains(txid)));
-    }
+    let others = network.services.nodes.iter().map(|node| &node.client);
+    let others = others.filter(|other| other.root() != miner.root());
+    let reads: Vec<_> = others.map(mempool).collect();
+    let (known, others) = tokio::try_join!(mempool(miner), try_join_all(reads))?;
+    let mut missing: Vec<HashHex> = others.into_iter().flatten().collect();
+    missing.retain(|txid| !known.contains(txid));
     let started = Instant::now();
     for txid in missing {
         let left = GATHER_LIMIT.saturating_sub(started.elapsed());

@@ -2,6 +2,7 @@
 
 use axum::Extension;
 use axum::extract::State;
+use futures_util::FutureExt as _;
 use serde::Deserialize;
 use synod_api::control::{MineNetworkBlocks, NetworkBlocks, ReplaceBlocks, ReplacedBlocks};
 use synod_api::miner::MAX_MINE_BLOCKS;
@@ -20,6 +21,10 @@ pub(super) struct MineOptions {
     /// Stop mining when the connection closes. A request with an idempotency key always runs to its end.
     #[serde(default)]
     cancel_on_disconnect: bool,
+    /// Mine on until the last of the requested blocks is final; under `pow`, until it has six confirmations. The
+    /// response lists all blocks. The code `finality-stopped` means that five epochs or rounds were not enough.
+    #[serde(default)]
+    until_final: bool,
 }
 
 /// Mines blocks.
@@ -44,10 +49,16 @@ pub(super) async fn mine(
         true => disconnected,
         false => CancellationToken::new(),
     };
-    let (explorer, miner) = (state.explorer(), state.miner());
-    Ok(Json(
-        mine::execute(&state.network(), explorer, miner, &request, &cancelled).await?,
-    ))
+    let settle = || state.publish_events().boxed();
+    let job = mine::Job {
+        request: &request,
+        until_final: options.until_final,
+        explorer: state.explorer(),
+        miner: state.miner(),
+        settle: &settle,
+        cancelled: &cancelled,
+    };
+    Ok(Json(mine::execute(&state.network(), &job).await?))
 }
 
 /// Replaces the last blocks.

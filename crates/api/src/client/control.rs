@@ -80,6 +80,16 @@ impl ControlClient {
         self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
     }
 
+    /// As [`Self::mine`], and mines on until the last of these blocks is final; under `pow`, until it has six confirmations.
+    pub async fn mine_until_final(
+        &self,
+        blocks: &MineNetworkBlocks,
+    ) -> Result<NetworkBlocks, ClientError> {
+        let (path, query) = (["control", "v1", "mine"], [("until_final", "true")]);
+        let request = self.http.request(Method::POST, &path, &query).json(blocks);
+        self.http.json(request.timeout(LONG_WORK_TIMEOUT)).await
+    }
+
     /// Waits for a height, a transaction or finality: `POST /control/v1/wait` (token).
     pub async fn wait(&self, what: &WaitFor) -> Result<Reached, ClientError> {
         let longest = what.timeout_ms.map_or(DEFAULT_WAIT, Duration::from_millis);

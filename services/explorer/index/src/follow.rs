@@ -16,7 +16,7 @@ mod mempool_updates;
 mod monitor;
 mod run;
 
-pub use handle::{BroadcastPermit, FollowerHandle, Lag, NodeFault, Progress};
+pub use handle::{BlockBurst, BroadcastPermit, FollowerHandle, Lag, NodeFault, Progress};
 pub use identity::IdentityError;
 pub use live::Live;
 pub use live::LiveEvent;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
 use synod_api::{AmountSat, HashHex};
-use synod_explorer_index::follow::Live;
+use synod_explorer_index::follow::{BlockBurst, Live};
 use synod_explorer_index::store::Webhook;
 use synod_service::{ApiError, IdempotencyKeys, Shutdown};
 use synod_webhooks::UsedSequences;
@@ -98,6 +98,12 @@ impl ExplorerHandle {
             }
         }
         true
+    }
+
+    /// Lets the index take blocks in batches until the result is dropped; `None` unless the explorer is connected.
+    #[must_use]
+    pub fn expect_blocks(&self) -> Option<BlockBurst> {
+        Some(self.connected()?.follower.expect_blocks())
     }
 
     /// Stops the main listener and waits for its open requests, while the index and the other listeners go on.

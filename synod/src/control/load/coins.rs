@@ -208,6 +208,7 @@ async fn confirm(
             blocks: 1,
             to: None,
             node: None,
+            until_final: false,
             network: args.clone(),
         };
         mine::run(&one).await?;

@@ -52,6 +52,13 @@ impl BroadcastPermit {
     }
 }
 
+/// While this exists, the follower collects blocks for a moment and indexes them together.
+#[derive(Debug)]
+#[must_use]
+pub struct BlockBurst {
+    _open: watch::Receiver<()>,
+}
+
 /// Why a node that responds cannot be followed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NodeFault {
@@ -130,6 +137,8 @@ pub(super) struct Shared {
     pub(super) final_height: ArcSwapOption<u32>,
     /// Makes the follower read the node's chain again.
     pub(super) recheck: Notify,
+    /// Has a receiver for each [`BlockBurst`].
+    pub(super) bursts: watch::Sender<()>,
     query: NewestEventQuery,
 }
 
@@ -163,6 +172,7 @@ impl Shared {
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
             recheck: Notify::new(),
+            bursts: watch::Sender::default(),
             query: NewestEventQuery {
                 node,
                 reads: AtomicU64::new(0),
@@ -258,6 +268,13 @@ impl FollowerHandle {
         });
         if timeout(self.catch_up_timeout, seen).await.is_err() {
             tracing::debug!("stopped waiting for the index");
+        }
+    }
+
+    /// Announces that many blocks follow each other at once, until the result is dropped.
+    pub fn expect_blocks(&self) -> BlockBurst {
+        BlockBurst {
+            _open: self.shared.bursts.subscribe(),
         }
     }
 

@@ -26,6 +26,8 @@ const POLL: Duration = Duration::from_secs(30);
 const SAMPLE: Duration = Duration::from_secs(60);
 /// The wait after the node or the database failed.
 const RETRY: Duration = Duration::from_millis(500);
+/// How long blocks are collected during a burst, which readers then wait for.
+const BURST_PAUSE: Duration = Duration::from_millis(250);
 /// Blocks between two lines of the log while an index is migrated.
 const MIGRATION_LOG_INTERVAL: u32 = 10_000;
 
@@ -179,6 +181,10 @@ impl Follower {
                 Some(first) = self.submitted.recv() => submitted.push(first),
                 Some(first) = updates.recv() => self.handle_update(first),
                 () = std::future::ready(()), if self.has_work() => {}
+            }
+            if self.is_behind {
+                // This returns at once unless a burst was announced.
+                let _ = tokio::time::timeout(BURST_PAUSE, self.shared.bursts.closed()).await;
             }
             for update in drain(updates) {
                 self.handle_update(update);
