@@ -1,12 +1,12 @@
 //! `synod faucet ADDRESS AMOUNT`, or `synod faucet LINK`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::json;
-use synod_api::control::{FaucetPaid, FaucetPayment};
+use synod_api::control::{FaucetPaid, FaucetPayment, NetworkBlocks};
 use synod_api::payment_text::{BareNumber, PaymentText, Ticker, parse_amount};
 use synod_api::{AmountSat, ClientError, ExplorerClient, HashHex};
 use synod_explorer::ExplorerHandle;
@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::condition::Condition;
 use super::network::RunningNetwork;
 use super::read::Via;
-use super::{NetworkArgs, quorum, resolve, step};
+use super::{NetworkArgs, obstacle, quorum, resolve, step};
 use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::CommandOutput;
@@ -41,7 +41,8 @@ pub struct FaucetArgs {
     /// The explorer's base URL, instead of the network's.
     #[arg(long)]
     explorer: Option<String>,
-    /// Return when the payment is confirmed and the explorer shows it, so that its recipient can spend it.
+    /// Return when the payment is confirmed and the explorer shows it, so that its recipient can spend it. A network
+    /// that mines on request mines a block.
     #[arg(long)]
     wait: bool,
     /// The timeout, such as 90s [default: 10m].
@@ -183,7 +184,7 @@ pub(crate) async fn pay(args: &FaucetArgs) -> Result<CommandOutput, Failure> {
     }
     let limit = args.timeout.unwrap_or(CONFIRMATION_TIMEOUT);
     let confirmed = match &mut network {
-        Some(network) => confirmed_on_network(network, paid.txid, limit).await,
+        Some(network) => confirm(network, paid.txid, limit).await,
         None => confirmed_in_explorer(&explorer, paid.txid, limit, &args.network).await,
     };
     match confirmed {
@@ -277,6 +278,24 @@ pub(crate) async fn wait_for_confirmation(
 ) -> Result<(), Failure> {
     let mut network = RunningNetwork::find(args).await?;
     confirmed_on_network(&mut network, txid, CONFIRMATION_TIMEOUT).await
+}
+
+/// Waits for a confirmation, and first requests a block where none would come otherwise.
+async fn confirm(
+    network: &mut RunningNetwork,
+    txid: HashHex,
+    limit: Duration,
+) -> Result<(), Failure> {
+    let started = Instant::now();
+    if obstacle::is_manual(&network.services).await {
+        let (path, one) = ("mine?cancel_on_disconnect=true", json!({"blocks": 1}));
+        let mining = step::request::<NetworkBlocks>(&network.args, Method::POST, path, &one);
+        // The wait reports a timeout.
+        if let Ok(Err(failure)) = timeout(limit, mining).await {
+            return Err(failure);
+        }
+    }
+    confirmed_on_network(network, txid, limit.saturating_sub(started.elapsed())).await
 }
 
 async fn confirmed_on_network(

@@ -74,10 +74,24 @@ async fn spend_after_waiting(options: &str) {
 }
 
 #[test]
-fn with_manual_mining_wait_suggests_synod_mine() {
+fn with_manual_mining_wait_mines_one_block() {
+    for rules in ["--preset=regtest", "--engine=dpos"] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let here = folder.path();
+        let network = start(here, &format!("{rules} --nodes=1 --mine=manual"));
+        let height = || ask(here, "wait --synced")["height"].as_u64();
+        let before = height().expect("a height");
+        ask(here, &format!("faucet {SOMEBODY} 1btc --wait --timeout 1m"));
+        assert_eq!(height(), Some(before + 1), "{rules}");
+        network.stop();
+    }
+}
+
+#[test]
+fn with_a_long_block_time_wait_suggests_synod_mine() {
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
-    let network = start(here, "--preset=regtest --nodes=1 --mine=manual");
+    let network = start(here, "--preset=regtest --nodes=1 --block-time=86400s");
     let line = format!("faucet {SOMEBODY} 1btc --wait");
     let mut waiting = command(here, &line)
         .stdout(Stdio::piped())
