@@ -50,7 +50,7 @@ enum Command {
     /// Add, stop, pause and start individual nodes.
     #[command(subcommand)]
     Node(node::NodeCommand),
-    /// Partition the network, add delay or packet loss, or heal it.
+    /// Partition the network, add delay or packet loss, make a service fail, or heal it.
     #[command(subcommand)]
     Net(net::NetCommand),
     /// Save a snapshot of the whole network, or revert to one.

@@ -60,7 +60,11 @@ struct FaucetRequest {
 pub(crate) async fn run(data: Arc<Path>, listener: TcpListener, shutdown: Shutdown) -> Result<()> {
     let network = Network {
         args: NetworkArgs::of(&data),
-        client: synod_api::client::http_builder().no_proxy().build()?,
+        // It passes on the requests of applications, which a test's faults must not spare.
+        client: synod_api::client::http_builder()
+            .user_agent("synod-nigiri")
+            .no_proxy()
+            .build()?,
     };
     let router = Router::new()
         .route("/faucet", post(pay).options(preflight))

@@ -7,6 +7,7 @@ mod checks;
 mod endpoints;
 mod explorer;
 mod faucet;
+mod faults;
 mod fees;
 mod lease;
 mod load;
@@ -36,6 +37,7 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use self::step::step;
+pub(crate) use faults::ServiceFaults;
 pub(crate) use state::{ControlState, Reply, SnapshotOperation, SuiteCommand};
 
 /// The time that open requests have to end when the network has ended.
@@ -88,6 +90,7 @@ pub(crate) async fn run(
                 ("env", "endpoints"),
                 ("net", "partition"),
                 ("heal", "partition"),
+                ("fail", "faults"),
                 ("tx", "transactions"),
                 ("generate", "mine"),
                 ("send", "faucet"),
@@ -136,6 +139,7 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(step(routes!(nodes::set_link)))
         .routes(step(routes!(explorer::follow)))
         .routes(step(routes!(partition::part, partition::heal)))
+        .routes(routes!(faults::add))
         .routes(step(routes!(snapshots::save)))
         .routes(step(routes!(snapshots::revert)))
         .routes(step(routes!(snapshots::delete)))

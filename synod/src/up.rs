@@ -71,6 +71,9 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     args.no_link |= is_key_withheld;
     let started = Instant::now();
     args.apply_test_defaults();
+    if args.test {
+        synod_api::client::identify_as_service();
+    }
     let files = NetworkFiles::open(&args.data, args.ephemeral)?;
     let data = files.data();
     let last = last_endpoints(data.path())?;
@@ -87,7 +90,10 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
         directory.move_check(),
         &shutdown,
         (&network.memory.explorer, &network.memory.first_miner),
-        args.written.clone().with_defaults(&network, &args.faults),
+        (
+            args.written.clone().with_defaults(&network, &args.faults),
+            network.memory.faults.clone(),
+        ),
     );
     let (servers, published) =
         Servers::start(ports.servers, &control, &network, data.path(), &shutdown)?;

@@ -294,6 +294,7 @@ impl ServerContext {
     fn app(&self, document: utoipa::openapi::OpenApi) -> App {
         App::new(document, &self.config.limits)
             .access(self.access())
+            .faults(self.config.faults.as_ref())
             .health(&self.health)
             .metrics(&self.metrics)
     }

@@ -54,6 +54,7 @@ pub(crate) async fn run(
     listener: TcpListener,
     shutdown: Shutdown,
 ) -> Result<()> {
+    synod_api::client::identify_as_service();
     let token = Token::load_or_create(&data.join("token"))?;
     let (health, metrics) = (Health::default(), Metrics::default());
     let own = LightningMetrics::register(&metrics);

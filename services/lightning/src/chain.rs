@@ -10,7 +10,7 @@ use ldk_node::Node;
 use ldk_node::bitcoin::{OutPoint, Txid};
 use lightning::ln::channelmanager::PaymentId;
 use synod_api::ExplorerClient;
-use synod_api::client::Method;
+use synod_api::client::{Method, SERVICE_USER_AGENT};
 use synod_api::sync::StateQuery;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tokio::time::timeout;
@@ -45,7 +45,9 @@ impl Chain {
     /// # Errors
     /// The URL is invalid, or the system's certificates cannot be used.
     pub(crate) fn new(node: Arc<Node>, outbox: Outbox, settings: &Settings) -> Result<Self> {
-        let esplora = Builder::new(&settings.esplora()).timeout(EXPLORER_LIMIT.as_secs());
+        let esplora = Builder::new(&settings.esplora())
+            .header("user-agent", SERVICE_USER_AGENT)
+            .timeout(EXPLORER_LIMIT.as_secs());
         Ok(Self {
             node,
             explorer: ExplorerClient::new(&settings.explorer)?,

@@ -9,6 +9,7 @@ use ldk_node::bitcoin::Network;
 use ldk_node::bitcoin::secp256k1::PublicKey;
 use ldk_node::config::{Config, EsploraSyncConfig};
 use ldk_node::{Builder, Node, NodeError};
+use synod_api::client::SERVICE_USER_AGENT;
 use synod_service::{DataDir, Shutdown};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::sleep;
@@ -53,9 +54,14 @@ pub(crate) fn build(
     let sync = EsploraSyncConfig {
         background_sync_config: None,
     };
+    let headers = [("user-agent".to_owned(), SERVICE_USER_AGENT.to_owned())];
     builder
         .set_entropy_seed_bytes(seed.0)
-        .set_chain_source_esplora(format!("http://{publisher}"), Some(sync))
+        .set_chain_source_esplora_with_headers(
+            format!("http://{publisher}"),
+            headers.into(),
+            Some(sync),
+        )
         .set_gossip_source_p2p()
         .set_custom_logger(Arc::new(LibraryLog(Arc::clone(&store))))
         .set_node_alias(settings.alias.clone())

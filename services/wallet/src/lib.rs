@@ -41,7 +41,8 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use axum::{Router, middleware::from_fn_with_state};
 use synod_service::{
-    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
+    AccessPolicy, App, Health, Limits, Metrics, RequestFaults, ServiceFuture, Shutdown, Token,
+    serve,
 };
 use synod_wallet_hot::explorer::{DEFAULT_URL, Explorer, ExplorerError, identity::ExpectedNetwork};
 use tokio::net::TcpListener;
@@ -92,6 +93,8 @@ pub struct Config {
     pub limits: Limits,
     /// The clock of the wallets.
     pub clock: Clock,
+    /// The requests that a test makes fail; only under `synod up --test`.
+    pub faults: Option<RequestFaults>,
 }
 
 /// The options of a local network that concern its wallets.
@@ -123,6 +126,7 @@ impl Config {
             },
             limits: Limits::default(),
             clock: Clock::system(),
+            faults: None,
         }
     }
 }
@@ -325,6 +329,7 @@ fn router(
             .transfers(auth::protect(long_reads, &token, &state.wallets))
             .streams(auth::protect(streams, &token, &state.wallets))
             .access(config.access.clone())
+            .faults(config.faults.as_ref())
             .health(&health)
             .metrics(&metrics)
     })

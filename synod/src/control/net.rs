@@ -1,7 +1,10 @@
-//! `synod net`: partitions, delays and packet loss.
+//! `synod net`: partitions, delays, packet loss and failing requests.
 
-use clap::{Args, Subcommand};
-use synod_api::control::{MAX_LINK_DELAY_MS, Partition, SetNodeLink};
+use clap::{Args, Subcommand, ValueEnum};
+use serde_json::json;
+use synod_api::control::{
+    FaultyService, MAX_FAULT_DELAY_MS, MAX_LINK_DELAY_MS, Partition, ServiceFault, SetNodeLink,
+};
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
@@ -19,7 +22,9 @@ pub enum NetCommand {
     Delay(DelayArgs),
     /// Drop some of what a node sends and receives; each loss resets the connection.
     Drop(DropArgs),
-    /// Remove all partitions, delays and losses.
+    /// Make the next request to a path of a service fail; only under `synod up --test`.
+    Fail(FailArgs),
+    /// Remove all partitions, delays, losses and faults of services.
     Heal(NetworkArgs),
 }
 
@@ -56,6 +61,34 @@ pub struct DropArgs {
     network: NetworkArgs,
 }
 
+/// Arguments of `synod net fail`.
+#[derive(Args)]
+pub struct FailArgs {
+    /// The service; it refuses the request with 503, unless an option names another effect.
+    service: Service,
+    /// The whole path without a query, such as /v1/wallets/shop/payments.
+    #[arg(value_name = "URL_PATH")]
+    route: String,
+    /// Only a request with this method, such as POST [default: any].
+    #[arg(long)]
+    method: Option<String>,
+    /// Execute the request after this time, such as 2s.
+    #[arg(long, value_name = "TIME", value_parser = parse_request_delay)]
+    delay: Option<u32>,
+    /// Execute the request, and close its connection without a response.
+    #[arg(long, conflicts_with = "delay")]
+    lose_response: bool,
+    #[command(flatten)]
+    network: NetworkArgs,
+}
+
+/// A service that a test can make fail.
+#[derive(Clone, Copy, ValueEnum)]
+enum Service {
+    Wallet,
+    Explorer,
+}
+
 /// Reads sides such as `node-1,node-2/node-3`.
 pub(crate) fn parse_sides(text: &str) -> Partition {
     let side = |names: &str| names.split(',').map(|it| it.trim().to_owned()).collect();
@@ -72,6 +105,13 @@ pub(crate) fn parse_delay(text: &str) -> Result<u32, String> {
     let delay = u32::try_from(parse_duration(text)?.as_millis());
     let delay = delay.ok().filter(|ms| *ms <= MAX_LINK_DELAY_MS);
     delay.ok_or_else(|| format!("the delay must be at most {MAX_LINK_DELAY_MS}ms"))
+}
+
+/// Reads the delay of a request in milliseconds.
+fn parse_request_delay(text: &str) -> Result<u32, String> {
+    let delay = u32::try_from(parse_duration(text)?.as_millis()).ok();
+    let delay = delay.filter(|ms| (1..=MAX_FAULT_DELAY_MS).contains(ms));
+    delay.ok_or_else(|| format!("the delay must be 1ms to {}s", MAX_FAULT_DELAY_MS / 1000))
 }
 
 /// Parses a percentage.
@@ -108,12 +148,42 @@ pub async fn run(command: &NetCommand) -> Result<CommandOutput, Failure> {
             };
             set_link(&args.network, &args.node, link).await
         }
+        NetCommand::Fail(args) => fail(args).await,
         NetCommand::Heal(network) => {
             let network = RunningNetwork::find(network).await?;
             let control = network.services.control()?;
             listed(&control, control.heal().await, "cannot heal the network")
         }
     }
+}
+
+async fn fail(args: &FailArgs) -> Result<CommandOutput, Failure> {
+    let service = match args.service {
+        Service::Wallet => FaultyService::Wallet,
+        Service::Explorer => FaultyService::Explorer,
+    };
+    let path = &args.route;
+    let (mut fault, effect) = match args.delay {
+        Some(ms) => (
+            ServiceFault::delay(service, path, ms),
+            format!("waits {ms} ms"),
+        ),
+        None if args.lose_response => (
+            ServiceFault::lose_response(service, path),
+            "is executed, and loses its response".to_owned(),
+        ),
+        None => (
+            ServiceFault::refuse(service, path),
+            "is refused with 503".to_owned(),
+        ),
+    };
+    fault.method.clone_from(&args.method);
+    let network = RunningNetwork::find(&args.network).await?;
+    let added = network.services.control()?.fail(&fault).await;
+    added.map_err(|error| Failure::of_request("cannot make the service fail", &error))?;
+    let request = args.method.as_deref().unwrap_or("request");
+    let text = format!("the next {request} to {path} {effect}");
+    Ok(CommandOutput::new(json!(fault), text))
 }
 
 async fn set_link(

@@ -28,13 +28,16 @@ pub(super) async fn part(
 #[utoipa::path(
     delete, path = "/control/v1/partition", tag = "nodes", operation_id = "healNetwork",
     summary = "End the partition",
-    description = "Lets all nodes reach each other again, without delays and losses; they then converge on the branch \
-                   with more work.",
+    description = "Lets all nodes reach each other again, without delays and losses; the response is sent when they have \
+                   converged on the branch with more work. Also removes the faults of services.",
     security(("bearer" = [])),
     responses((status = 200, description = "All nodes", body = NetworkNodes), ControlProblem)
 )]
 pub(super) async fn heal(
     State(state): State<ControlState>,
 ) -> Result<Json<NetworkNodes>, ApiError> {
+    if let Some(faults) = state.faults() {
+        faults.clear();
+    }
     Ok(Json(state.nodes()?.heal().await?))
 }

@@ -13,6 +13,7 @@ use synod_wallet_service::Wallets;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::time::timeout;
 
+use super::faults::ServiceFaults;
 use super::lease::Leases;
 use crate::control::{LocalNetwork, NetworkArgs};
 use crate::data_dir::directory_watch::MoveCheck;
@@ -62,6 +63,8 @@ struct Shared {
     /// Held during a step.
     turn: Arc<tokio::sync::Mutex<()>>,
     leases: Leases,
+    /// Only under `--test`.
+    faults: Option<ServiceFaults>,
 }
 
 impl ControlState {
@@ -71,7 +74,7 @@ impl ControlState {
         moves: MoveCheck,
         shutdown: &Shutdown,
         (explorer, miner): (&ExplorerHandle, &MinerHandle),
-        options: WrittenOptions,
+        (options, faults): (WrittenOptions, Option<ServiceFaults>),
     ) -> (Self, mpsc::Receiver<SuiteCommand>) {
         let (orders, ordered) = mpsc::channel(1);
         let shared = Shared {
@@ -87,6 +90,7 @@ impl ControlState {
             miner: miner.clone(),
             turn: Arc::default(),
             leases: Leases::new(options),
+            faults,
         };
         (Self(Arc::new(shared)), ordered)
     }
@@ -168,6 +172,10 @@ impl ControlState {
 
     pub(super) fn leases(&self) -> &Leases {
         &self.0.leases
+    }
+
+    pub(super) fn faults(&self) -> Option<&ServiceFaults> {
+        self.0.faults.as_ref()
     }
 
     /// Waits for the steps that were requested earlier.

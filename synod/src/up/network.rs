@@ -133,7 +133,7 @@ impl Network {
             new_time,
             is_manual: args.mine == Some(Mine::Manual),
             sealing,
-            memory: ServiceMemory::default(),
+            memory: ServiceMemory::new(args.test),
         })
     }
 

@@ -89,7 +89,7 @@ impl Services {
         let (explorer_url, esplora_url) = (url(&listeners.explorer)?, url(&listeners.esplora)?);
         let console =
             explorer::console(data, network, &listeners, &interfaces.endpoints, operator)?;
-        let service = WalletService::open(args, data, &esplora_url).await?;
+        let service = WalletService::open(args, data, network, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
         let payout = service.open_seeded(args, data, network);
         let (payout, opened) = nodes::open(data, network, &listeners.nodes, payout).await?;

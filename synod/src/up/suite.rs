@@ -85,6 +85,12 @@ impl Suite<'_> {
         let shown = show_endpoints(&self.with_interfaces(endpoints), &link, self.args);
         services.stop_on_error(shown).await?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
+            if let (SnapshotOperation::Revert(_), Some(faults)) =
+                (&order.operation, &self.network.memory.faults)
+            {
+                // A service would wait for its delayed requests before it stops.
+                faults.clear();
+            }
             let nodes = services.node_control.list();
             let followed = services.node_control.followed();
             let done = self.execute_order(order, services).await?;

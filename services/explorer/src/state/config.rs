@@ -9,7 +9,7 @@ use synod_api::node::Retarget;
 use synod_explorer_index::names::Names;
 use synod_service::auth::TokenError;
 use synod_service::upstreams::Nodes;
-use synod_service::{AccessPolicy, Limits, Token};
+use synod_service::{AccessPolicy, Limits, RequestFaults, Token};
 use tokio::sync::watch;
 
 use super::console::Console;
@@ -74,6 +74,8 @@ pub struct ExplorerConfig {
     pub process_clock: Option<fn() -> synod_api::node::DevClock>,
     /// Kept by a program that restarts the service within its process.
     pub handle: ExplorerHandle,
+    /// The requests that a test makes fail; only under `synod up --test`.
+    pub faults: Option<RequestFaults>,
 }
 
 /// Enough for 2,700 open pages: see [`Limits::max_visitors`].
@@ -132,6 +134,7 @@ impl ExplorerConfig {
             electrum: ElectrumConfig::default(),
             process_clock: None,
             handle: ExplorerHandle::default(),
+            faults: None,
         }
     }
 }

@@ -11,6 +11,7 @@ use synod_service::IdempotencyKeys;
 use synod_wallet_service::SuspendedWallets;
 
 use crate::data_dir::snapshots::SavedProducers;
+use crate::rest::ServiceFaults;
 
 /// Why the services start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -31,10 +32,20 @@ pub(in crate::up) struct ServiceMemory {
     pub(in crate::up) wallets: SuspendedWallets,
     pub(in crate::up) saved: SavedProducers,
     pub(in crate::up) rpc_fee_rates: FixedFeeRates,
+    /// Only under `--test`.
+    pub(in crate::up) faults: Option<ServiceFaults>,
     idempotency_keys: Mutex<BTreeMap<PathBuf, IdempotencyKeys>>,
 }
 
 impl ServiceMemory {
+    /// Returns the state of a first start.
+    pub(in crate::up) fn new(is_test: bool) -> Self {
+        Self {
+            faults: is_test.then(ServiceFaults::default),
+            ..Self::default()
+        }
+    }
+
     /// Returns the idempotency keys of the service with this data directory.
     pub(in crate::up) fn idempotency_keys(&self, service: &Path) -> IdempotencyKeys {
         let mut keys = self

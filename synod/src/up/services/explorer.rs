@@ -66,6 +66,7 @@ pub(in crate::up) fn start(
     config.has_small_pages = true;
     config.process_clock = Some(clock::reading);
     config.handle = network.memory.explorer.clone();
+    config.faults = network.memory.faults.clone().map(|it| it.explorer);
     config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
     config.faucet = Some(Arc::new(faucet));
     config.instance = Some(instance::load(data.path())?);

@@ -41,6 +41,7 @@ impl WalletService {
     pub(in crate::up) async fn open(
         args: &UpArgs,
         data: &DataDir,
+        network: &Network,
         esplora_url: &str,
     ) -> Result<Self> {
         let folder = data.join(WALLET);
@@ -57,6 +58,7 @@ impl WalletService {
         };
         config.unlock.clone_from(&args.unlock);
         config.access = args.http_settings().access(config.access);
+        config.faults = network.memory.faults.clone().map(|it| it.wallet);
         let wallets = service::open_wallets(&config).await?;
         // A seed gives the same transactions in every release, so there the faucet spends its largest coin.
         if args.seed.is_none() {

@@ -13,8 +13,8 @@ use axum::response::Response;
 use futures_util::FutureExt as _;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
-use synod_service::ApiError;
 use synod_service::sub_path::{PREFIX_HEADER, forwarded_prefix, prefix_own_paths};
+use synod_service::{ApiError, lost_response};
 use tokio::io::{self, DuplexStream};
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
@@ -47,16 +47,32 @@ pub(super) async fn forward(
     }
     prepare(&mut request, caller, &route)?;
     let path = request.uri().path().to_owned();
-    let mut response = send(request, &route.url).await.map_err(|error| {
-        let detail = format!("The service {} does not respond: {error}.", route.name);
-        ApiError::new(StatusCode::BAD_GATEWAY, "unreachable", detail)
-    })?;
+    let mut response = match send(request, &route.url).await {
+        Ok(response) => response,
+        Err(error) if has_lost_response(&route, &error) => return Ok(lost_response()),
+        Err(error) => {
+            let detail = format!("The service {} does not respond: {error}.", route.name);
+            return Err(ApiError::new(
+                StatusCode::BAD_GATEWAY,
+                "unreachable",
+                detail,
+            ));
+        }
+    };
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         tokio::spawn(join(upgrade, hyper::upgrade::on(&mut response)));
         return Ok(response);
     }
     remove_hop_headers(response.headers_mut());
     Ok(prefix_own_paths(response, &path, &prefix).await)
+}
+
+/// Returns whether a service that a test can make fail has closed the connection without a response. The caller then sees
+/// the same as at that service's own port.
+fn has_lost_response(route: &Route, error: &anyhow::Error) -> bool {
+    let cause = error.downcast_ref::<hyper::Error>();
+    matches!(route.name.as_str(), "wallet" | "explorer" | "esplora")
+        && cause.is_some_and(hyper::Error::is_incomplete_message)
 }
 
 /// Turns a caller's request into the service's. `Host`, `Origin` and the token stay, for the service to check.
