@@ -5,6 +5,7 @@ pub mod block;
 mod branch;
 mod changes;
 mod condition;
+pub(crate) mod converge;
 pub mod down;
 pub mod env;
 mod explorer;

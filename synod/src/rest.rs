@@ -4,6 +4,7 @@
 
 mod chain;
 mod checks;
+mod effects;
 mod endpoints;
 mod explorer;
 mod faucet;
@@ -36,6 +37,7 @@ use tokio::net::TcpListener;
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
+use self::effects::Effects::{Adds, Reconnects, Removes, Restarts};
 use self::step::step;
 pub(crate) use faults::ServiceFaults;
 pub(crate) use state::{ControlState, Reply, SnapshotOperation, SuiteCommand};
@@ -121,29 +123,32 @@ fn reads() -> OpenApiRouter<ControlState> {
 /// Routes that need the token. One that changes the network responds once the whole network has applied the change.
 fn writes() -> OpenApiRouter<ControlState> {
     OpenApiRouter::new()
-        .routes(idempotent(step(routes!(chain::mine))))
-        .routes(idempotent(step(routes!(chain::reorg))))
-        .routes(idempotent_payment(step(routes!(faucet::pay))))
+        .routes(idempotent(step(Adds, routes!(chain::mine))))
+        .routes(idempotent(step(Removes, routes!(chain::reorg))))
+        .routes(idempotent_payment(step(Adds, routes!(faucet::pay))))
         .routes(idempotent(routes!(load::send)))
         .routes(routes!(wait::wait))
-        .routes(step(routes!(members::change)))
+        .routes(step(Adds, routes!(members::change)))
         .routes(routes!(logs::show))
-        .routes(step(routes!(time::set)))
-        .routes(idempotent(step(routes!(time::advance))))
-        .routes(idempotent(step(routes!(transactions::double_spend))))
-        .routes(step(routes!(transactions::remove)))
-        .routes(step(routes!(fees::set)))
-        .routes(idempotent(step(routes!(fees::fill))))
-        .routes(step(routes!(nodes::add)))
-        .routes(step(routes!(nodes::set_state)))
-        .routes(step(routes!(nodes::set_link)))
-        .routes(step(routes!(explorer::follow)))
-        .routes(step(routes!(partition::part, partition::heal)))
+        .routes(step(Removes, routes!(time::set)))
+        .routes(idempotent(step(Removes, routes!(time::advance))))
+        .routes(idempotent(step(
+            Removes,
+            routes!(transactions::double_spend),
+        )))
+        .routes(step(Removes, routes!(transactions::remove)))
+        .routes(step(Adds, routes!(fees::set)))
+        .routes(idempotent(step(Removes, routes!(fees::fill))))
+        .routes(step(Reconnects, routes!(nodes::add)))
+        .routes(step(Reconnects, routes!(nodes::set_state)))
+        .routes(step(Reconnects, routes!(nodes::set_link)))
+        .routes(step(Reconnects, routes!(explorer::follow)))
+        .routes(step(Reconnects, routes!(partition::part, partition::heal)))
         .routes(routes!(faults::add))
-        .routes(step(routes!(snapshots::save)))
-        .routes(step(routes!(snapshots::revert)))
-        .routes(step(routes!(snapshots::delete)))
-        .routes(step(routes!(lease::take)))
+        .routes(step(Restarts, routes!(snapshots::save)))
+        .routes(step(Restarts, routes!(snapshots::revert)))
+        .routes(step(Adds, routes!(snapshots::delete)))
+        .routes(step(Restarts, routes!(lease::take)))
         .routes(routes!(lease::renew, lease::release))
         .routes(routes!(endpoints::show))
         .routes(routes!(checks::doctor))

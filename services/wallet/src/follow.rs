@@ -4,11 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use synod_service::{ApiError, Check, Shutdown};
 use synod_wallet_core::wallet::WalletError;
-use synod_wallet_hot::{
-    explorer::{Explorer, ExplorerError},
-    hot::HotError,
-    store::Work,
-};
+use synod_wallet_hot::{explorer::ExplorerError, hot::HotError, store::Work};
 
 use super::{OpenWallet, Wallets};
 
@@ -39,7 +35,7 @@ pub(super) async fn follow(wallets: Arc<Wallets>, retry: Duration, shutdown: Shu
             Ok(None) => return,
             Ok(state) if state == shown => PAUSE,
             Ok(state)
-                if sync_open(subscribed(&wallets).await, explorer, &shutdown)
+                if sync_open(&wallets, subscribed(&wallets).await, &shutdown)
                     .await
                     .is_ok() =>
             {
@@ -120,11 +116,7 @@ async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) 
     while !shutdown.is_stopping()
         && let Some(wallet) = round.next().await
     {
-        errors.extend(
-            sync_open(vec![wallet], wallets.explorer(), shutdown)
-                .await
-                .err(),
-        );
+        errors.extend(sync_open(wallets, vec![wallet], shutdown).await.err());
     }
     let has = |code| errors.iter().any(|it| it.problem().code == code);
     if has(HotError::ExplorerBehind(0).code()) {
@@ -147,16 +139,18 @@ async fn sync_round(wallets: &Arc<Wallets>, check: &Check, shutdown: &Shutdown) 
 
 /// Syncs some wallets; returns the last error.
 async fn sync_open(
-    wallets: Vec<Arc<OpenWallet>>,
-    explorer: &Explorer,
+    wallets: &Wallets,
+    selected: Vec<Arc<OpenWallet>>,
     shutdown: &Shutdown,
 ) -> Result<(), ApiError> {
     let mut result = Ok(());
-    for wallet in wallets {
+    for wallet in selected {
         if shutdown.is_stopping() {
             break;
         }
-        if let Err(error) = wallet.refresh_subscribers(explorer).await {
+        if !wallets.is_left_to_step(&wallet)
+            && let Err(error) = wallet.refresh_subscribers(wallets.explorer()).await
+        {
             tracing::warn!(wallet = wallet.hot().name(), %error, "sync failed");
             result = Err(error);
         }

@@ -54,7 +54,8 @@ pub use self::auth::scopes::SCOPED_ROUTES;
 pub use self::bodies::fee_rate;
 pub use self::settings::Settings;
 pub use self::wallets::{
-    CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, Wallets, WalletsError,
+    CreatedWallet, KEEP_OPEN, MAX_UNLOCKED, NewKeys, OpenWallet, SYNC_AGE, StepGuard, Wallets,
+    WalletsError,
     attempts::PASSPHRASE_ATTEMPTS,
     files::is_wallet_file,
     restart::SuspendedWallets,
@@ -268,7 +269,7 @@ async fn sync_and_serve(
         request_timeout: config.limits.request_timeout,
         waiting_payments: Arc::new(tokio::sync::Semaphore::new(config.limits.max_requests / 2)),
         device: Arc::default(),
-        payouts: Arc::default(),
+        payouts: Arc::clone(&wallets.payouts),
     };
     let supervisor = payouts::Supervisor::new(&metrics, config.sync_interval);
     let payouts = Box::pin(payouts::pay_when_due(state.clone(), supervisor));

@@ -21,6 +21,7 @@ mod refresh;
 mod registry;
 mod reporter;
 pub(super) mod restart;
+mod steps;
 mod subscriptions;
 mod summaries;
 mod test_wallets;
@@ -47,7 +48,7 @@ use synod_wallet_offline::{
     exit::Exit,
     home::{Home, WalletKind, WalletName},
 };
-use tokio::sync::{Mutex, RwLock, Semaphore};
+use tokio::sync::{Mutex, RwLock, Semaphore, watch};
 use zeroize::Zeroizing;
 
 use self::{
@@ -63,9 +64,10 @@ pub use self::{
     open_wallet::OpenWallet,
     refresh::SYNC_AGE,
     registry::KEEP_OPEN,
+    steps::StepGuard,
     unlocked::MAX_UNLOCKED,
 };
-use crate::{LocalNetwork, feed::Feed, webhooks::Webhooks};
+use crate::{LocalNetwork, feed::Feed, payouts::Scheduler, webhooks::Webhooks};
 
 /// How often a balance is read while stake or contracts keep changing; then the request gets 503.
 const MAX_BALANCE_READS: usize = 10;
@@ -98,6 +100,9 @@ pub struct Wallets {
     independent_payer: OnceLock<String>,
     feed: Arc<Feed>,
     pub(crate) webhooks: Arc<Webhooks>,
+    pub(crate) payouts: Arc<Scheduler>,
+    /// See [`Self::begin_step`].
+    is_in_step: watch::Sender<bool>,
     /// Locked before `name_locks`.
     test_wallets: Mutex<test_wallets::TestWallets>,
 }
@@ -122,6 +127,8 @@ impl Wallets {
             independent_payer: OnceLock::new(),
             feed: Arc::default(),
             webhooks: Arc::default(),
+            payouts: Arc::default(),
+            is_in_step: watch::Sender::new(false),
             test_wallets: Mutex::default(),
         }
     }
@@ -378,6 +385,7 @@ impl Wallets {
             synced: Mutex::default(),
             feed: Arc::clone(&self.feed),
             needs_sync: false.into(),
+            backlog: steps::Backlog::default(),
             block_poll: Mutex::default(),
             merge_queue: crate::records::MergeQueue::default(),
             request_locks: NameLocks::default(),

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::time::Duration;
 
 use synod_api::control::{NetworkNodes, NetworkSnapshot};
 use synod_explorer::ExplorerHandle;
@@ -11,7 +10,6 @@ use synod_miner::MinerHandle;
 use synod_service::Shutdown;
 use synod_wallet_service::Wallets;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
-use tokio::time::timeout;
 
 use super::faults::ServiceFaults;
 use super::lease::Leases;
@@ -19,9 +17,6 @@ use crate::control::{LocalNetwork, NetworkArgs};
 use crate::data_dir::directory_watch::MoveCheck;
 use crate::failure::{Exit, Failure};
 use crate::up::{NodeControl, WrittenOptions};
-
-/// The longest that a step waits for events to be published; after it they follow in the background.
-const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The channel for the result of a command.
 pub(crate) type Reply<T> = oneshot::Sender<Result<T, Failure>>;
@@ -181,35 +176,6 @@ impl ControlState {
     /// Waits for the steps that were requested earlier.
     pub(super) async fn take_turn(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.0.turn).lock_owned().await
-    }
-
-    /// Waits until webhook messages are queued, and wallet events published, for all that has happened.
-    pub(super) async fn publish_events(&self) {
-        self.catch_up(|wallets| async move { wallets.publish_events().await })
-            .await;
-    }
-
-    /// Waits until the wallets and the explorer's webhooks have seen all that has happened, before the clock is moved. A
-    /// payment that precedes a jump would otherwise get the time after it.
-    pub(super) async fn date_arrivals(&self) {
-        self.catch_up(|wallets| async move { wallets.refresh_all().await })
-            .await;
-    }
-
-    async fn catch_up<F>(&self, sync: impl FnOnce(Arc<Wallets>) -> F)
-    where
-        F: Future<Output = ()> + Send + 'static,
-    {
-        let Ok(wallets) = self.wallets() else {
-            return;
-        };
-        // A task, since a wallet's sync must not be dropped halfway.
-        let syncing = tokio::spawn(sync(wallets));
-        let published = async { tokio::join!(self.0.explorer.queue_webhooks(), syncing) };
-        tokio::select! {
-            _ = timeout(PUBLISH_TIMEOUT, published) => {}
-            () = self.0.shutdown.stopping() => {}
-        }
     }
 
     /// Sends a command and waits until it has been executed.

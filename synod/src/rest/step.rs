@@ -1,8 +1,8 @@
-//! Routes that change the network run as steps: one at a time, to their end, and with their events published.
+//! Routes that change the network run as steps: one at a time, to their end, and until their effects are complete.
 
 use axum::Extension;
-use axum::extract::Request;
-use axum::middleware::{Next, from_fn};
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use synod_api::client::RequestContext;
 use synod_service::ApiError;
@@ -11,17 +11,24 @@ use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 use utoipa_axum::router::UtoipaMethodRouter;
 
+use super::effects::Effects;
 use super::state::ControlState;
 
 /// Makes a route a step. Its handler must not request another step, which would wait for it. One that can stop
 /// early takes the request's [`CancellationToken`].
 pub(super) fn step(
+    effects: Effects,
     (schemas, paths, router): UtoipaMethodRouter<ControlState>,
 ) -> UtoipaMethodRouter<ControlState> {
-    (schemas, paths, router.route_layer(from_fn(run)))
+    (
+        schemas,
+        paths,
+        router.route_layer(from_fn_with_state(effects, run)),
+    )
 }
 
 async fn run(
+    State(effects): State<Effects>,
     Extension(state): Extension<ControlState>,
     request: Request,
     next: Next,
@@ -38,13 +45,13 @@ async fn run(
     state.check_directory()?;
     let step = async move {
         let _turn = turn;
-        // An explorer that is behind its node would first see a payment in the block that this step mines.
-        state.publish_events().await;
+        let _paused = state.wallets().map(|it| it.begin_step()).ok();
+        Box::pin(effects.before(&state)).await;
         let response = match context {
             Some(context) => context.scope(next.run(request)).await,
             None => next.run(request).await,
         };
-        state.publish_events().await;
+        Box::pin(effects.after(&state)).await;
         response
     };
     // Correctness: half a step would leave blocks invalid, payments held back or nodes disconnected.

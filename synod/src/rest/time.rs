@@ -6,6 +6,7 @@ use axum::extract::State;
 use synod_api::control::{AdvanceTime, NetworkTime, SetNetworkTime};
 use synod_service::{ApiError, Json};
 
+use super::effects::date_arrivals;
 use super::problems::{ControlProblem, body, check_range};
 use super::state::ControlState;
 use crate::control::time::{self, AdvanceArgs, SetArgs, TimeCommand};
@@ -44,7 +45,7 @@ pub(super) async fn set(
         }),
         None => TimeCommand::Reset(network),
     };
-    state.date_arrivals().await;
+    date_arrivals(&state).await;
     body(time::execute(&command).await)
 }
 
@@ -67,6 +68,6 @@ pub(super) async fn advance(
         by: Duration::from_secs(request.seconds.into()),
         network: state.network(),
     };
-    state.date_arrivals().await;
+    date_arrivals(&state).await;
     body(time::execute(&TimeCommand::Advance(args)).await)
 }

@@ -106,6 +106,22 @@ impl ExplorerHandle {
         Some(self.connected()?.follower.expect_blocks())
     }
 
+    /// Waits until the explorer has reached its node, which must be running, and has applied what that node has.
+    pub async fn follow_node(&self) {
+        let Some(explorer) = self.running.borrow().upgrade() else {
+            return;
+        };
+        // The first pass ends early if it finds that it is far behind.
+        for _ in 0..2 {
+            let mut progress = explorer.follower.progress();
+            let is_near = progress.wait_for(|it| it.is_connected && !it.is_far_behind());
+            if is_near.await.is_err() {
+                return;
+            }
+            explorer.follower.catch_up().await;
+        }
+    }
+
     /// Stops the main listener and waits for its open requests, while the index and the other listeners go on.
     pub async fn stop_main_listener(&self) {
         self.main_listener.borrow().begin();

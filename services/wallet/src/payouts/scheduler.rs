@@ -2,6 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -10,7 +14,7 @@ use futures_util::{StreamExt, stream};
 use synod_service::ApiError;
 use synod_wallet_hot::{hot::Conditions, request::Caller};
 use tokio::{
-    sync::{Mutex, Notify},
+    sync::{Mutex, Notify, mpsc, oneshot},
     time::{Instant, sleep, sleep_until},
 };
 
@@ -25,19 +29,42 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const PASS_INTERVAL: Duration = Duration::from_millis(50);
 /// The most wallets that pay a batch at a time.
 const MAX_CONCURRENT_BATCHES: usize = 8;
+/// The most batches that a queue pays at the end of a control step; the others follow in the background.
+const MAX_BATCHES_PER_STEP: usize = 100;
+
+/// The next check of each queue, by wallet. Locked during a pass.
+type Checks = Mutex<BTreeMap<String, Check>>;
 
 /// Collects the wallets whose queues have changed.
 #[derive(Debug, Default)]
 pub(crate) struct Scheduler {
     changed: Mutex<BTreeSet<String>>,
     notify: Notify,
+    /// How often a queue was woken.
+    wakes: AtomicU64,
+    /// What `wakes` was before the last pass of the supervisor, if that found no queue with work.
+    idle_at: Mutex<Option<u64>>,
+    /// Takes the requests of [`Self::process_now`], once the task runs.
+    requests: OnceLock<mpsc::Sender<oneshot::Sender<()>>>,
 }
 
 impl Scheduler {
     /// Has the queue of a wallet checked.
     pub(crate) async fn wake(&self, wallet: String) {
         self.changed.lock().await.insert(wallet);
+        self.wakes.fetch_add(1, Ordering::Relaxed);
         self.notify.notify_one();
+    }
+
+    /// Has all queues do what is due, and waits for that.
+    pub(crate) async fn process_now(&self) {
+        let is_idle = *self.idle_at.lock().await == Some(self.wakes.load(Ordering::Relaxed));
+        if let Some(requests) = self.requests.get().filter(|_| !is_idle) {
+            let (reply, done) = oneshot::channel();
+            // Both fail only if the service has stopped.
+            let _ = requests.send(reply).await;
+            let _ = done.await;
+        }
     }
 }
 
@@ -49,6 +76,8 @@ struct Check {
     is_retry: bool,
     /// What the queue could not pay under. Until that changes, no batch is selected.
     refused: Option<Conditions>,
+    /// Whether the last check paid a batch, which may have left payouts out.
+    has_paid: bool,
 }
 
 impl Check {
@@ -57,6 +86,7 @@ impl Check {
             at: Instant::now() + delay,
             is_retry: false,
             refused: None,
+            has_paid: false,
         }
     }
 
@@ -71,38 +101,85 @@ impl Check {
 
 /// Pays due batches until shutdown. A batch that is interrupted is either stored or still queued.
 pub(crate) async fn pay_when_due(state: AppState, supervisor: Supervisor) {
+    let (supervisor, checks) = (Mutex::new(supervisor), Checks::default());
     tokio::select! {
         () = state.shutdown.stopping() => {}
-        () = supervisor.run(&state) => {}
-        () = check_queues(&state) => {}
+        () = serve_steps(&state, &supervisor, &checks) => {}
+        () = supervise(&state, &supervisor) => {}
+        () = check_queues(&state, &checks) => {}
     }
 }
 
-async fn check_queues(state: &AppState) {
-    let mut checks = BTreeMap::<String, Check>::new();
-    loop {
-        let changed = std::mem::take(&mut *state.payouts.changed.lock().await);
-        for name in changed {
-            if checks.get(&name).is_none_or(|check| !check.is_retry) {
-                checks.insert(name, Check::after(Duration::ZERO));
+/// Serves [`Scheduler::process_now`].
+async fn serve_steps(state: &AppState, supervisor: &Mutex<Supervisor>, checks: &Checks) {
+    let (requests, mut requested) = mpsc::channel(1);
+    state.payouts.requests.get_or_init(|| requests.clone());
+    while let Some(reply) = requested.recv().await {
+        Box::pin(supervise_once(state, supervisor)).await;
+        // The step may have ended the reason for a retry, or moved the clock.
+        for check in checks.lock().await.values_mut() {
+            check.at = Instant::now();
+        }
+        for _ in 0..MAX_BATCHES_PER_STEP {
+            Box::pin(check_due(state, checks)).await;
+            if !checks.lock().await.values().any(|check| check.has_paid) {
+                break;
             }
         }
-        let (mut due, now) = (Vec::new(), Instant::now());
-        for (name, check) in checks.extract_if(.., |_, check| check.at <= now) {
-            due.push(check_queue(state, name, check));
-        }
-        let later: Vec<_> = stream::iter(due)
-            .buffer_unordered(MAX_CONCURRENT_BATCHES)
-            .collect()
-            .await;
-        checks.extend(later.into_iter().flatten());
+        // The next checks may be earlier than those that the background pass waits for.
+        state.payouts.notify.notify_one();
+        // The step may have stopped waiting.
+        let _ = reply.send(());
+    }
+}
+
+async fn supervise(state: &AppState, supervisor: &Mutex<Supervisor>) {
+    let interval = supervisor.lock().await.interval;
+    loop {
+        state.wallets.between_steps().await;
+        supervise_once(state, supervisor).await;
+        sleep(interval).await;
+    }
+}
+
+async fn supervise_once(state: &AppState, supervisor: &Mutex<Supervisor>) {
+    let mut supervisor = supervisor.lock().await;
+    let wakes = state.payouts.wakes.load(Ordering::Relaxed);
+    let has_work = supervisor.run(state).await;
+    *state.payouts.idle_at.lock().await = (!has_work).then_some(wakes);
+}
+
+async fn check_queues(state: &AppState, checks: &Checks) {
+    loop {
+        state.wallets.between_steps().await;
+        check_due(state, checks).await;
         sleep(PASS_INTERVAL).await;
-        let next = checks.values().map(|check| check.at).min();
+        let next = checks.lock().await.values().map(|check| check.at).min();
         tokio::select! {
             () = state.payouts.notify.notified() => {}
-            () = sleep_until(next.unwrap_or(now + IDLE_INTERVAL)) => {}
+            () = sleep_until(next.unwrap_or(Instant::now() + IDLE_INTERVAL)) => {}
         }
     }
+}
+
+/// Checks the queues that have changed, and those whose time has come.
+async fn check_due(state: &AppState, checks: &Checks) {
+    let mut checks = checks.lock().await;
+    let changed = std::mem::take(&mut *state.payouts.changed.lock().await);
+    for name in changed {
+        if checks.get(&name).is_none_or(|check| !check.is_retry) {
+            checks.insert(name, Check::after(Duration::ZERO));
+        }
+    }
+    let (mut due, now) = (Vec::new(), Instant::now());
+    for (name, check) in checks.extract_if(.., |_, check| check.at <= now) {
+        due.push(check_queue(state, name, check));
+    }
+    let later: Vec<_> = stream::iter(due)
+        .buffer_unordered(MAX_CONCURRENT_BATCHES)
+        .collect()
+        .await;
+    checks.extend(later.into_iter().flatten());
 }
 
 /// Pays a wallet's batch if one is due, and returns its next check.
@@ -137,6 +214,7 @@ async fn pay_if_due(
         return Ok(None);
     };
     let delay = Duration::from_secs(due_at.saturating_sub(wallet.hot().now().network));
+    let mut next = Check::after(delay);
     if delay.is_zero() {
         wallet.keys()?;
         if check.is_retry {
@@ -147,7 +225,8 @@ async fn pay_if_due(
                 return Ok(Some(Check::retry(check.refused)));
             }
         }
-        pay_batch(state, wallet, Selection::Queued, &Caller::Operator, None).await?;
+        let batch = pay_batch(state, wallet, Selection::Queued, &Caller::Operator, None).await?;
+        next.has_paid = batch.payment.is_some();
     }
-    Ok(Some(Check::after(delay)))
+    Ok(Some(next))
 }

@@ -36,7 +36,7 @@ struct Tried {
 /// The state of the task.
 pub(crate) struct Supervisor {
     gauges: Gauges,
-    interval: Duration,
+    pub(super) interval: Duration,
     tried: BTreeMap<String, Tried>,
     sweepers: BTreeMap<String, Sweeper>,
 }
@@ -52,12 +52,16 @@ impl Supervisor {
         }
     }
 
-    pub(super) async fn run(mut self, state: &AppState) {
-        loop {
-            let readings = self.pass(state).await;
-            self.gauges.set(&readings);
-            tokio::time::sleep(self.interval).await;
-        }
+    /// Makes one pass. Returns whether a block, a fee rate or the clock could give a later pass something to do.
+    pub(super) async fn run(&mut self, state: &AppState) -> bool {
+        let readings = self.pass(state).await;
+        self.gauges.set(&readings);
+        readings.iter().any(|Reading { queue, .. }| {
+            queue.settings.retry_failed
+                || queue.settings.max_fee_rate_sat_vb.is_some()
+                || queue.held.is_some()
+                || queue.sweep.is_some()
+        })
     }
 
     async fn pass(&mut self, state: &AppState) -> Vec<Reading> {

@@ -20,7 +20,8 @@ use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
 
 use super::{
-    WalletsError, name_locks::NameLocks, refresh::SyncState, reporter::Reporter, unlocked::KeySlot,
+    WalletsError, name_locks::NameLocks, refresh::SyncState, reporter::Reporter, steps::Backlog,
+    unlocked::KeySlot,
 };
 use crate::{feed::Feed, listings::Listings, records::MergeQueue, webhooks::Webhooks};
 
@@ -42,6 +43,7 @@ pub struct OpenWallet {
     /// Set when a payment stays unsent. It is separate from `synced`, which is locked while a sync waits for the explorer: the
     /// response to a payment must not wait for that.
     pub(super) needs_sync: AtomicBool,
+    pub(super) backlog: Backlog,
     /// Held by the payment that polls for the next block.
     pub(crate) block_poll: Mutex<()>,
     pub(crate) merge_queue: MergeQueue,

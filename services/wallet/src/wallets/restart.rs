@@ -7,10 +7,9 @@ use std::{
 
 use synod_service::{EventLog, Shutdown};
 use synod_wallet_core::descriptors::Descriptors;
-use synod_wallet_hot::store::Work;
 
 use super::{
-    OpenWallet, Wallets,
+    Wallets,
     unlocked::{UnlockedKeys, current_keys},
 };
 use crate::webhooks::Webhooks;
@@ -30,27 +29,6 @@ struct SuspendedWallet {
 }
 
 impl Wallets {
-    /// Syncs the wallets that have an event log or webhooks, so that these have all changes up to now.
-    pub async fn publish_events(&self) {
-        self.refresh_where(OpenWallet::is_observed).await;
-    }
-
-    /// Syncs all open wallets, so that what has arrived up to now gets the present time.
-    pub async fn refresh_all(&self) {
-        self.refresh_where(|_| true).await;
-    }
-
-    async fn refresh_where(&self, is_wanted: fn(&OpenWallet) -> bool) {
-        let mut round = self.round(Work::Sync).await;
-        while let Some(wallet) = round.next().await {
-            if is_wanted(&wallet)
-                && let Err(error) = wallet.refresh(self.explorer()).await
-            {
-                tracing::debug!(wallet = wallet.hot().name(), %error, "events delayed");
-            }
-        }
-    }
-
     /// Returns what [`Self::resume`] needs. Call it after the last request, and before [`Self::close`].
     pub async fn suspend(&self) -> SuspendedWallets {
         let open = self.open_ones().await;

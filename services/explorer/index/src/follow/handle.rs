@@ -112,6 +112,11 @@ impl Progress {
         self.has_caught_up && self.is_connected && !self.is_index_failing && self.fault.is_none()
     }
 
+    /// Returns whether so many blocks are missing that reads do not wait for them.
+    pub fn is_far_behind(&self) -> bool {
+        self.is_far_behind
+    }
+
     /// Returns whether a read may wait for what the node has just done.
     fn can_be_awaited(&self) -> bool {
         self.is_following() && self.reports_newest_event && !self.is_far_behind

@@ -53,6 +53,7 @@ pub(crate) async fn set(
         .set_sweep(&sweep, descriptors)
         .await
         .map_err(of_hot)?;
+    state.payouts.wake(name).await;
     describe_queue(&state, &wallet).await.map(Json)
 }
 
