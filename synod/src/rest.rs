@@ -148,7 +148,7 @@ fn writes() -> OpenApiRouter<ControlState> {
         .routes(step(Restarts, routes!(snapshots::save)))
         .routes(step(Restarts, routes!(snapshots::revert)))
         .routes(step(Adds, routes!(snapshots::delete)))
-        .routes(step(Restarts, routes!(lease::take)))
+        .routes(lease::if_free(step(Restarts, routes!(lease::take))))
         .routes(routes!(lease::renew, lease::release))
         .routes(routes!(endpoints::show))
         .routes(routes!(checks::doctor))

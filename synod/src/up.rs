@@ -78,6 +78,8 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     let data = files.data();
     let last = last_endpoints(data.path())?;
     let directory = claim_directory(&files, &args)?;
+    snapshots::first_lease::undo_tests(data.path(), args.test)
+        .context("reverting to the state of the first lease")?;
     complete_options(&mut args, data.path())?;
     let logged = start_logging(&args, data)?;
     let given = GivenSecrets::read(&args)?;

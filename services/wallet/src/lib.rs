@@ -58,7 +58,7 @@ pub use self::wallets::{
     WalletsError,
     attempts::PASSPHRASE_ATTEMPTS,
     files::is_wallet_file,
-    restart::SuspendedWallets,
+    restart::{SuspendedWallets, UnlockedWallets},
     tokens::{token_names, valid_tokens_if_unheld},
 };
 

@@ -4,6 +4,7 @@
 //! into their place. The next start completes a revert that was interrupted after the mark. The files that it
 //! replaces are kept until the next revert, and the keys among them until the network is deleted.
 
+pub(crate) mod first_lease;
 mod keys;
 mod producers;
 

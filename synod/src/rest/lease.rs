@@ -2,26 +2,27 @@
 
 mod holder;
 
-use std::collections::BTreeSet;
-use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use axum::Extension;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
+use axum::middleware::{Next, from_fn};
+use axum::response::Response;
 use synod_api::control::{LeaseRequest, NetworkLease};
+use synod_service::extract::read_body;
 use synod_service::{ApiError, IdempotencyKeys, Json, Path, Token};
+use utoipa_axum::router::UtoipaMethodRouter;
 
 use self::holder::Holder;
 use super::problems::ControlProblem;
 use super::state::{ControlState, SnapshotOperation, SuiteCommand};
 use crate::control::peers;
 use crate::data_dir::snapshots;
+use crate::data_dir::snapshots::first_lease::{Leased, SNAPSHOT as FIRST_STATE};
 use crate::failure::{Exit, Failure};
 use crate::up::WrittenOptions;
 
-/// The snapshot of the first lease since the network's start.
-const FIRST_STATE: &str = "before-first-lease";
 const DEFAULT_TTL_MS: u64 = 30_000;
 const TTL_MS: std::ops::RangeInclusive<u64> = 1_000..=600_000;
 
@@ -30,8 +31,6 @@ pub(super) struct Leases {
     /// The options of the network's start.
     options: WrittenOptions,
     holder: Holder,
-    /// The snapshots that are not those of a test. It is set by the first lease.
-    kept_snapshots: OnceLock<BTreeSet<String>>,
 }
 
 impl Leases {
@@ -39,26 +38,58 @@ impl Leases {
         Self {
             options,
             holder: Holder::default(),
-            kept_snapshots: OnceLock::new(),
         }
     }
+}
 
-    /// Refuses to delete the snapshot that each lease reverts to, as a test that cleans up might.
-    pub(super) fn check_deletion(&self, snapshot: &str) -> Result<(), Failure> {
-        if snapshot != FIRST_STATE || self.kept_snapshots.get().is_none() {
-            return Ok(());
-        }
-        let message = format!("each test begins with the snapshot {FIRST_STATE}");
-        Err(Failure::new(Exit::Refused, "leased", message)
-            .hint("the next lease deletes the snapshots of a test; to begin with another state, restart the network"))
+/// Deletes a snapshot, unless later tests would miss it, as after a test that cleans up.
+pub(super) fn delete_snapshot(state: &ControlState, name: &str) -> Result<(), Failure> {
+    let data = state.data();
+    let Some(mut leased) = Leased::load(data)? else {
+        return snapshots::delete(data, name);
+    };
+    let is_kept = leased.snapshots.remove(name);
+    let is_in_test = state.leases().holder.check_free(Instant::now()).is_err();
+    if name == FIRST_STATE || (is_kept && is_in_test) {
+        let message = format!("each test begins with the snapshot {name}");
+        return Err(Failure::new(Exit::Refused, "leased", message)
+            .hint("the next lease deletes the snapshots of a test; to begin with another state, restart the network"));
     }
+    snapshots::delete(data, name)?;
+    Ok(leased.store(data)?)
+}
+
+/// Refuses a lease of a network that is in use before it queues as a step, so that a test that waits does not slow down
+/// the one that runs.
+pub(super) fn if_free(
+    (schemas, paths, router): UtoipaMethodRouter<ControlState>,
+) -> UtoipaMethodRouter<ControlState> {
+    (
+        schemas,
+        paths,
+        router.route_layer(from_fn(refuse_if_leased)),
+    )
+}
+
+async fn refuse_if_leased(
+    Extension(state): Extension<ControlState>,
+    request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
+    if let Err(leased) = state.leases().holder.check_free(Instant::now()) {
+        // A client that is still sending would see a closed connection instead of the refusal.
+        read_body(request).await?;
+        return Err(leased.into());
+    }
+    Ok(next.run(request).await)
 }
 
 /// Gives the network to a test.
 #[utoipa::path(
     post, path = "/control/v1/lease", tag = "snapshots", operation_id = "takeLease",
     summary = "Take the network for a test",
-    description = "Reverts the network to its state at the first lease since its start, and deletes the snapshots that were saved since. \
+    description = "Reverts the network to its state at the first lease since its start, including which wallets are locked, \
+                   and deletes the snapshots that were saved since. Its next start with `--test` does the same. \
                    **That deletes every wallet and webhook that anybody has added since.** Until the lease is released or \
                    expires, no other is given. A lease does not restrict the other routes.",
     security(("bearer" = [])),
@@ -131,30 +162,29 @@ async fn check(state: &ControlState, request: &LeaseRequest) -> Result<Duration,
 
 /// Reverts to the state of the first lease. The first test gets a revert too, so that it finds what later ones do.
 async fn revert(state: &ControlState) -> Result<(), Failure> {
-    let (data, leases) = (state.data(), state.leases());
-    let saved = snapshots::list(data)?
-        .snapshots
-        .into_iter()
-        .map(|it| it.name);
-    let mut saved = BTreeSet::from_iter(saved);
-    let has_first_state = saved.remove(FIRST_STATE);
+    let data = state.data();
     let order = async |operation| {
         state
             .order(|reply| SuiteCommand::Snapshot(operation, reply))
             .await
     };
-    if leases.kept_snapshots.get().is_none() {
+    let leased = if let Some(leased) = Leased::load(data)? {
+        leased
+    } else {
+        let saved = snapshots::list(data)?.snapshots.into_iter();
+        let mut leased = Leased {
+            snapshots: saved.map(|it| it.name).collect(),
+        };
         // A kept network has that of its last start, which lacks what has been set up since.
-        if has_first_state {
+        if leased.snapshots.remove(FIRST_STATE) {
             snapshots::delete(data, FIRST_STATE)?;
         }
         order(SnapshotOperation::Save(FIRST_STATE.to_owned())).await?;
-    }
-    let kept = leases.kept_snapshots.get_or_init(|| saved.clone());
+        leased.store(data)?;
+        leased
+    };
     order(SnapshotOperation::Revert(FIRST_STATE.to_owned())).await?;
-    saved
-        .difference(kept)
-        .try_for_each(|it| snapshots::delete(data, it))
+    leased.delete_other_snapshots(data)
 }
 
 /// Extends a lease.

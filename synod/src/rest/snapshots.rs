@@ -84,7 +84,6 @@ pub(super) async fn delete(
     State(state): State<ControlState>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    state.leases().check_deletion(&name)?;
-    snapshots::delete(state.data(), &name)?;
+    super::lease::delete_snapshot(&state, &name)?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -24,7 +24,7 @@ use super::services::{Services, Sockets, seeded_wallets};
 use crate::control::peers;
 use crate::data_dir::clock::{read_clock, restore_clock, save_jumps};
 use crate::data_dir::directory_watch::DirectoryWatch;
-use crate::data_dir::snapshots::{self, SavedProducers};
+use crate::data_dir::snapshots::{self, SavedProducers, first_lease};
 use crate::failure::{Exit, Failure};
 use crate::process::ControlSocket;
 use crate::rest::{ControlState, Reply, SnapshotOperation, SuiteCommand};
@@ -94,6 +94,13 @@ impl Suite<'_> {
             let nodes = services.node_control.list();
             let followed = services.node_control.followed();
             let done = self.execute_order(order, services).await?;
+            if self.args.test
+                && done
+                    .as_ref()
+                    .is_ok_and(|it| it.name == first_lease::SNAPSHOT)
+            {
+                self.network.memory.apply_first_lease();
+            }
             match self.start(Instant::now()).await {
                 Ok(Some(started)) => services = started,
                 stopped => {

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeSet,
     sync::{Arc, PoisonError},
+    time::Instant,
 };
 
 use synod_service::{EventLog, Shutdown};
@@ -26,6 +27,45 @@ struct SuspendedWallet {
     descriptors: Descriptors,
     keys: Option<UnlockedKeys>,
     events: Option<EventLog>,
+}
+
+/// The wallets that were unlocked at one time.
+pub struct UnlockedWallets {
+    wallets: Vec<(String, Descriptors, UnlockedKeys)>,
+    recorded_at: Instant,
+}
+
+impl SuspendedWallets {
+    /// Returns those that are unlocked.
+    pub fn unlocked(&self) -> UnlockedWallets {
+        let wallets = self.wallets.iter();
+        let wallets = wallets
+            .filter_map(|it| Some((it.name.clone(), it.descriptors.clone(), it.keys.clone()?)));
+        UnlockedWallets {
+            wallets: wallets.collect(),
+            recorded_at: Instant::now(),
+        }
+    }
+
+    /// Has exactly these wallets resume unlocked, each for as long as it had left.
+    pub fn set_unlocked(&mut self, unlocked: &UnlockedWallets) {
+        self.wallets.retain_mut(|wallet| {
+            wallet.keys = None;
+            wallet.events.is_some()
+        });
+        let elapsed = unlocked.recorded_at.elapsed();
+        for (name, descriptors, keys) in &unlocked.wallets {
+            self.wallets.push(SuspendedWallet {
+                name: name.clone(),
+                descriptors: descriptors.clone(),
+                keys: Some(UnlockedKeys {
+                    until: keys.until.map(|until| until + elapsed),
+                    ..keys.clone()
+                }),
+                events: None,
+            });
+        }
+    }
 }
 
 impl Wallets {

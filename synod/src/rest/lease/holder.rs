@@ -24,16 +24,18 @@ impl Holder {
     /// Another one has not expired.
     pub(super) fn take(&self, id: &str, ttl: Duration, now: Instant) -> Result<(), Failure> {
         let mut lease = self.lock();
-        if let Some(other) = lease.as_ref().filter(|it| now < it.ends) {
-            let left_s = (other.ends - now).as_millis().div_ceil(1_000);
-            let message = "another test is using the network";
-            return Err(Failure::new(Exit::Refused, "leased", message).hint(format!(
-                "run one test at a time; if that test was killed, its lease expires in {left_s} s"
-            )));
-        }
+        check_expired(lease.as_ref(), now)?;
         let (id, ends) = (id.to_owned(), now + ttl);
         *lease = Some(Lease { id, ttl, ends });
         Ok(())
+    }
+
+    /// Checks that a lease could start.
+    ///
+    /// # Errors
+    /// Another one has not expired.
+    pub(super) fn check_free(&self, now: Instant) -> Result<(), Failure> {
+        check_expired(self.lock().as_ref(), now)
     }
 
     /// Lets a lease last for its whole time from `now`.
@@ -62,6 +64,17 @@ impl Holder {
     fn lock(&self) -> MutexGuard<'_, Option<Lease>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn check_expired(lease: Option<&Lease>, now: Instant) -> Result<(), Failure> {
+    let Some(other) = lease.filter(|it| now < it.ends) else {
+        return Ok(());
+    };
+    let left_s = (other.ends - now).as_millis().div_ceil(1_000);
+    let message = "another test is using the network";
+    Err(Failure::new(Exit::Refused, "leased", message).hint(format!(
+        "try again when it has ended; if that test was killed, its lease expires in {left_s} s"
+    )))
 }
 
 fn lost() -> Failure {

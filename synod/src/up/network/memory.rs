@@ -8,7 +8,7 @@ use synod_explorer::ExplorerHandle;
 use synod_miner::MinerHandle;
 use synod_rpc::FixedFeeRates;
 use synod_service::IdempotencyKeys;
-use synod_wallet_service::SuspendedWallets;
+use synod_wallet_service::{SuspendedWallets, UnlockedWallets};
 
 use crate::data_dir::snapshots::SavedProducers;
 use crate::rest::ServiceFaults;
@@ -30,6 +30,8 @@ pub(in crate::up) struct ServiceMemory {
     pub(in crate::up) first_miner: MinerHandle,
     /// Empty while the services run, so that keys do not outlive their unlock timeout.
     pub(in crate::up) wallets: SuspendedWallets,
+    /// The wallets that were unlocked at the first lease.
+    unlocked_at_first_lease: Option<UnlockedWallets>,
     pub(in crate::up) saved: SavedProducers,
     pub(in crate::up) rpc_fee_rates: FixedFeeRates,
     /// Only under `--test`.
@@ -53,6 +55,16 @@ impl ServiceMemory {
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         keys.entry(service.to_owned()).or_default().clone()
+    }
+
+    /// Makes the locks of the wallets a part of the first lease's snapshot, after it was saved or reverted to. Other
+    /// snapshots leave them as they are.
+    pub(in crate::up) fn apply_first_lease(&mut self) {
+        match (self.start, &self.unlocked_at_first_lease) {
+            (Start::AfterRevert, Some(unlocked)) => self.wallets.set_unlocked(unlocked),
+            (Start::AfterRevert, None) => {}
+            _ => self.unlocked_at_first_lease = Some(self.wallets.unlocked()),
+        }
     }
 
     /// Forgets the responses and settings of requests that a revert has undone, and has subscribers notified.
