@@ -5,7 +5,7 @@ use synod_lab::commands::Output;
 use synod_lab::commands::attack::{self, AttackCommand};
 
 pub(crate) const ENGLISH: &str = include_str!("../../../docs/agreement.md");
-const CHINESE: &str = include_str!("../../../docs/agreement.zh.md");
+const CHINESE: &str = include_str!("../../../docs/zh/agreement.md");
 
 #[derive(Parser)]
 struct Cli {

@@ -5,7 +5,9 @@ import re
 
 from network import ROOT
 
-PAGES = ["README.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md"))]
+GENERATED = ["commands", "rest", "configuration", "metrics", "chain-spec"]
+WRITTEN = [*(ROOT / "docs").glob("*.md"), *(it for it in (ROOT / "docs/reference").glob("*.md") if it.stem not in GENERATED)]
+PAGES = ["README.md", *sorted(str(path.relative_to(ROOT)) for path in WRITTEN)]
 # What no test types, and why.
 UNTYPED = {
     "cargo": "builds for minutes; the tests run what it has built, and test_install.py types it when asked to",
@@ -20,21 +22,40 @@ UNTYPED = {
 # The reader has a stand-in for these, which provides the programs that they would build.
 BUILDS = ("cargo run -- ", "cargo build")
 
-# Pages that begin with nothing, whose sections go on from each other.
-STORIES = ["README.md", "docs/start.md", "docs/processes.md", "docs/payouts.md", "docs/wallet-restore.md", "docs/webhooks.md"]
-STORIES += [page for page in PAGES if page.startswith("docs/tutorial-")] + ["docs/tour.md", "docs/how-do-i.md"]
-# Pages about a program that is built on its own; its tests type them. The Chinese tour has the English one's commands (test_tour.py).
-TYPED_ELSEWHERE = ["docs/lightning.md", "docs/tour.zh.md"]
-# Its sections are alternatives, which test_replace_machine.py types.
-REPLACEMENT = "docs/replace-machine.md"
-# Its commands need other containers and machines; testnet_image.py types those that need Docker.
-REMOTE = "docs/remote.md"
-# Its commands need a release build and a quiet machine.
-MEASUREMENTS = "docs/benchmarks.md"
+# A line such as `<!-- commands: story shop -->` begins a part of a page, which lasts until the next such line, and has its own reader:
+#   story      begins with nothing, and its sections go on from each other
+#   sections   each section begins with a running network or a node; this is the kind of a page without such a line
+#   elsewhere  another test types it, by its name
+#   untyped    needs a release build and a quiet machine
+MARK = re.compile(r"<!-- commands: (story|sections|elsewhere|untyped) ([\w-]+) -->")
+Part = collections.namedtuple("Part", "page kind name lines")
 
 # `machine` is the name before a prompt such as `cold$`, for pages on more than one machine.
 # `output` is what the page says that the block prints, on the block's last command.
 Command = collections.namedtuple("Command", "page line section machine text ends_block output", defaults=[True, None])
+
+
+def parts(page):
+    """Splits a page at its marks. A part has the numbers of its lines."""
+    lines = (ROOT / page).read_text().splitlines()
+    marks = [(number, *found.groups()) for number, line in enumerate(lines, 1) if (found := MARK.fullmatch(line))]
+    starts = [(1, "sections", ""), *marks]
+    ends = [number for number, *_ in marks] + [len(lines) + 1]
+    return [Part(page, kind, name, range(first, end)) for (first, kind, name), end in zip(starts, ends)]
+
+
+def part(name):
+    """Finds a part by its name, on whichever page it is."""
+    [found] = [it for page in PAGES for it in parts(page) if it.name == name]
+    return found
+
+
+def text_of(part):
+    return "".join((ROOT / part.page).read_text().splitlines(keepends=True)[part.lines.start - 1 : part.lines.stop - 1])
+
+
+def typed_in(part):
+    return [command for command in typed(part.page) if command.line in part.lines]
 
 
 def typed(page):
@@ -74,9 +95,9 @@ def shows(output, printed):
     return bool(re.fullmatch("".join(lines), printed.rstrip("\n") + "\n"))
 
 
-def files(page):
-    """Reads the files that a page asks its readers to save: blocks that begin like ```toml file=NAME."""
-    return dict(re.findall(r"^```\w+ file=(\S+)\n(.*?)^```", (ROOT / page).read_text(), re.M | re.S))
+def files(part):
+    """Reads the files that a part asks its readers to save: blocks that begin like ```toml file=NAME."""
+    return dict(re.findall(r"^```\w+ file=(\S+)\n(.*?)^```", text_of(part), re.M | re.S))
 
 
 def named(page):

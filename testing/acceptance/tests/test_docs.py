@@ -22,8 +22,8 @@ TOO_EARLY = {
 
 
 @pytest.fixture
-def reader(tmp_path, page):
-    reader = Reader(tmp_path, is_installed=page not in ("README.md", "docs/processes.md", "docs/tour.md"))
+def reader(tmp_path, part):
+    reader = Reader(tmp_path, is_installed=part.name not in ("readme", "processes", "tour"))
     try:
         yield reader
         reader.leave()
@@ -86,27 +86,33 @@ def prepare(reader, section, texts):
         assert code == 0, f"{text}\n{output}"
 
 
-PAGES = [page for page in documented.PAGES if page not in documented.TYPED_ELSEWHERE]
+# Lightning is built on its own, and its tests read its page.
+PAGES = [page for page in documented.PAGES if page != "docs/lightning.md"]
+PARTS = [part for page in documented.PAGES for part in documented.parts(page) if documented.typed_in(part)]
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page not in (documented.MEASUREMENTS, documented.REPLACEMENT, documented.REMOTE) and documented.typed(page)])
-def test_the_commands_of_a_page_work_one_after_the_other(page, reader):
-    for name, text in documented.files(page).items():
+def title(part):
+    return f"{part.page}-{part.name}".rstrip("-")
+
+
+@pytest.mark.parametrize("part", [it for it in PARTS if it.kind in ("story", "sections")], ids=title)
+def test_the_commands_of_a_page_work_one_after_the_other(part, reader):
+    for name, text in documented.files(part).items():
         (reader.shell.folder / name).write_text(text)
-    if page in documented.STORIES:
-        return type_all(reader, documented.typed(page))
-    for section, commands in itertools.groupby(documented.typed(page), lambda it: it.section):
+    if part.kind == "story":
+        return type_all(reader, documented.typed_in(part))
+    for section, commands in itertools.groupby(documented.typed_in(part), lambda it: it.section):
         commands = list(commands)
         reader.leave(keep=1)
         prepare(reader, section, [command.text for command in commands])
         type_all(reader, commands)
 
 
-@pytest.mark.parametrize("page", [page for page in documented.PAGES if page != documented.MEASUREMENTS])
-def test_a_pasted_block_does_not_hang_or_need_ports_that_are_taken(page):
+@pytest.mark.parametrize("part", [it for it in PARTS if it.kind != "untyped"], ids=title)
+def test_a_pasted_block_does_not_hang_or_need_ports_that_are_taken(part):
     are_ports_taken = False
-    for command in documented.typed(page):
-        where = f"{page}:{command.line}: {command.text}"
+    for command in documented.typed_in(part):
+        where = f"{part.page}:{command.line}: {command.text}"
         assert command.ends_block or not LASTING.match(command.text), f"{where}\nruns until Ctrl-C, so the next line never starts"
         if re.match(UP, command.text) and "--ports" not in command.text:
             assert not are_ports_taken, f"{where}\nneeds the ports of a network that still runs"

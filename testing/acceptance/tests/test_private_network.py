@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 
+import documented
 import pytest
 from founders import Founder, each
 from network import PATIENCE_S, ROOT, SOMEBODY, Process, free_port, get, request, wait_for
@@ -13,7 +14,7 @@ from test_failover import pay, site  # noqa: F401
 from test_replace_machine import run
 
 NGINX = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-FOLLOWER, CLOSE, LOGIN, LEAVE = re.findall(r"^```sh.*?\n(.*?)^```", (ROOT / "docs/private-network.md").read_text(), re.M | re.S)
+FOLLOWER, CLOSE, LOGIN, LEAVE = re.findall(r"^```sh.*?\n(.*?)^```", documented.text_of(documented.part("private-network")), re.M | re.S)
 # The programs connect from 127.0.0.1, which is not listed.
 VALUES = {"IP1": "127.0.0.11", "IP2": "127.0.0.12", "IP3": "127.0.0.13", "PASSWORD": "hunter2"}
 CAROL, FROM_TWO, FROM_THREE = ["--user", "carol:hunter2"], ["--interface", VALUES["IP2"]], ["--interface", VALUES["IP3"]]

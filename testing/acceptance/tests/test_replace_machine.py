@@ -55,7 +55,7 @@ class Machine:
         return output
 
     def follow(self, *sections):
-        blocks = [[it.text for it in documented.typed(documented.REPLACEMENT) if it.section == name] for name in sections]
+        blocks = [[it.text for it in documented.typed_in(documented.part("replace-machine")) if it.section == name] for name in sections]
         assert all(blocks), sections
         return "".join(self.type(text) for block in blocks for text in block)
 
@@ -69,7 +69,7 @@ class Machine:
 
     def start_validator(self, options=""):
         """Starts it without the wait for doppelgangers."""
-        [start] = [it.text for it in documented.typed(documented.REPLACEMENT) if it.section == "Start the validator"]
+        [start] = [it.text for it in documented.typed_in(documented.part("replace-machine")) if it.section == "Start the validator"]
         self.type(start.replace(" run ", f" run --watch-slots 0 {options} "))
 
     def signatures(self):

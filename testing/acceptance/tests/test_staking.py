@@ -17,7 +17,7 @@ def test_founders_start_a_long_lived_pos_network(tmp_path):
     """The tutorial with the other engine. It waits for a block instead of finality, which takes two long epochs."""
     reader = Reader(tmp_path)
     try:
-        for command in documented.typed("docs/tutorial-founders.md"):
+        for command in documented.typed_in(documented.part("founders")):
             text = command.text.replace("--engine dpos", "--engine pos").replace('"final":true', '"final"')
             if "create-network" in text:
                 assert "shorter than 256 blocks" in reader.type(f"{text} --unbonding 14")[1]

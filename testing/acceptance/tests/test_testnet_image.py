@@ -136,7 +136,7 @@ def test_commands_control_the_container_as_the_page_says(docker, tmp_path):
 
 
 def test_the_settings_of_the_github_job_let_the_shop_receive_webhooks(docker):
-    text = documented.files(documented.REMOTE)["test.yml"].replace("${{ secrets.TESTNET_TOKEN }}", TOKEN)
+    text = documented.files(documented.part("remote"))["test.yml"].replace("${{ secrets.TESTNET_TOKEN }}", TOKEN)
     job = yaml.safe_load(text)["jobs"]["test"]
     service = job["services"]["synod"]
     assert service["ports"] == ["9300:9300"]

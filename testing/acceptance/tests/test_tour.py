@@ -28,7 +28,7 @@ def user(tmp_path_factory):
 def test_both_languages_have_the_same_commands_and_outputs_in_each_step():
     english, chinese = (
         [re.findall(r"```.*?```", step, re.S) for step in (ROOT / "docs" / page).read_text().split("\n## ")]
-        for page in ("tour.md", "tour.zh.md")
+        for page in ("tour.md", "zh/tour.md")
     )
     assert chinese == english
     assert [bool(blocks) for blocks in english] == [True] * 10 + [False]

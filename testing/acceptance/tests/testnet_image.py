@@ -24,9 +24,9 @@ PYTEST = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_PLUGINS": "synod_client
 
 def follow(docker, heading, folder, **variables):
     """Saves the page's files in a folder, and types a section's commands there. Returns what they print."""
-    for name, text in documented.files(documented.REMOTE).items():
+    for name, text in documented.files(documented.part("remote")).items():
         (folder / name).write_text(text)
-    section = (ROOT / documented.REMOTE).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = documented.text_of(documented.part("remote")).split(f"\n## {heading}\n")[1].split("\n## ")[0]
     # `Docker.build_image` has built the image from the tested programs.
     blocks = [it for it in re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S) if not it.startswith("docker build")]
     return shell(docker, "".join(blocks).replace("docker compose", "docker-compose"), folder, **variables)

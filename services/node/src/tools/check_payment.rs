@@ -1,4 +1,4 @@
-//! `synod-node check-payment`: verifies the proof of a payment, whose format `docs/payment-proofs.md` describes.
+//! `synod-node check-payment`: verifies the proof of a payment, whose format `wallet/FORMATS.md` describes.
 
 mod expectation;
 mod find;

@@ -1,4 +1,4 @@
-//! Fee bumps and retries need no settled history, and the limits that a wallet reaches with age (docs/old-wallets.md).
+//! Fee bumps and retries need no settled history, and the limits that a wallet reaches with age (docs/reference/limits.md).
 
 use std::time::Duration;
 
