@@ -22,6 +22,11 @@ const MAX_LEAD_MS: u64 = 60_000;
 /// How long after a member's last message its peer connection is used to reach it. After that,
 /// messages for the member are broadcast.
 const ROUTE_MS: u64 = 2_000;
+/// The time before the first request after a start is repeated; it doubles with each retry.
+const FIRST_RETRY_MS: u64 = 100;
+/// The same where blocks come on request. Those members start together in one process, before their
+/// connections exist, and a test waits for them.
+const FIRST_TEST_RETRY_MS: u64 = 20;
 /// How many hashes of recent messages are kept to detect duplicates.
 const MAX_RECENT_MESSAGES: usize = 1_024;
 
@@ -77,6 +82,14 @@ impl LocalState {
         (!self.skips_idle_blocks).then(|| chain.idle_until())
     }
 
+    /// Returns the time before the first request after a start is repeated.
+    pub(crate) fn first_retry_ms(&self) -> u64 {
+        match self.skips_idle_blocks {
+            true => FIRST_TEST_RETRY_MS,
+            false => FIRST_RETRY_MS,
+        }
+    }
+
     pub(crate) fn own_key(&self) -> Option<SealKey> {
         self.signer.as_ref().map(MemberSigner::key)
     }
@@ -129,6 +142,12 @@ impl Context<'_> {
     #[must_use]
     pub fn idle_until(&self) -> Option<Millis> {
         self.local.idle_until(self.chain)
+    }
+
+    /// Returns the milliseconds before the first request after a start is repeated.
+    #[must_use]
+    pub fn first_retry_ms(&self) -> u64 {
+        self.local.first_retry_ms()
     }
 
     /// Returns the milliseconds of a round trip to a quorum, as measured or configured.

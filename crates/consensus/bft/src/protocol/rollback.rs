@@ -28,8 +28,6 @@ use crate::message::{LastVote, kind_code};
 /// proposer clock, or a median time past in the future, can exceed this and end the abstention
 /// early.
 const MAX_AHEAD_S: u64 = 1;
-/// The initial interval between requests for this member's last vote; it doubles with each retry.
-const MIN_REQUEST_INTERVAL_MS: u64 = 100;
 /// The longest time between two requests.
 const MAX_REQUEST_INTERVAL_MS: u64 = 1_000;
 
@@ -73,7 +71,7 @@ impl RollbackCheck {
             self.request_at = None;
         } else if self.request_at.is_none_or(|at| at <= context.now) {
             let waited_ms = context.now.0.saturating_sub(since.0);
-            let interval_ms = waited_ms.clamp(MIN_REQUEST_INTERVAL_MS, MAX_REQUEST_INTERVAL_MS);
+            let interval_ms = waited_ms.clamp(context.first_retry_ms(), MAX_REQUEST_INTERVAL_MS);
             self.request_at = Some(context.now.plus(interval_ms));
             context.broadcast(&LastVote::Request(nonce.0).encode());
         }

@@ -12,9 +12,6 @@ use crate::member_set::FaultModel;
 use crate::message::Message;
 use crate::protocol::Protocol;
 
-/// The time between the first two pings after a start; it doubles up to the regular interval.
-const FIRST_INTERVAL_MS: u64 = 100;
-
 impl<P: Protocol> PermissionedEngine<P> {
     /// Returns whether this node pings the members regularly, which only members of crash-tolerant
     /// protocols do. Under a Byzantine protocol, all members receive each other's votes anyway, and
@@ -50,7 +47,7 @@ impl<P: Protocol> PermissionedEngine<P> {
         }
         let running_ms = self.started.map_or(0, |it| now.0.saturating_sub(it.0));
         let interval_ms = heartbeat::interval_ms(self.chain.members().keys().len());
-        self.heartbeat_at = now.plus(running_ms.clamp(FIRST_INTERVAL_MS, interval_ms));
+        self.heartbeat_at = now.plus(running_ms.clamp(self.local.first_retry_ms(), interval_ms));
         self.repeat_approval();
         if self.sends_pings() {
             if self.local.writes.is_changed {
