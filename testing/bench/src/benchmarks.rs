@@ -14,6 +14,7 @@ mod records;
 mod rest;
 mod revert;
 mod test_loop;
+mod test_steps;
 mod wallet;
 
 use std::cell::OnceCell;
@@ -67,6 +68,8 @@ pub(crate) enum Benchmark {
     Network,
     /// The steps of a test on durable and ephemeral networks, and with --anvil on Anvil.
     TestLoop,
+    /// Mining, payments and snapshots on the default test network, and with --python a test through the pytest fixture.
+    TestSteps,
     /// A revert and the first payment after it, under every engine.
     Revert,
     /// Startup, mining and memory of the program bitcoind.
@@ -95,6 +98,7 @@ impl Benchmark {
             Self::Wallets => ("Many wallets", wallet::many::METHOD),
             Self::Network => ("Test networks", network::METHOD),
             Self::TestLoop => ("Test loop", test_loop::METHOD),
+            Self::TestSteps => ("Steps of a test", test_steps::METHOD),
             Self::Revert => ("Revert and first payment", revert::METHOD),
             Self::Bitcoind => ("Drop-in bitcoind", bitcoind::METHOD),
             Self::History => ("Long chains", history::METHOD),
@@ -121,6 +125,7 @@ impl Benchmark {
             Self::Wallets => wallet::many::run,
             Self::Network => network::run,
             Self::TestLoop => test_loop::run,
+            Self::TestSteps => test_steps::run,
             Self::Revert => revert::run,
             Self::Bitcoind => bitcoind::run,
             Self::History => history::run,
@@ -128,9 +133,12 @@ impl Benchmark {
         let mut tables: Vec<Table> = builds.iter().map(|_| Table::default()).collect();
         let mut order: Vec<usize> = (0..builds.len()).collect();
         let rounds = match self {
-            Self::WalletCost | Self::WalletGrowth | Self::Soak | Self::Wallets | Self::History => {
-                workload.size.long_rounds
-            }
+            Self::WalletCost
+            | Self::WalletGrowth
+            | Self::TestSteps
+            | Self::Soak
+            | Self::Wallets
+            | Self::History => workload.size.long_rounds,
             _ => workload.size.rounds,
         };
         for _ in 0..rounds {
@@ -158,8 +166,12 @@ pub(crate) struct Size {
     splits: (u32, u32),
     /// The node counts and extra blocks of test networks.
     networks: &'static [(u16, u32)],
-    /// The engines whose reverts are measured, after pow.
+    /// The engines that are measured after pow.
     sealed_engines: &'static [&'static str],
+    /// The blocks that each engine makes on request.
+    engine_blocks: u32,
+    /// The numbers of blocks that are mined with one request.
+    mined_blocks: &'static [u32],
     /// The sizes of the store at which reads are measured.
     record_keys: &'static [usize],
     /// The lengths of a wallet's history at which payments are measured.
@@ -186,6 +198,8 @@ impl Size {
             splits: (4, 2_500),
             networks: &[(1, 0), (3, 0), (10, 0), (3, 10_000)],
             sealed_engines: &["pos", "dpos", "bft", "raft", "paxos"],
+            engine_blocks: 100,
+            mined_blocks: &[1, 100, 1_000, 10_000],
             record_keys: &[10_000, 100_000],
             wallet_payments: vec![0, 50_000],
             timed_payments: 500,
@@ -214,6 +228,8 @@ impl Size {
             splits: (1, 20),
             networks: &[(1, 5)],
             sealed_engines: &["raft"],
+            engine_blocks: 2,
+            mined_blocks: &[3],
             record_keys: &[20],
             wallet_payments: vec![0],
             timed_payments: 2,

@@ -61,6 +61,15 @@ struct Options {
     /// A directory of programs to compare with; the two are measured alternately.
     #[arg(long, value_name = "DIR")]
     baseline: Option<PathBuf>,
+    /// A Python interpreter with pytest, to time a test through the fixture.
+    #[arg(long, value_name = "FILE")]
+    python: Option<PathBuf>,
+    /// The directory of the Python client that belongs to the programs.
+    #[arg(long, value_name = "DIR", default_value = "clients/python")]
+    client: PathBuf,
+    /// The directory of the Python client that belongs to the baseline [default: that of --client].
+    #[arg(long, value_name = "DIR", requires = "baseline")]
+    baseline_client: Option<PathBuf>,
     /// The program of Foundry's Anvil, to compare the test loop with.
     #[arg(long, value_name = "FILE")]
     anvil: Option<PathBuf>,
@@ -70,7 +79,7 @@ struct Options {
     /// The program strace, to count the connections and fsyncs of a payment.
     #[arg(long, value_name = "FILE")]
     strace: Option<PathBuf>,
-    /// How often each benchmark runs [default: 3; 1 for wallet-cost, wallet-growth, soak, wallets and history, and with --quick].
+    /// How often each benchmark runs [default: 3; 1 for wallet-cost, wallet-growth, soak, wallets, test-steps and history, and with --quick].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: Option<u16>,
     /// The number of full blocks in the chain [default: 60].
@@ -151,7 +160,17 @@ impl Options {
             .baseline
             .into_iter()
             .chain([self.programs.unwrap_or(own)]);
-        let programs: Vec<Programs> = folders.map(Programs::new).collect::<Result<_>>()?;
+        let mut programs: Vec<Programs> = folders.map(Programs::new).collect::<Result<_>>()?;
+        if let Some(python) = &self.python {
+            let baseline_client = self.baseline_client.as_ref().unwrap_or(&self.client);
+            for (build, client) in programs
+                .iter_mut()
+                .rev()
+                .zip([&self.client, baseline_client])
+            {
+                build.set_python(python, client)?;
+            }
+        }
         let mut size = if self.quick {
             Size::quick()
         } else {

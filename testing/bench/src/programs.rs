@@ -23,6 +23,8 @@ pub(crate) struct Programs {
     folder: PathBuf,
     /// Data directories of this build, each imported once and then copied.
     imports: TempDir,
+    /// An interpreter with pytest, and the directory of this build's Python client.
+    python: Option<(PathBuf, PathBuf)>,
 }
 
 impl Programs {
@@ -33,7 +35,35 @@ impl Programs {
             folder.display()
         );
         let imports = scratch()?;
-        Ok(Self { folder, imports })
+        Ok(Self {
+            folder,
+            imports,
+            python: None,
+        })
+    }
+
+    pub(crate) fn set_python(&mut self, interpreter: &Path, client: &Path) -> Result<()> {
+        ensure!(
+            client.join("synod_client").is_dir(),
+            "synod_client not found in {}; pass --client or --baseline-client",
+            client.display()
+        );
+        self.python = Some((interpreter.to_owned(), client.to_owned()));
+        Ok(())
+    }
+
+    /// Returns a command that runs pytest with this build's fixtures; `None` without an interpreter.
+    pub(crate) fn pytest(&self) -> Option<Command> {
+        let (interpreter, client) = self.python.as_ref()?;
+        let mut command = Command::new(interpreter);
+        command.args(["-B", "-m", "pytest", "-p", "synod_client.fixtures"]);
+        command
+            .stdin(Stdio::null())
+            .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+            .env("PYTHONPATH", client)
+            .env("SYNOD_BIN", &self.folder)
+            .env_remove("SYNOD_TEST_NETWORK");
+        Some(command)
     }
 
     pub(crate) fn command(&self, name: &str) -> Command {
