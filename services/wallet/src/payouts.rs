@@ -126,6 +126,7 @@ pub(crate) fn pay_batch<'a>(
                 .await?;
             body.payment = Some(payment_body(&paid));
         }
+        hot.payouts().keep_due(&batch).await;
         body.payouts = batch.payouts;
         Ok(body)
     })

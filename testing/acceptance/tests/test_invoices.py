@@ -185,13 +185,18 @@ def test_ten_invoices_of_one_supplier_are_paid_after_one_wait(network, clerk):
     assert month.payout_queue()["due_at"] > max(it["created_at"] for it in month.items("/payouts")) + 80000
 
 
-def test_an_early_flush_pays_one_batch_and_makes_no_other_due(network, clerk):
+def test_payouts_that_a_flush_leaves_out_for_their_address_follow_at_once(network, clerk):
     early = network.wallet("early")
     early.configure_payouts(max_age_s=86400)
-    clerk.write(f"{SOMEBODY},1eur,A", f"{SOMEBODY},1eur,B")
-    first, _ = clerk.data("wallet -w early payout add --payees due.csv --reference-column invoice --request-id may")["payouts"]
-    assert early.flush_payouts()["payouts"] == [first["id"]]
+    clerk.write(f"{SOMEBODY},1eur,A", f"{SOMEBODY},1eur,B", f"{SOMEBODY},1eur,C")
+    first, *_ = clerk.data("wallet -w early payout add --payees due.csv --reference-column invoice --request-id may")["payouts"]
+    early.call("POST", "/payout-queue/flush", {"dry_run": True})
     assert early.payout_queue()["due_at"] >= first["created_at"] + 86400
+    assert early.flush_payouts()["payouts"] == [first["id"]]
+    wait_for("two more batches", lambda: early.payout_queue()["queued"] == 0)
+    assert len({it["txid"] for it in early.items("/payouts")}) == 3
+    later = early.create_payout(SOMEBODY, EUR, reference="D")
+    assert early.payout_queue()["due_at"] >= later["created_at"] + 86400
 
 
 def test_a_file_is_queued_whole_and_once(network, clerk):

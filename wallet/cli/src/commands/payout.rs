@@ -236,10 +236,9 @@ async fn pay(
         order: &batch.order,
         is_stdin_taken: false,
     };
-    Ok(submission
-        .run(args)
-        .await?
-        .with("payouts", json!(batch.payouts)))
+    let output = submission.run(args).await?;
+    wallet.payouts().keep_due(&batch).await;
+    Ok(output.with("payouts", json!(batch.payouts)))
 }
 
 async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result<Output, Failure> {

@@ -48,7 +48,8 @@ pub(crate) async fn flush(
             .next_batch(Some(explorer), wallet.batch_options(true));
         return preview_batch(&state, &wallet, batch).await.map(Json);
     }
-    pay_batch(&state, &wallet, Selection::Queued, &caller, key)
-        .await
-        .map(Json)
+    let batch = pay_batch(&state, &wallet, Selection::Queued, &caller, key).await?;
+    // The payouts that it has left out for a repeated address are due now.
+    state.payouts.wake(wallet.hot().name().to_owned()).await;
+    Ok(Json(batch))
 }

@@ -71,6 +71,8 @@ pub struct Batch<'w> {
     pub payouts: Vec<i64>,
     /// The order that builds the transaction.
     pub order: Order,
+    /// The ids of the payouts that it leaves out only because of their addresses.
+    pub(super) deferred: Vec<i64>,
     _batching: MutexGuard<'w, ()>,
 }
 
@@ -103,9 +105,13 @@ impl<'w> Payouts<'w> {
             } else {
                 self.hot.begin_spend(explorer).await?
             };
-            let payouts = self.choose(&terms, explorer, options.is_dry_run).await?;
-            Ok((!payouts.is_empty())
-                .then(|| Batch::new(batching, &terms, &payouts, Vec::new(), Vec::new())))
+            let (payouts, deferred) = self.choose(&terms, explorer, options.is_dry_run).await?;
+            if payouts.is_empty() {
+                return Ok(None);
+            }
+            let mut batch = Batch::new(batching, &terms, &payouts, Vec::new(), Vec::new());
+            batch.deferred = deferred;
+            Ok(Some(batch))
         })
     }
 
@@ -275,6 +281,7 @@ impl<'w> Batch<'w> {
         Self {
             payouts: request.payouts,
             order,
+            deferred: Vec::new(),
             _batching: batching,
         }
     }

@@ -7,7 +7,7 @@ use synod_wallet_core::{bitcoin::FeeRate, wallet::Funds};
 
 use super::{
     PayoutError, Payouts,
-    batch::Terms,
+    batch::{Batch, Terms},
     build::payout,
     selection::{Limits, Reason, Selection, select},
 };
@@ -71,14 +71,14 @@ impl Payouts<'_> {
         })
     }
 
-    /// Returns the payouts of the next batch. If none can be paid, it may return payouts whose order then fails with the reason.
-    /// The caller has the wallet's turn.
+    /// Returns the payouts of the next batch, and the ids of those that it leaves out only because of their addresses. If none
+    /// can be paid, it may return payouts whose order then fails with the reason. The caller has the wallet's turn.
     pub(super) async fn choose(
         self,
         terms: &Terms,
         explorer: Option<&Explorer>,
         is_dry_run: bool,
-    ) -> Result<Vec<PayoutRow>, HotError> {
+    ) -> Result<(Vec<PayoutRow>, Vec<i64>), HotError> {
         let funds = self
             .hot
             .read_recent(RecentWallet::available_funds)
@@ -97,18 +97,30 @@ impl Payouts<'_> {
             let payouts = choice.payouts()?;
             let costly = self.hold_costly(terms, &payouts, is_dry_run).await?;
             if costly.is_empty() {
-                if !is_dry_run {
-                    self.keep_due(&deferred).await?;
+                if is_dry_run {
+                    return Ok((payouts, Vec::new()));
                 }
-                return Ok(payouts);
+                self.defer_if_due(&deferred).await?;
+                return Ok((payouts, deferred));
             }
             held.extend(costly);
         }
     }
 
-    /// Has the payouts that a due batch leaves out because of their addresses paid by the next one, without waiting again. After
-    /// an early flush they wait as usual.
-    async fn keep_due(self, deferred: &[i64]) -> Result<(), HotError> {
+    /// Has the payouts that a stored batch has left out because of their addresses paid by the next one, without waiting.
+    ///
+    /// A flush that fails or is declined must not make anything due, so this follows the payment. A failure is only logged, because
+    /// the caller has to report that payment; the payouts then wait as usual.
+    pub async fn keep_due(self, batch: &Batch<'_>) {
+        if !batch.deferred.is_empty()
+            && let Err(error) = self.hot.store.defer_payouts(&batch.deferred).await
+        {
+            tracing::warn!(wallet = self.hot.name, %error, "payouts that a batch has left out are not due yet");
+        }
+    }
+
+    /// As [`Self::keep_due`] before the payment, if the queue is due anyway. It then never shows these payouts as waiting.
+    async fn defer_if_due(self, deferred: &[i64]) -> Result<(), HotError> {
         if deferred.is_empty() {
             return Ok(());
         }
