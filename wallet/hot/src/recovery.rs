@@ -1,6 +1,6 @@
 //! Account discovery: finds the used accounts of a seed across address types and account numbers.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, num::NonZeroUsize};
 
 use synod_wallet_core::{
     bitcoin::{ScriptBuf, Transaction},
@@ -134,26 +134,27 @@ struct Account {
 
 /// Derives the first addresses of all accounts, by number and then in the order of the types.
 fn derive(seed: &[u8]) -> Vec<Account> {
-    let of_kind = |kind| {
-        let numbers = 0..FAR.accounts;
-        let accounts = numbers.filter_map(|number| {
-            let keys = AccountKeys::from_seed(seed, kind, number).ok()?;
-            Some(Account {
-                kind,
-                number,
-                descriptors: keys.descriptors(),
-                scripts: keys.first_scripts(FAR.addresses),
-            })
-        });
-        accounts.collect::<Vec<_>>()
+    let all =
+        Vec::from_iter((0..FAR.accounts).flat_map(|it| ScriptKind::ALL.map(|kind| (it, kind))));
+    let derive_one = |&(number, kind): &(u32, ScriptKind)| {
+        let keys = AccountKeys::from_seed(seed, kind, number).ok()?;
+        Some(Account {
+            kind,
+            number,
+            descriptors: keys.descriptors(),
+            scripts: keys.first_scripts(FAR.addresses),
+        })
     };
-    let mut accounts: Vec<Account> = std::thread::scope(|scope| {
-        let threads = ScriptKind::ALL.map(|kind| scope.spawn(move || of_kind(kind)));
+    let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    std::thread::scope(|scope| {
+        let parts = all.chunks(all.len().div_ceil(cores));
+        let threads =
+            Vec::from_iter(parts.map(|part| {
+                scope.spawn(move || Vec::from_iter(part.iter().filter_map(derive_one)))
+            }));
         let done = threads.into_iter().filter_map(|thread| thread.join().ok());
         done.flatten().collect()
-    });
-    accounts.sort_by_key(|account| account.number);
-    accounts
+    })
 }
 
 /// Returns for each account whether it was ever paid; `None` for a plain Esplora server.
