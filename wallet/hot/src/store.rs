@@ -39,6 +39,7 @@ pub(crate) mod restore;
 pub(crate) mod restored_copy;
 mod retirement;
 mod revert;
+mod rewind;
 mod row;
 mod schema;
 mod siblings;

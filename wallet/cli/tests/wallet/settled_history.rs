@@ -317,6 +317,45 @@ async fn a_checkpoint_lasts_until_its_own_block_is_replaced() {
 }
 
 #[tokio::test]
+async fn a_deep_reorganization_unsettles_only_the_blocks_above_its_fork() {
+    for loses_mempool in [false, true] {
+        let test = TestWallet::new(&[900_000, 800_000, 700_000]).await;
+        // A replaced payment, a payment and a reward settle on each side of the fork.
+        for side in ["below", "above"] {
+            for kind in [2, 3, 0] {
+                transact(&test, &format!("{side} {kind}"), [kind, 7]).await;
+            }
+            settle(&test.mock, &own(1));
+            test.sync().await;
+        }
+        let height = checkpoint(&test.wallet).await.unwrap();
+        let depth = test.mock.chain().tip() - height + 2;
+        test.mock.reorganize(depth as usize);
+        test.mock.drop_stale_rewards();
+        if loses_mempool {
+            test.mock.lose_mempool();
+        }
+        let copy = tempfile::tempdir().unwrap();
+        let complete = reference(&test.wallet, copy.path()).await;
+        for wallet in [&test.wallet, &complete] {
+            let synced = wallet
+                .syncer()
+                .sync_scripts(&test.explorer, SyncScope::Incremental);
+            synced.await.unwrap();
+        }
+        let rewound = checkpoint(&test.wallet).await;
+        assert!(rewound.is_some_and(|it| it < height - 1), "{rewound:?}");
+        assert_eq!(present(&test.wallet).await, present(&complete).await);
+        assert_eq!(
+            past(&test.wallet, &test.explorer).await,
+            past(&complete, &test.explorer).await
+        );
+        settle(&test.mock, &own(1));
+        compare(&test, SyncScope::Incremental, "settled again").await;
+    }
+}
+
+#[tokio::test]
 async fn the_change_feed_reorganizes_below_the_checkpoint() {
     let test = TestWallet::new(&[900_000]).await;
     settle(&test.mock, &own(1));
@@ -340,6 +379,7 @@ async fn the_change_feed_reorganizes_below_the_checkpoint() {
             .unwrap(),
         1
     );
+    assert_eq!(checkpoint(&test.wallet).await, Some(1));
     let balance = open(test.directory.path()).await.balance().await.unwrap();
     assert_eq!(
         (balance.confirmed_sat, balance.total_sat),

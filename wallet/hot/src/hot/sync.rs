@@ -7,6 +7,7 @@ mod arrivals;
 mod feed;
 mod finality;
 mod revert;
+mod rewind;
 mod settled;
 
 use futures_util::future::BoxFuture;
@@ -134,6 +135,7 @@ impl<'w> Syncer<'w> {
                 _ => Extent::Complete,
             };
             let (mut shown, mut final_block) = (None, self.hot.store.final_block().await?);
+            let mut fork = None;
             loop {
                 let query = self
                     .hot
@@ -142,7 +144,9 @@ impl<'w> Syncer<'w> {
                     .in_memory()
                     .next_query(&mut run);
                 let Some(mut query) = query else { break };
-                if let Some(block) = final_block {
+                // A query that names one block continues a page.
+                let fork_block = fork.filter(|_| query.known_blocks.len() > 1);
+                for block in final_block.into_iter().chain(fork_block) {
                     finality::name_block(&mut query, block);
                 }
                 let Some((news, state)) = explorer.script_update(&query).await? else {
@@ -162,7 +166,15 @@ impl<'w> Syncer<'w> {
                 }
                 let mut locked = self.hot.lock_with(extent).await?;
                 if locked.wallet().needs_history(&run, &news) {
-                    extent = Extent::Complete;
+                    let checkpoint = locked.checkpoint_height.filter(|_| fork.is_none());
+                    drop(locked);
+                    fork = match checkpoint {
+                        Some(height) => Box::pin(self.rewind_to_fork(explorer, height)).await?,
+                        None => None,
+                    };
+                    if fork.is_none() {
+                        extent = Extent::Complete;
+                    }
                     continue;
                 }
                 let before = locked.wallet().position();
@@ -172,19 +184,22 @@ impl<'w> Syncer<'w> {
                 report_scan(before, locked.wallet());
                 self.save_sync(&mut locked).await?;
             }
-            // After a failed request, the next sync tries again.
-            if self
-                .hot
-                .read_recent(RecentWallet::lacks_first_block)
-                .await?
-                && let Some(hash) = explorer.first_block().await
-            {
-                let mut locked = self.hot.lock_recent().await?;
-                locked.edit().set_first_block(hash);
-                self.hot.save(&mut locked).await?;
-            }
+            self.fetch_first_block(explorer).await?;
             Ok(shown)
         })
+    }
+
+    /// Stores block 1 once the wallet needs it. After a failed request, the next sync tries again.
+    async fn fetch_first_block(self, explorer: &Explorer) -> Result<(), HotError> {
+        let is_lacking = self.hot.read_recent(RecentWallet::lacks_first_block);
+        if is_lacking.await?
+            && let Some(hash) = explorer.first_block().await
+        {
+            let mut locked = self.hot.lock_recent().await?;
+            locked.edit().set_first_block(hash);
+            self.hot.save(&mut locked).await?;
+        }
+        Ok(())
     }
 
     /// Releases drafts and delivers payments, as the state after a sync requires; returns whether nothing is left to do.

@@ -29,7 +29,33 @@ const STEP: u32 = 1000;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Summaries<'a>(pub(crate) &'a Store);
 
+/// The summaries at one time, for a reader that continues without the lock.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Version {
+    /// The cursor that follows them.
+    pub(crate) end: i64,
+    /// How many are confirmed.
+    confirmed: i64,
+}
+
 impl Summaries<'_> {
+    /// Returns the present version.
+    pub(crate) async fn version(self) -> Result<Version, StoreError> {
+        let query = "SELECT (SELECT coalesce(max(sequence), 0) FROM checkpoint_transactions), confirmed FROM checkpoint_totals";
+        let (end, confirmed) = sqlx::query_as(query)
+            .fetch_one(&mut *self.0.connection().await?)
+            .await?;
+        Ok(Version { end, confirmed })
+    }
+
+    /// Returns whether all confirmed ones of a version are still settled. A cursor is never reused, so none can have returned.
+    pub(crate) async fn is_intact(self, version: Version) -> Result<bool, StoreError> {
+        let query = "SELECT confirmed - (SELECT count(+height) FROM checkpoint_transactions WHERE sequence > ?) FROM checkpoint_totals";
+        let query = sqlx::query_scalar(query).bind(version.end);
+        let confirmed: i64 = query.fetch_one(&mut *self.0.connection().await?).await?;
+        Ok(confirmed == version.confirmed)
+    }
+
     /// Returns those of some transactions that are settled.
     pub(crate) async fn find(self, txids: &[Txid]) -> Result<Vec<TransactionSummary>, StoreError> {
         if txids.is_empty() {
@@ -134,12 +160,12 @@ impl Summaries<'_> {
         Ok((first, unsigned(TABLE, "count", total)?))
     }
 
-    /// Returns those up to the cursor `end` that were confirmed in a period, oldest first, and what the earlier ones have added to
-    /// the balance. This reads in steps and needs no lock; it returns `None` if the checkpoint was discarded meanwhile.
+    /// Returns those of a version that were confirmed in a period, oldest first, and what the earlier ones have added to
+    /// the balance. This reads in steps and needs no lock; it returns `None` if the checkpoint went back meanwhile.
     pub(crate) async fn all_in(
         self,
         period: &RangeInclusive<u64>,
-        end: i64,
+        version: Version,
     ) -> Result<Option<(Vec<TransactionSummary>, i64)>, StoreError> {
         // The two halves let SQLite seek within the transactions of one time.
         let query = "SELECT * FROM checkpoint_transactions INDEXED BY checkpoint_transactions_by_time \
@@ -153,7 +179,7 @@ impl Summaries<'_> {
                 .bind(time)
                 .bind(sequence)
                 .bind(until)
-                .bind(end)
+                .bind(version.end)
                 .bind(STEP);
             let rows = step.fetch_all(&mut *self.0.connection().await?).await?;
             let Some(last) = rows.last() else { break };
@@ -164,12 +190,10 @@ impl Summaries<'_> {
         let earlier = "SELECT iif(?1 = 0, 0, net_sat \
              - (SELECT coalesce(sum(received_sat - sent_sat), 0) FROM checkpoint_transactions WHERE time >= ?1) \
              - (SELECT coalesce(sum(received_sat - sent_sat), 0) FROM checkpoint_transactions WHERE sequence > ?2 AND +time < ?1)) \
-             FROM checkpoint_totals WHERE ?2 = 0 OR ?2 IN (SELECT sequence FROM checkpoint_transactions)";
-        let earlier = sqlx::query_scalar(earlier).bind(since).bind(end);
-        let earlier: Option<i64> = earlier
-            .fetch_optional(&mut *self.0.connection().await?)
-            .await?;
-        Ok(earlier.map(|sat| (all, sat)))
+             FROM checkpoint_totals";
+        let earlier = sqlx::query_scalar(earlier).bind(since).bind(version.end);
+        let earlier_sat: i64 = earlier.fetch_one(&mut *self.0.connection().await?).await?;
+        Ok(self.is_intact(version).await?.then_some((all, earlier_sat)))
     }
 
     /// Returns the number of those that the network has ever had.

@@ -56,9 +56,9 @@ impl HotWallet {
             if locked.wallet().checkpoint_height().is_none() {
                 return Ok((recent, Vec::new(), 0));
             }
-            let end = summaries.end().await?;
+            let version = summaries.version().await?;
             drop(locked);
-            if let Some((settled, earlier_sat)) = summaries.all_in(period, end).await? {
+            if let Some((settled, earlier_sat)) = summaries.all_in(period, version).await? {
                 return Ok((recent, settled, earlier_sat));
             }
         }

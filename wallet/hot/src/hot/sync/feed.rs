@@ -101,17 +101,23 @@ impl<'w> Syncer<'w> {
         self.save_sync_in_order(&mut locked, &new).await
     }
 
-    /// Locks the wallet, with its whole history if a change begins below the checkpoint.
+    /// Locks the wallet with its history from where the changes begin.
     async fn lock_for_changes(
         self,
         changes: &[Arc<ChainChange>],
     ) -> Result<LockedWallet<'w>, HotError> {
-        let locked = self.hot.lock_with(Extent::Recent).await?;
-        let base = locked.wallet().checkpoint_height();
-        if changes
-            .iter()
-            .all(|change| change.fork_height.or(Some(change.previous_tip.height)) >= base)
-        {
+        let starts = changes.iter();
+        let start = starts
+            .map(|change| change.fork_height.unwrap_or(change.previous_tip.height))
+            .min()
+            .unwrap_or(u32::MAX);
+        let mut locked = self.hot.lock_with(Extent::Recent).await?;
+        if locked.wallet().checkpoint_height() > Some(start) {
+            drop(locked);
+            Box::pin(self.rewind(start)).await?;
+            locked = self.hot.lock_with(Extent::Recent).await?;
+        }
+        if locked.wallet().checkpoint_height() <= Some(start) {
             return Ok(locked);
         }
         drop(locked);

@@ -85,9 +85,9 @@ impl Syncer<'_> {
     }
 }
 
-/// Adds the final block to a query that names later blocks.
+/// Adds a block to a query that names later blocks.
 ///
-/// Correctness: the response itself then shows whether its chain has the block. A separate request could reach the explorer
+/// Correctness: the response itself then shows whether its chain has the final block. A separate request could reach the explorer
 /// after it has caught up, and the older response would be applied.
 pub(super) fn name_block(query: &mut ScriptQuery, block: BlockId) {
     let known = &mut query.known_blocks;
