@@ -444,6 +444,36 @@ async fn a_rescan_finds_coins_below_the_checkpoint() {
 }
 
 #[tokio::test]
+async fn a_rescan_loads_the_history_only_if_the_wallet_lacks_a_part_of_it() {
+    let test = TestWallet::new(&[900_000]).await;
+    test.mock.chain().page = 1;
+    settle(&test.mock, &own(1));
+    let hidden = test.mock.pay(&own(2), &[7000]);
+    test.mock.mine();
+    test.sync().await;
+    let rescan = async || {
+        let wallet = open(test.directory.path()).await;
+        let synced = wallet.sync(&test.explorer, SyncScope::Everything(100));
+        synced.await.unwrap();
+        (
+            checkpoint(&wallet).await,
+            wallet.balance().await.unwrap().confirmed_sat,
+        )
+    };
+    assert_eq!(rescan().await, (Some(2), 1_307_000));
+    // This is what an explorer leaves behind that has omitted the transaction.
+    let options = SqliteConnectOptions::new().filename(Store::path(test.directory.path(), "shop"));
+    let mut database = SqliteConnection::connect_with(&options).await.unwrap();
+    sqlx::query("DELETE FROM anchors WHERE txid = ?")
+        .bind(hidden.as_byte_array().as_slice())
+        .execute(&mut database)
+        .await
+        .unwrap();
+    database.close().await.unwrap();
+    assert_eq!(rescan().await, (None, 1_307_000));
+}
+
+#[tokio::test]
 async fn a_settled_request_is_not_paid_again() {
     let test = TestWallet::new(&[900_000]).await;
     let (payment, explorer) = (request("rent", None), Some(&test.explorer));

@@ -6,6 +6,7 @@
 mod arrivals;
 mod feed;
 mod finality;
+mod rescan;
 mod revert;
 mod rewind;
 mod settled;
@@ -125,14 +126,16 @@ impl<'w> Syncer<'w> {
                 SyncScope::Everything(gap) | SyncScope::NewNetwork(gap) => gap,
             };
             let run = SyncRun::new();
-            let mut run = match scope {
-                SyncScope::Incremental => run.with_gap(gap),
-                SyncScope::Everything(_) => run.from_the_first(gap),
-                SyncScope::NewNetwork(_) => run.from_the_first(gap).on_a_new_network(),
-            };
-            let mut extent = match scope {
-                SyncScope::Incremental => Extent::Recent,
-                _ => Extent::Complete,
+            let (mut run, mut extent) = match scope {
+                SyncScope::Everything(_) if !Box::pin(self.knows_past(explorer)).await? => {
+                    (run.from_the_first(gap), Extent::Complete)
+                }
+                SyncScope::Incremental | SyncScope::Everything(_) => {
+                    (run.with_gap(gap), Extent::Recent)
+                }
+                SyncScope::NewNetwork(_) => {
+                    (run.from_the_first(gap).on_a_new_network(), Extent::Complete)
+                }
             };
             let (mut shown, mut final_block) = (None, self.hot.store.final_block().await?);
             let mut fork = None;

@@ -9,7 +9,7 @@ use futures_util::TryStreamExt as _;
 use sqlx::{Row as _, SqliteConnection};
 use synod_wallet_core::{
     bdk_wallet::chain::{BlockId, ConfirmationBlockTime},
-    bitcoin::{Amount, OutPoint, ScriptBuf, Transaction, TxOut, Txid},
+    bitcoin::{Amount, BlockHash, OutPoint, ScriptBuf, Transaction, TxOut, Txid},
     wallet::{Excerpt, Wallet},
 };
 
@@ -68,6 +68,28 @@ impl Store {
             found.insert(txid, decode_transaction(txid, row.try_get("raw")?)?);
         }
         Ok(found)
+    }
+
+    /// Returns whether each of some transactions is stored as confirmed in its block, and that block is in the active chain.
+    pub(crate) async fn has_confirmed(
+        &self,
+        confirmed: &[(Txid, BlockHash)],
+    ) -> Result<bool, StoreError> {
+        let query = "SELECT txid, block_hash FROM anchors CROSS JOIN blocks USING (height) CROSS JOIN transactions USING (txid) \
+             WHERE txid IN (SELECT unhex(value) FROM json_each(?)) AND hash = block_hash AND raw IS NOT NULL";
+        let txids = Vec::from_iter(confirmed.iter().map(|(txid, _)| *txid));
+        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(query)
+            .bind(txid_list(&txids))
+            .fetch_all(&mut *self.connection().await?)
+            .await?;
+        let mut stored: BTreeSet<(Txid, BlockHash)> = BTreeSet::new();
+        for (txid, block) in &rows {
+            stored.insert((
+                hash("anchors", "txid", txid)?,
+                hash("anchors", "block_hash", block)?,
+            ));
+        }
+        Ok(confirmed.iter().all(|it| stored.contains(it)))
     }
 
     /// Returns the settled transactions that spend some outputs.
