@@ -14,6 +14,8 @@ use super::{bodies::PAGE, error::of_hot};
 
 /// The most versions of a list that are kept; the cursor of an older one gets 410.
 const MAX_VERSIONS: usize = 16;
+/// The most items of all versions of a list, beyond those of the newest two.
+const MAX_ITEMS: usize = 500_000;
 
 /// Reads the query of a list whose cursors are positions.
 pub(crate) async fn page_range(
@@ -67,12 +69,18 @@ impl<H: Clone, T: Clone> Listings<H, T> {
         let (header, page) = select(query, revision, &version)?;
         if page.next_cursor.is_some() {
             versions.insert(revision, version);
-            if versions.len() > MAX_VERSIONS {
+            while versions.len() > MAX_VERSIONS || count_older(&versions) > MAX_ITEMS {
                 versions.pop_first();
             }
         }
         Ok((header, page))
     }
+}
+
+/// Counts the items of all versions but the newest two.
+fn count_older<H, T>(versions: &BTreeMap<i64, (H, Vec<T>)>) -> usize {
+    let older = versions.values().rev().skip(2);
+    older.map(|(_, items)| items.len()).sum()
 }
 
 fn select<H: Clone, T: Clone>(

@@ -42,6 +42,7 @@ pub use self::{
         export::{Export, ExportFormat},
         pages::{ListPage, PageRange},
         payment_filter::PaymentFilter,
+        raw::RawEntry,
     },
     operations::{
         consolidation::ConsolidationRun,

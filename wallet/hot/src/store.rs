@@ -32,6 +32,7 @@ mod payments;
 mod payout_file;
 mod payout_queue;
 mod payouts;
+pub(crate) mod raw_list;
 pub(crate) mod recipient_labels;
 mod requests;
 mod responses;

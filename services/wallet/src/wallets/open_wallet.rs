@@ -10,11 +10,11 @@ use synod_service::{EventLog, Shutdown};
 use synod_wallet_core::{
     descriptors::DescriptorError,
     keys::AccountKeys,
-    wallet::{Funding, RawCoin, RawTransaction},
+    wallet::{Funding, RawCoin},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
-    hot::{AccountIndex, BatchOptions, HotWallet, Order, Paid},
+    hot::{AccountIndex, BatchOptions, HotWallet, Order, Paid, RawEntry},
 };
 use synod_wallet_offline::home::WalletKind;
 use tokio::sync::Mutex;
@@ -50,7 +50,7 @@ pub struct OpenWallet {
     /// The idempotency keys of the requests that are running.
     pub(crate) request_locks: NameLocks,
     pub(crate) outputs: Listings<WalletState, RawCoin>,
-    pub(crate) transactions: Listings<(), RawTransaction>,
+    pub(crate) transactions: Listings<(), RawEntry>,
     /// Created for the first subscriber.
     pub(super) watch: OnceLock<EventLog>,
     /// Locked after `synced`.

@@ -161,6 +161,7 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
     json!({
         "statements": statements(wallet, explorer, &history).await,
         "outputs": format!("{:?}", wallet.raw_coins().await.expect("outputs")),
+        "raw": raw_transactions(wallet).await,
         "payments": payments,
         "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
         "order": (oldest, total, confirmed),
@@ -168,6 +169,24 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         "deposits": deposits,
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })
+}
+
+/// Checks the order of the raw transactions, and returns them by txid. Within a block, their order depends on when the wallet happened to sync.
+async fn raw_transactions(wallet: &HotWallet) -> Vec<String> {
+    let entries = wallet.raw_transactions().await.expect("a list");
+    let mut all = wallet.describe_raw(entries).await.expect("described");
+    assert!(all.is_sorted_by_key(|it| (it.confirmations.abs(), !it.transaction.is_coinbase())));
+    all.sort_by_key(|it| it.txid);
+    let rows = all.iter().map(|it| {
+        let state = (
+            it.confirmations,
+            it.is_active,
+            it.is_trusted,
+            it.is_immature,
+        );
+        format!("{:?}", (it.txid, state, it.sent, &it.keys, &it.conflicts))
+    });
+    rows.collect()
 }
 
 /// Returns the totals and the confirmed rows of the statements that begin and end at some of the history's blocks.

@@ -6,6 +6,7 @@ pub(super) mod outcomes;
 pub(super) mod pages;
 pub(super) mod payment_filter;
 pub(super) mod payments;
+pub(super) mod raw;
 pub(super) mod references;
 mod rows;
 pub(super) mod statement;

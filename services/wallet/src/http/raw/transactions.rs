@@ -46,7 +46,8 @@ pub(super) async fn list(
     let read = async { Ok(((), wallet.hot().raw_transactions().await?)) };
     let ((), page) = wallet.transactions.page(wallet.hot(), &query, read).await?;
     let mut items = Vec::new();
-    for transaction in page.items {
+    let described = wallet.hot().describe_raw(page.items).await;
+    for transaction in described.map_err(of_hot)? {
         items.push(body(wallet.hot(), &transaction).await?);
     }
     let next_cursor = page.next_cursor;

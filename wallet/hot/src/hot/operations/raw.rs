@@ -1,6 +1,4 @@
-//! Raw transactions: listing them with their conflicts, funding, signing and sending.
-
-use std::cmp::Reverse;
+//! Raw transactions: their fee bumps, funding, signing and sending.
 
 use synod_wallet_core::{
     bdk_wallet::{KeychainKind, chain::BlockId},
@@ -174,28 +172,6 @@ impl HotWallet {
         self.expect_spend(unsigned_txid(funded.transaction.clone()))
             .await?;
         Ok(funded)
-    }
-
-    /// Lists the transactions, newest first. A block's coinbase transaction is newer than the others, and those of one
-    /// second keep their order of arrival.
-    pub async fn raw_transactions(&self) -> Result<Vec<RawTransaction>, HotError> {
-        let all = self.read(|wallet| {
-            let txids = wallet.raw_txids();
-            txids.filter_map(|it| wallet.raw_transaction(it)).collect()
-        });
-        let mut all: Vec<RawTransaction> = all.await?;
-        let txids = Vec::from_iter(all.iter().map(|known| known.txid));
-        let positions = self.positions(&txids).await?;
-        all.sort_by_cached_key(|it| {
-            let arrival = (it.time, positions.get(&it.txid).copied(), it.txid);
-            let is_coinbase = it.transaction.is_coinbase();
-            (it.confirmations.abs(), !is_coinbase, Reverse(arrival))
-        });
-        let times = self.store.network_times(&txids).await?;
-        for known in &mut all {
-            known.time = times.get(&known.txid).copied().unwrap_or(known.time);
-        }
-        Ok(all)
     }
 
     /// Returns the payment whose fee a transaction bumps, and the one that bumps its fee.
