@@ -13,7 +13,7 @@ use synod_primitives::{BlockHash, Header, Height};
 use crate::chain;
 use crate::checksum::row_sum;
 use crate::error::StoreError;
-use crate::row::Columns;
+use crate::row::{Columns, values};
 use crate::statement::{BulkStatement, chunks, value_rows};
 
 pub(crate) const TABLE: &str = "block_parts";
@@ -141,7 +141,10 @@ impl BlockAssembler {
     /// Appends the next part: the columns id, `block_size`, bytes and checksum, starting at
     /// `column`.
     pub(crate) fn push(&mut self, row: &SqliteRow, column: usize) -> Result<(), StoreError> {
-        let row = Columns::new(row, TABLE);
+        self.push_columns(Columns::new(row, TABLE), column)
+    }
+
+    fn push_columns(&mut self, row: Columns<'_>, column: usize) -> Result<(), StoreError> {
         let index = row.int(column)?.rem_euclid(PARTS_PER_BLOCK);
         let (Ok(size), Ok(bytes), Ok(stored)) = (
             row.unsigned(column + 1),
@@ -201,8 +204,8 @@ pub(crate) async fn load(
 ///
 /// # Errors
 /// The range ends after the block.
-pub(crate) async fn load_range(
-    connection: &mut SqliteConnection,
+pub(crate) fn load_range(
+    connection: &rusqlite::Connection,
     hash: BlockHash,
     range: Range<u32>,
 ) -> Result<Option<Bytes>, StoreError> {
@@ -214,23 +217,20 @@ pub(crate) async fn load_range(
             "no such range: {range:?}"
         )));
     }
-    let rows = sqlx::query(
+    let mut statement = connection.prepare_cached(
         "SELECT p.id, p.block_size, p.bytes, p.checksum FROM headers h \
          CROSS JOIN block_parts p ON p.id >= h.id * 1024 + ? AND p.id <= h.id * 1024 + ? \
          WHERE h.hash = ? ORDER BY p.id",
-    )
-    .bind(part_index(first))
-    .bind(part_index(last))
-    .bind(hash.as_bytes().to_vec())
-    .fetch_all(connection)
-    .await?;
-    if rows.is_empty() {
-        return Ok(None);
-    }
+    )?;
+    let parts = (part_index(first), part_index(last));
+    let mut rows = statement.query((parts.0, parts.1, hash.as_bytes().as_slice()))?;
     let mut assembly = BlockAssembler::new(hash);
-    assembly.next = part_index(first);
-    for row in &rows {
-        assembly.push(row, 0)?;
+    assembly.next = parts.0;
+    while let Some(row) = rows.next()? {
+        assembly.push_columns(Columns::from_values(&values(row)?, TABLE), 0)?;
+    }
+    if assembly.next == parts.0 {
+        return Ok(None);
     }
     let start = start - first * PART_SIZE;
     let end = end - first * PART_SIZE;
@@ -275,6 +275,8 @@ pub(crate) async fn load_active(
         if let Some((_, assembly)) = &mut current {
             assembly.push(&row, 3)?;
         }
+        // sqlx reads ahead, so many small blocks would otherwise keep this thread from all other tasks.
+        tokio::task::coop::consume_budget().await;
     }
     finish_active(&mut found, current)?;
     Ok(found)

@@ -7,12 +7,10 @@ use futures_util::TryStreamExt as _;
 use sqlx::SqliteConnection;
 use sqlx::sqlite::SqliteRow;
 use synod_primitives::{BlockHash, Height};
-use synod_storage::{ChainChange, HeaderRecord};
+use synod_storage::ChainChange;
 
 use crate::checksum::row_sum;
 use crate::error::StoreError;
-use crate::header_reader::{BY_HEIGHTS, HEADER_COLUMNS};
-use crate::header_row;
 use crate::row::Columns;
 use crate::state::ChainState;
 use crate::statement::{BulkStatement, chunks, value_rows};
@@ -114,43 +112,6 @@ pub(crate) async fn load(
     let statement = "SELECT a.height, h.hash, a.checksum FROM active_chain a \
         JOIN headers h ON h.id = a.header_id \
         WHERE a.height >= ? AND a.height < ? ORDER BY a.height";
-    load_range(connection, tip, first, limit, statement, |row, height| {
-        let (found, hash) = decode(row)?;
-        if found != height {
-            return Err(StoreError::corrupt(TABLE, height, "the row is missing"));
-        }
-        Ok((hash, hash))
-    })
-    .await
-}
-
-/// Reads the headers of the active chain from `first` on, at most `limit`.
-pub(crate) async fn load_headers(
-    connection: &mut SqliteConnection,
-    tip: Option<(Height, BlockHash)>,
-    first: Height,
-    limit: usize,
-) -> Result<Vec<HeaderRecord>, StoreError> {
-    load_range(connection, tip, first, limit, BY_HEIGHTS, |row, height| {
-        let (_, record, _) = header_row::decode(row)?;
-        if Columns::new(row, TABLE).int(HEADER_COLUMNS)? != checksum(height, &record.hash) {
-            return Err(StoreError::corrupt(TABLE, height, "checksum differs"));
-        }
-        Ok((record.hash, record))
-    })
-    .await
-}
-
-/// Runs a statement over a range of heights. `decode_at` checks that a row belongs to the expected
-/// height, and returns its block with the result.
-async fn load_range<T>(
-    connection: &mut SqliteConnection,
-    tip: Option<(Height, BlockHash)>,
-    first: Height,
-    limit: usize,
-    statement: &'static str,
-    decode_at: impl Fn(&SqliteRow, i64) -> Result<(BlockHash, T), StoreError>,
-) -> Result<Vec<T>, StoreError> {
     let Some((tip_height, tip_hash)) = tip else {
         return Ok(Vec::new());
     };
@@ -159,7 +120,6 @@ async fn load_range<T>(
         .0
         .saturating_add(limit)
         .min(tip_height.0.saturating_add(1));
-    let mut last = None;
     let mut items = Vec::with_capacity(end.saturating_sub(first.0) as usize);
     let mut rows = sqlx::query(statement)
         .bind(i64::from(first.0))
@@ -167,15 +127,17 @@ async fn load_range<T>(
         .fetch(connection);
     let mut next = i64::from(first.0);
     while let Some(row) = rows.try_next().await? {
-        let (hash, item) = decode_at(&row, next)?;
-        last = Some(hash);
-        items.push(item);
+        let (found, hash) = decode(&row)?;
+        if found != next {
+            return Err(StoreError::corrupt(TABLE, next, "the row is missing"));
+        }
+        items.push(hash);
         next += 1;
     }
     if next < i64::from(end) {
         return Err(StoreError::corrupt(TABLE, next, "the row is missing"));
     }
-    if end > tip_height.0 && last.is_some_and(|last| last != tip_hash) {
+    if end > tip_height.0 && items.last().is_some_and(|last| *last != tip_hash) {
         return Err(StoreError::corrupt(TABLE, tip_height, "is not the tip"));
     }
     Ok(items)

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rusqlite::{Connection, OpenFlags, params_from_iter};
+use rusqlite::{Connection, OpenFlags};
 use synod_primitives::OutPoint;
 use synod_storage::Coin;
 
@@ -14,7 +14,7 @@ use crate::coins::{coin_key, decode_coins};
 use crate::connection::{BUSY_TIMEOUT, cache_pages};
 use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::StoreError;
-use crate::keyed::{COINS, KeyedRow};
+use crate::keyed::COINS;
 use crate::options::Options;
 
 /// A blocking, single-threaded connection for coin lookups.
@@ -43,21 +43,7 @@ impl CoinReader {
     /// The database failed, or a coin is damaged.
     pub fn coins(&self, outpoints: &[OutPoint]) -> Result<Vec<(OutPoint, Coin)>, StoreError> {
         let keys: Vec<Vec<u8>> = outpoints.iter().map(coin_key).collect();
-        let mut found: Vec<KeyedRow> = Vec::with_capacity(keys.len());
-        for (statement, keys) in COINS.searches(&keys) {
-            let mut statement = self.connection.prepare_cached(statement)?;
-            // Correctness: dropping the rows ends the read transaction, so no checkpoint waits for
-            // it.
-            let mut rows = statement.query(params_from_iter(keys))?;
-            while let Some(row) = rows.next()? {
-                let blob = |column: usize| {
-                    let value = row.get_ref(column)?;
-                    value.as_blob().map_err(|_| COINS.wrong_column(column))
-                };
-                found.push(COINS.opened(blob(0)?, blob(1)?)?);
-            }
-        }
-        decode_coins(&found)
+        decode_coins(&COINS.find(&self.connection, &keys)?)
     }
 }
 

@@ -8,7 +8,7 @@ use synod_storage::{Coin, CoinsFlush};
 
 use crate::changes::{TransactionLocation, TransactionsFlush};
 use crate::error::StoreError;
-use crate::headers;
+use crate::header_reader::HeaderReader;
 use crate::keyed::{COINS, KeyedRow, TRANSACTIONS};
 use crate::tally::Tallies;
 
@@ -110,14 +110,14 @@ pub(crate) fn decode_location(value: &[u8]) -> Option<(i64, u32, u32)> {
 }
 
 /// Decodes a row as a transaction's location.
-pub(crate) async fn location(
-    connection: &mut SqliteConnection,
+pub(crate) fn location(
+    headers: &HeaderReader,
     txid: Txid,
     value: &[u8],
 ) -> Result<TransactionLocation, StoreError> {
     let (id, offset, length) = decode_location(value)
         .ok_or_else(|| StoreError::corrupt("transactions", txid, "not a location"))?;
-    let header = headers::find_by_id(connection, id).await?;
+    let header = headers.find_by_id(id)?;
     let header = header.ok_or_else(|| StoreError::corrupt("headers", id, "the row is missing"))?;
     Ok(TransactionLocation {
         block: header.hash,

@@ -1,36 +1,40 @@
-//! Synchronous header lookups on the calling thread, for the block tree and for old blocks that have left memory.
+//! Synchronous header lookups on the calling thread: for the block tree, for old blocks that have left memory, and for
+//! clients.
 //!
-//! The connection is not pooled, so clients that occupy the pool cannot delay or fail validation.
+//! The storage has a connection of its own, so clients cannot delay or fail validation.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use rusqlite::{Connection, Row};
-use synod_primitives::{BlockHash, Work};
+use synod_primitives::{BlockHash, Height, Work};
 use synod_storage::HeaderRecord;
 
 use crate::coin_reader::connect;
 use crate::directory::{DATABASE_FILE, DataDirectory};
 use crate::error::StoreError;
 use crate::options::Options;
+use crate::reader::ActiveHeaders;
 use crate::row::Columns;
 use crate::state::ChainState;
 use crate::{chain, header_row, headers};
 
 /// The number of columns of the `headers` table.
-pub(crate) const HEADER_COLUMNS: usize = 12;
+const HEADER_COLUMNS: usize = 12;
 
 const BY_HASH: &str = "SELECT * FROM headers WHERE hash = ?";
+const BY_ID: &str = "SELECT * FROM headers WHERE id = ?";
 const FROM_ID: &str = "SELECT * FROM headers WHERE id >= ? ORDER BY id";
 /// The subquery reads only the index and the active chain, which are far smaller than the headers.
 const STALE: &str = "SELECT * FROM headers WHERE chainwork >= ? AND id IN (SELECT h.id FROM headers h \
     LEFT JOIN active_chain a ON a.height = h.height WHERE a.header_id IS NOT h.id)";
-pub(crate) const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
+const BY_HEIGHTS: &str = "SELECT h.*, a.checksum FROM active_chain a \
     JOIN headers h ON h.id = a.header_id WHERE a.height >= ? AND a.height < ? ORDER BY a.height";
 
 /// A blocking, single-threaded connection for header lookups.
+#[derive(Debug)]
 pub(crate) struct HeaderReader {
-    connection: Connection,
+    pub(crate) connection: Connection,
     _directory: Arc<DataDirectory>,
 }
 
@@ -48,6 +52,14 @@ impl HeaderReader {
     /// Reads a header of any branch.
     pub(crate) fn find(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
         Ok(self.find_with_id(hash)?.map(|(_, record)| record))
+    }
+
+    /// Reads the header with an id.
+    pub(crate) fn find_by_id(&self, id: i64) -> Result<Option<HeaderRecord>, StoreError> {
+        let mut statement = self.connection.prepare_cached(BY_ID)?;
+        let mut rows = statement.query([id])?;
+        let found = rows.next()?.map(decode).transpose()?;
+        Ok(found.map(|(_, record)| record))
     }
 
     fn find_with_id(&self, hash: BlockHash) -> Result<Option<(i64, HeaderRecord)>, StoreError> {
@@ -97,6 +109,27 @@ impl HeaderReader {
         let rows = statement.query([least.to_be_bytes().as_slice()])?;
         rows.and_then(|row| decode(row).map(|(_, record)| record))
             .collect()
+    }
+
+    /// Reads the tip, and at most `limit` headers of its chain from a height on.
+    pub(crate) fn active_from(
+        &self,
+        first: Height,
+        limit: usize,
+    ) -> Result<ActiveHeaders, StoreError> {
+        let snapshot = self.connection.unchecked_transaction()?;
+        let tip = ChainState::load_blocking(&snapshot)?.tip;
+        let above = tip.map_or(0, |(height, _)| height.0.saturating_add(1));
+        let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+        let end = first.0.saturating_add(limit).min(above);
+        let records = self.active(first.0..end)?;
+        if let (Some((height, hash)), Some(last)) = (tip, records.last())
+            && end == above
+            && last.hash != hash
+        {
+            return Err(StoreError::corrupt(chain::TABLE, height, "is not the tip"));
+        }
+        Ok(ActiveHeaders { tip, records })
     }
 
     /// Reads the active headers at these heights, all of which must exist.

@@ -161,27 +161,30 @@ impl KeyedTable {
     }
 
     /// Reads the rows that exist, in no particular order.
-    pub(crate) async fn find(
+    pub(crate) fn find(
         &'static self,
-        connection: &mut SqliteConnection,
+        connection: &rusqlite::Connection,
         keys: &[Vec<u8>],
     ) -> Result<Vec<KeyedRow>, StoreError> {
         let mut found = Vec::with_capacity(keys.len());
         for (statement, keys) in self.searches(keys) {
-            let mut query = sqlx::query(statement);
-            for key in keys {
-                query = query.bind(key.to_vec());
-            }
-            for row in query.fetch_all(&mut *connection).await? {
-                let row = Columns::new(&row, self.name);
-                found.push(self.opened(row.blob(0)?, row.blob(1)?)?);
+            let mut statement = connection.prepare_cached(statement)?;
+            // Correctness: dropping the rows ends the read transaction, so no checkpoint waits for it.
+            let mut rows = statement.query(rusqlite::params_from_iter(keys))?;
+            while let Some(row) = rows.next()? {
+                let blob = |column: usize| {
+                    let value = row.get_ref(column)?;
+                    value.as_blob().map_err(|_| wrong_column(self.name, column))
+                };
+                let key = blob(0)?;
+                found.push((key.to_vec(), self.open(key, blob(1)?)?.to_vec()));
             }
         }
         Ok(found)
     }
 
     /// Returns the statements that find rows, each with the keys to bind, in their order.
-    pub(crate) fn searches<'k>(
+    fn searches<'k>(
         &'static self,
         keys: &'k [Vec<u8>],
     ) -> impl Iterator<Item = (&'static str, impl Iterator<Item = &'k [u8]>)> {
@@ -190,16 +193,6 @@ impl KeyedTable {
             let keys = chunk.iter().chain(padding).map(Vec::as_slice);
             (self.find.of(size), keys)
         })
-    }
-
-    /// Builds a row from its columns.
-    pub(crate) fn opened(&self, key: &[u8], sealed: &[u8]) -> Result<KeyedRow, StoreError> {
-        Ok((key.to_vec(), self.open(key, sealed)?.to_vec()))
-    }
-
-    /// Returns the error for a column that is not a blob.
-    pub(crate) fn wrong_column(&self, index: usize) -> StoreError {
-        wrong_column(self.name, index)
     }
 
     /// Reads the buckets of the keys and checks them against the tallies, which proves that any key

@@ -32,6 +32,7 @@ mod headers;
 mod identity;
 mod keyed;
 mod log_limit;
+mod lookups;
 mod maintenance;
 mod mark;
 mod meta;
@@ -70,7 +71,7 @@ pub use network::{SPEC_RECORD, StoredNetwork, stored_network};
 pub use open::Store;
 pub use options::Options;
 pub use read_only::ReadOnlyStore;
-pub use reader::{ActiveHeaders, DatabaseStatus, Reader};
+pub use reader::{ActiveHeaders, DatabaseStatus, IndexProgress, Reader};
 pub use rebuild::{
     REINDEX_DIRECTORY, SNAPSHOT_DIRECTORY, Salvage, backup, has_database, install_rebuilt,
 };

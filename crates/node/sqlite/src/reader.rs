@@ -19,6 +19,7 @@ use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::header_reader::HeaderReader;
 use crate::keyed::COINS;
+use crate::lookups::Lookups;
 use crate::options::Options;
 use crate::recent_transactions::RecentTransactions;
 use crate::state::ChainState;
@@ -44,6 +45,23 @@ pub struct DatabaseStatus {
     pub pruned_below: Height,
 }
 
+/// How far the transaction index has followed the active chain.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct IndexProgress {
+    /// The active tip; `None` in a new database.
+    pub tip: Option<(Height, BlockHash)>,
+    /// The block that the index, including its in-memory part, is up to date with.
+    pub indexed: Option<BlockHash>,
+}
+
+impl IndexProgress {
+    /// Returns whether the index is at another block than the tip.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        self.indexed != self.tip.map(|(_, hash)| hash)
+    }
+}
+
 /// A consistent snapshot of headers of the active chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ActiveHeaders {
@@ -55,13 +73,17 @@ pub struct ActiveHeaders {
 
 /// Reads what is committed; clones share the connections.
 ///
+/// Reads of single rows run on the calling thread, and never wait for a connection.
+///
 /// Every result is checked against a hash or its row's checksum. Methods that take a block hash
 /// fail if the header is missing: a node knows its headers, so that means corruption.
 #[derive(Clone, Debug)]
 pub struct Reader {
     pool: SqlitePool,
+    lookups: Arc<Lookups>,
     /// The connections of [`Self::for_storage`].
     storage_pool: SqlitePool,
+    storage_lookups: Arc<Lookups>,
     /// Held during a scan of the coins, so that scans take one connection and one core in all.
     scanning: Arc<tokio::sync::Mutex<()>>,
     directory: Arc<DataDirectory>,
@@ -78,9 +100,13 @@ impl Reader {
         directory: Arc<DataDirectory>,
         options: Options,
     ) -> Self {
+        let lookups = || Arc::new(Lookups::new(Arc::clone(&directory), &options));
+        let (lookups, storage_lookups) = (lookups(), lookups());
         Self {
             pool,
+            lookups,
             storage_pool,
+            storage_lookups,
             scanning: Arc::default(),
             directory,
             options,
@@ -93,6 +119,7 @@ impl Reader {
     /// Changes to the connections that clients cannot occupy: a read of the storage that times out stops the node.
     pub(crate) fn for_storage(mut self) -> Self {
         self.pool = self.storage_pool.clone();
+        self.lookups = Arc::clone(&self.storage_lookups);
         self
     }
 
@@ -142,9 +169,23 @@ impl Reader {
         })
     }
 
+    /// Returns the tips of the chain and of the transaction index.
+    ///
+    /// # Errors
+    /// The database failed or is damaged.
+    pub async fn index_progress(&self) -> Result<IndexProgress, StoreError> {
+        let recent_tip = self.recent.tip();
+        let state = self.state().await?;
+        Ok(IndexProgress {
+            tip: state.tip,
+            indexed: recent_tip.or(state.transactions_tip),
+        })
+    }
+
     /// Reads the state row, with one statement where [`Reader::status`] also counts the coins.
     pub(crate) async fn state(&self) -> Result<ChainState, StoreError> {
-        ChainState::load(&mut *self.pool.acquire().await?).await
+        self.look_up(|it| ChainState::load_blocking(&it.connection))
+            .await
     }
 
     /// Returns the height below which blocks and undo data may have been removed.
@@ -191,11 +232,8 @@ impl Reader {
     /// # Errors
     /// The database failed, the header is damaged or not there.
     pub async fn header(&self, hash: BlockHash) -> Result<HeaderRecord, StoreError> {
-        let mut connection = self.pool.acquire().await?;
-        Ok(self
-            .damage
-            .observe(headers::find(&mut connection, hash).await)?
-            .1)
+        let found = self.find_header(hash).await?;
+        found.ok_or_else(|| headers::unknown(hash))
     }
 
     /// Looks up a header by an untrusted hash; `None` if it is not stored.
@@ -205,12 +243,11 @@ impl Reader {
     /// # Errors
     /// The database failed, or the header is damaged.
     pub async fn find_header(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
-        let mut connection = self.pool.acquire().await?;
-        self.damage
-            .observe(headers::find_optional(&mut connection, hash).await)
+        self.look_up(|it| it.find(hash)).await
     }
 
-    /// Reads the headers of the active chain from a height on, at most `limit`, and the tip.
+    /// Reads the headers of the active chain from a height on, at most `limit`, and the tip. A thousand keep the
+    /// calling thread busy for milliseconds.
     ///
     /// # Errors
     /// The database failed, or a row is damaged or missing.
@@ -219,12 +256,7 @@ impl Reader {
         first: Height,
         limit: usize,
     ) -> Result<ActiveHeaders, StoreError> {
-        let mut snapshot = self.snapshot().await?;
-        let tip = ChainState::load(&mut snapshot).await?.tip;
-        let records = self
-            .damage
-            .observe(chain::load_headers(&mut snapshot, tip, first, limit).await)?;
-        Ok(ActiveHeaders { tip, records })
+        self.look_up(|it| it.active_from(first, limit)).await
     }
 
     /// Reads the hashes of the active chain from a height on, at most `limit`.
@@ -247,10 +279,8 @@ impl Reader {
     /// # Errors
     /// The database failed, or the row is damaged or missing.
     pub async fn active_hash(&self, height: Height) -> Result<Option<BlockHash>, StoreError> {
-        let mut snapshot = self.snapshot().await?;
-        let tip = ChainState::load(&mut snapshot).await?.tip;
-        self.damage
-            .observe(chain::find(&mut snapshot, tip, height).await)
+        let found = self.active_headers(height, 1).await?;
+        Ok(found.records.first().map(|record| record.hash))
     }
 
     /// Reads a raw block; `None` when only its header is there, or it was pruned.
@@ -295,12 +325,8 @@ impl Reader {
         hash: BlockHash,
         range: Range<u32>,
     ) -> Result<Option<Bytes>, StoreError> {
-        let mut connection = self.pool.acquire().await?;
-        let found = self
-            .damage
-            .observe(blocks::load_range(&mut connection, hash, range).await)?;
-        drop(connection);
-        match found {
+        let found = self.look_up(|it| blocks::load_range(&it.connection, hash, range));
+        match found.await? {
             Some(bytes) => Ok(Some(bytes)),
             None => {
                 self.explain_absence("block_parts", hash, BlockStatus::has_block)
@@ -410,8 +436,19 @@ impl Reader {
 
     /// Closes the connections; calls that wait for one fail.
     pub async fn close(&self) {
+        self.lookups.close();
+        self.storage_lookups.close();
         self.pool.close().await;
         self.storage_pool.close().await;
+    }
+
+    /// Runs a short read on this thread. A task that makes many lets others run in between.
+    async fn look_up<T>(
+        &self,
+        read: impl FnOnce(&HeaderReader) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        tokio::task::coop::consume_budget().await;
+        self.damage.observe(self.lookups.run(read))
     }
 
     pub(crate) fn snapshot(

@@ -21,12 +21,7 @@ impl Reader {
     /// The database failed, or a coin is damaged.
     pub async fn coins(&self, outpoints: &[OutPoint]) -> Result<Vec<(OutPoint, Coin)>, StoreError> {
         let keys: Vec<Vec<u8>> = outpoints.iter().map(coin_key).collect();
-        let mut connection = self.pool.acquire().await?;
-        decode_coins(
-            &self
-                .damage
-                .observe(COINS.find(&mut connection, &keys).await)?,
-        )
+        decode_coins(&self.look_up(|it| COINS.find(&it.connection, &keys)).await?)
     }
 
     /// Reads the coins that exist, and proves that the others are absent.
@@ -90,14 +85,12 @@ impl Reader {
         if let Some(location) = self.recent.location(txid) {
             return Ok(Some(location));
         }
-        let mut snapshot = self.snapshot().await?;
-        let found = TRANSACTIONS
-            .find(&mut snapshot, &[txid.as_bytes().to_vec()])
-            .await;
-        match self.damage.observe(found)?.first() {
-            Some((_, value)) => location(&mut snapshot, txid, value).await.map(Some),
-            None => Ok(None),
-        }
+        self.look_up(|it| {
+            let found = TRANSACTIONS.find(&it.connection, &[txid.as_bytes().to_vec()])?;
+            let value = found.first().map(|(_, value)| value);
+            value.map(|value| location(it, txid, value)).transpose()
+        })
+        .await
     }
 
     /// Locates a transaction; `None` is proven.
@@ -119,7 +112,7 @@ impl Reader {
             .damage
             .observe(TRANSACTIONS.find_proven(&mut snapshot, &keys).await)?;
         match found.first() {
-            Some((_, value)) => location(&mut snapshot, txid, value).await.map(Some),
+            Some((_, value)) => self.look_up(|it| location(it, txid, value)).await.map(Some),
             None => Ok(None),
         }
     }

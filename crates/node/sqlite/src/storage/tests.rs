@@ -1,3 +1,4 @@
+use futures_util::FutureExt as _;
 use synod_chainspec::genesis_block;
 use synod_ledger::CoinScript;
 use synod_primitives::{Amount, Header, Txid, Work};
@@ -215,4 +216,46 @@ fn clients_that_hold_every_connection_do_not_stop_the_storage() {
     // A connection returns to its pool in a task.
     let _context = fixture.runtime.enter();
     drop(held);
+}
+
+#[test]
+fn lookups_do_not_wait_for_the_connections_of_long_reads() {
+    let mut fixture = Fixture::new();
+    let (hash, batch) = batch(1, 100);
+    let raw = batch.blocks[0].1.clone();
+    fixture.storage.commit(batch).expect("commits");
+    fixture.storage.retry().expect("written");
+    let reader = &fixture.reader;
+    fixture.runtime.block_on(async {
+        let mut held = Vec::new();
+        for _ in 0..Options::default().read_connections {
+            held.push(reader.snapshot().await.expect("a free connection"));
+        }
+        assert_eq!(reader.header(hash).await.expect("reads").hash, hash);
+        let range = reader.block_range(hash, 4..80).await.expect("reads");
+        assert_eq!(range, Some(raw.slice(4..80)));
+        let location = reader.transaction_location(outpoint(1).txid).await;
+        assert_eq!(location.expect("reads"), None);
+        reader.active_hash(Height(0)).await.expect("reads");
+        reader.index_progress().await.expect("reads");
+    });
+}
+
+#[test]
+fn scans_take_one_connection_in_all() {
+    let fixture = Fixture::new();
+    let reader = &fixture.reader;
+    fixture.runtime.block_on(async {
+        let connections = Options::default().read_connections;
+        let scan = |_| Box::pin(reader.scan_coins(|_, _| Ok(())));
+        let mut scans: Vec<_> = (0..connections).map(scan).collect();
+        // Each scan asks for what it needs, and is then left waiting with it.
+        for scan in &mut scans {
+            assert!(scan.as_mut().now_or_never().is_none());
+        }
+        let mut held = Vec::new();
+        for _ in 1..connections {
+            held.push(reader.snapshot().await.expect("a free connection"));
+        }
+    });
 }
