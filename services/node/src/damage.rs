@@ -4,7 +4,6 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use bytes::Bytes;
-use synod_ledger::Rules;
 use synod_node_core::{BlockCopy, HeaderRecord};
 use synod_primitives::BlockHash;
 use synod_service::ApiError;
@@ -61,8 +60,7 @@ pub(crate) async fn replace_block(
     record: &HeaderRecord,
     raw: &Bytes,
 ) -> Result<(), ApiError> {
-    let copy =
-        BlockCopy::validate(raw, record, &Rules::from(&state.spec)).map_err(error::refused)?;
+    let copy = BlockCopy::validate(raw, record, &state.rules).map_err(error::refused)?;
     let replaced = state
         .chain
         .run(move |node, _| node.chain_mut().replace_block(&copy));

@@ -90,11 +90,12 @@ pub fn openapi() -> utoipa::openapi::OpenApi {
 fn request_routes(
     limits: &RouteLimits,
     state: Option<&AppState>,
-) -> [(RouteClass, OpenApiRouter<AppState>); 15] {
+) -> [(RouteClass, OpenApiRouter<AppState>); 16] {
     [
         (limits.reads(), chain::routes()),
         (limits.barriers(), chain::barrier_routes()),
         (limits.heavy_reads(), blocks::routes()),
+        (limits.reads(), blocks::header_routes()),
         (limits.reads(), transactions::routes()),
         (limits.reads(), outputs::routes()),
         (limits.reads(), mempool::routes()),

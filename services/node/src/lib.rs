@@ -39,6 +39,7 @@ mod data_files;
 mod events;
 pub mod http;
 mod locks;
+mod long_reads;
 pub mod mempool_store;
 pub mod mining;
 mod monitor;

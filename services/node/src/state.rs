@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use synod_chainspec::ChainSpec;
+use synod_chainspec::{ChainId, ChainSpec};
 use synod_gossip::PeerNetwork;
+use synod_ledger::Rules;
 use synod_primitives::CompactTarget;
 use synod_service::{EventLog, Shutdown, Token};
 use synod_sqlite::Reader;
@@ -12,6 +13,7 @@ use crate::chain::ChainHandle;
 use crate::coin_stats::CoinStatsIndex;
 use crate::http::dev::DevState;
 use crate::http::response_cache::ResponseCaches;
+use crate::long_reads::LongReads;
 use crate::mining::Templates;
 use crate::monitor::Monitor;
 use crate::peers::GossipAdapter;
@@ -27,6 +29,10 @@ pub struct AppState(Arc<Parts>);
 pub struct Parts {
     /// The network.
     pub spec: ChainSpec,
+    /// The id of `spec`, which is a hash of all its consensus parameters.
+    pub(crate) chain_id: ChainId,
+    /// The ledger's rules under `spec`.
+    pub(crate) rules: Rules,
     /// The chain thread: all changes, the current tip, the mempool for reading.
     pub chain: ChainHandle,
     /// Reads blocks, headers and transactions without the chain thread.
@@ -51,6 +57,8 @@ pub struct Parts {
     pub stake: StakeState,
     /// Blocks and finished responses that may be requested again.
     pub caches: ResponseCaches,
+    /// The queues of long reads.
+    pub(crate) long_reads: LongReads,
     /// The operator's token.
     pub token: Token,
     /// See [`NodeConfig::peer_key`](crate::NodeConfig::peer_key).

@@ -60,6 +60,8 @@ pub(super) struct SharedFlags {
     pub(super) journaled: Arc<AtomicU64>,
     /// The height below which blocks were pruned.
     pub(super) pruned_below: Arc<AtomicU32>,
+    /// How many blocks the valid headers with the most work are ahead of the tip.
+    pub(super) headers_ahead: Arc<AtomicU32>,
     /// The members that decide on blocks, as of about a second ago.
     pub(super) members: Arc<ArcSwapOption<MemberOverview>>,
     /// The round of the read barrier that is passed, and the height that passes it.
@@ -124,6 +126,11 @@ impl ChainHandle {
     #[must_use]
     pub fn prune_height(&self) -> Option<u32> {
         Some(self.flags.pruned_below.load(Ordering::Acquire)).filter(|height| *height > 0)
+    }
+
+    /// Returns how many blocks the valid headers with the most work are ahead of the tip; never waits.
+    pub(crate) fn headers_ahead(&self) -> u32 {
+        self.flags.headers_ahead.load(Ordering::Acquire)
     }
 
     /// Returns the members that decide on blocks, as they were when the engine last had something to do; never

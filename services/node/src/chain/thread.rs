@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use synod_engine::Millis;
-use synod_node_core::{Event, Node, StorageError, SubmittedTransaction};
+use synod_node_core::{BlockStatus, BlockTree, Event, Node, StorageError, SubmittedTransaction};
 use tokio::sync::mpsc;
 
 use super::Unavailable;
@@ -138,6 +138,8 @@ impl ChainThread {
         self.flags
             .pruned_below
             .store(pruned_below, Ordering::Release);
+        let ahead = headers_ahead(self.node.chain().tree());
+        self.flags.headers_ahead.store(ahead, Ordering::Release);
         let has_more_blocks = !self.blocks.is_empty();
         let published = self
             .publisher
@@ -303,4 +305,13 @@ impl ChainThread {
         self.tolerate_full_disk(processed.map(|()| Vec::new()))?;
         Ok(events)
     }
+}
+
+fn headers_ahead(tree: &BlockTree) -> u32 {
+    let tip = &tree.entry(tree.tip()).record;
+    let ends = tree.header_ends().map(|it| &tree.entry(it).record);
+    let missing = ends.filter(|it| it.status == BlockStatus::HeaderOnly);
+    let best = missing.max_by_key(|it| it.chainwork);
+    let best = best.filter(|it| it.chainwork > tip.chainwork);
+    best.map_or(0, |it| it.height.0.saturating_sub(tip.height.0))
 }

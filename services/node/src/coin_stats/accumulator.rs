@@ -23,8 +23,12 @@ pub(super) struct Accumulator {
 }
 
 impl Accumulator {
-    /// Scans the coins table.
+    /// Scans the coins table, on another thread than those that handle requests.
     pub(super) async fn scan(reader: &Reader) -> Result<Self, StoreError> {
+        synod_service::off_runtime(Self::scan_here(reader.clone())).await
+    }
+
+    async fn scan_here(reader: Reader) -> Result<Self, StoreError> {
         let mut muhash = MuHash::new();
         let (mut coins, mut total_sat) = (0, 0);
         let scan = reader.scan_coins(|outpoint, bytes| {

@@ -3,6 +3,7 @@
 mod at;
 mod certificate;
 mod finality;
+mod header;
 mod json;
 pub(crate) mod load;
 pub(crate) mod lookup;
@@ -13,12 +14,10 @@ mod show;
 mod spent;
 mod transaction_offsets;
 
-use axum::Extension;
 use synod_service::routes;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::AppState;
-use json::Renderers;
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
@@ -28,5 +27,9 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(spent::get_spent_coins))
         .routes(routes!(finality::get_finality))
         .routes(routes!(at::get_block_at))
-        .layer(Extension(Renderers::default()))
+}
+
+/// The lookup of a header, which reads no block.
+pub(crate) fn header_routes() -> OpenApiRouter<AppState> {
+    OpenApiRouter::new().routes(routes!(header::get_header))
 }

@@ -1,6 +1,7 @@
 //! Reading transactions.
 
 pub(crate) mod confirmed;
+mod context;
 mod raw;
 mod show;
 mod unconfirmed;
@@ -16,6 +17,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(show::get_transaction))
         .routes(routes!(raw::get_raw_transaction))
+        .routes(routes!(context::get_transaction_context))
 }
 
 /// Runs a lookup in the mempool and the chain, and repeats it after a miss.

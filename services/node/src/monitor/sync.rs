@@ -2,7 +2,6 @@
 
 use synod_gossip::PeerState;
 use synod_gossip::registry::PeerAhead;
-use synod_ledger::Rules;
 use synod_node_core::{BlockTemplate, ChainView};
 use synod_primitives::PeerId;
 
@@ -211,7 +210,7 @@ pub(crate) fn future_template(state: &AppState, template: &BlockTemplate) -> Opt
     let now = clock::now();
     let wait_s = u64::from(template.min_time).checked_sub(now)?;
     let ahead_s = u64::from(state.chain.view().header.time).saturating_sub(now);
-    let allowed_s = Rules::from(&state.spec).max_future_s(template.height);
+    let allowed_s = state.rules.max_future_s(template.height);
     (wait_s.min(ahead_s) > allowed_s && !super::is_test_network(state))
         .then(|| future_tip(state, ahead_s))
 }

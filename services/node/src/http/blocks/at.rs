@@ -1,13 +1,12 @@
 //! `GET /v1/blocks/at/{height}`.
 
-use axum::Extension;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use synod_api::node::BlockBody;
 use synod_service::{ApiError, Path, Query, cache};
 
-use super::json::{BlockQuery, Renderers};
+use super::json::{self, BlockQuery};
 use super::load;
 use crate::http::problems::BlockProblem;
 use crate::http::render::response::{binary, wants_raw};
@@ -30,7 +29,6 @@ use crate::state::AppState;
 )]
 pub(crate) async fn get_block_at(
     State(state): State<AppState>,
-    Extension(renderers): Extension<Renderers>,
     Path(height): Path<u32>,
     Query(query): Query<BlockQuery>,
     headers: HeaderMap,
@@ -44,5 +42,5 @@ pub(crate) async fn get_block_at(
             binary(raw)
         }));
     }
-    renderers.answer(&state, located, query, &headers).await
+    json::answer(&state, located, query, &headers).await
 }

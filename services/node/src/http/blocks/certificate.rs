@@ -3,8 +3,8 @@
 use synod_api::HashHex;
 use synod_api::HexBytes;
 use synod_api::node::{BlockRef, CertificateBody, MemberSignature};
-use synod_primitives::{Block, BlockHash, Height};
-use synod_seal::{Certificate, find_seal};
+use synod_primitives::{BlockHash, Height};
+use synod_seal::{Certificate, SealedHeader, find_seal};
 use synod_service::ApiError;
 
 use crate::http::error;
@@ -39,28 +39,28 @@ pub(super) async fn find(
             return Ok(Some((certificate, body)));
         }
         let Some(next) = next else { break };
-        headers.push(HexBytes::from(&next.header().encode()[..]));
+        headers.push(HexBytes::from(&next.header.encode()[..]));
         block = synod_engine::FinalBlock {
             height: block.height.next(),
-            hash: next.hash(),
+            hash: next.header.block_hash(),
         };
     }
     Ok(None)
 }
 
-async fn next_block(state: &AppState, height: Height) -> Result<Option<Block>, ApiError> {
-    let next = state
-        .chain
-        .query(move |node, _| node.chain().active_hash(height.next()));
-    let Some(hash) = next.await.map_err(error::unavailable)? else {
+/// Reads the header and the coinbase of the next block, which has the seal.
+async fn next_block(state: &AppState, height: Height) -> Result<Option<SealedHeader>, ApiError> {
+    let next = state.reader.active_hash(height.next()).await;
+    let Some(hash) = next.map_err(error::store)? else {
         return Ok(None);
     };
-    let raw = state.reader.block(hash).await.map_err(error::store)?;
-    Ok(raw.and_then(|raw| Block::decode(&raw).ok()))
+    let found = state.reader.headers_with_proofs(&[hash]).await;
+    let found = found.map_err(error::store)?.pop();
+    Ok(found.and_then(|(header, proof)| SealedHeader::decode_proof(header, &proof).ok()))
 }
 
-fn certificate_in(block: &Block, parent: &BlockHash) -> Option<Certificate> {
-    let seal = find_seal(block.transactions().first()?).ok()?;
+fn certificate_in(block: &SealedHeader, parent: &BlockHash) -> Option<Certificate> {
+    let seal = find_seal(&block.coinbase).ok()?;
     let certificate = seal.sections.certificate()?;
     (certificate.hash == *parent).then(|| certificate.clone())
 }

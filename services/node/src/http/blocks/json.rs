@@ -1,7 +1,5 @@
 //! Blocks in JSON.
 
-use std::sync::Arc;
-
 use axum::http::HeaderMap;
 use axum::response::Response;
 use bytes::Bytes;
@@ -10,20 +8,13 @@ use synod_api::HashHex;
 use synod_api::node::{Finalized, TipStatus};
 use synod_primitives::{Block, BlockHash};
 use synod_service::{ApiError, cache};
-use tokio::sync::Semaphore;
 
 use super::load;
 use super::lookup::LocatedBlock;
 use crate::http::render::block::{LoadedBlock, block};
 use crate::http::render::{finalized, response};
+use crate::long_reads::MAX_INLINE_BYTES;
 use crate::state::AppState;
-
-/// The most blocks that are converted to JSON at once; further requests wait.
-///
-/// Security: converting one block can take a hundred megabytes.
-const MAX_CONCURRENT_BLOCKS: usize = 4;
-/// The largest block whose summary is not worth a switch to another thread, in bytes.
-const MAX_INLINE_BYTES: usize = 4 << 10;
 
 /// How the transactions of a block are shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -49,104 +40,74 @@ impl BlockQuery {
     }
 }
 
-/// Limits how many blocks are converted at once.
-#[derive(Clone)]
-pub(crate) struct Renderers(Arc<Semaphore>);
-
-impl Default for Renderers {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(MAX_CONCURRENT_BLOCKS)))
+/// Responds with a block in JSON.
+///
+/// # Errors
+/// 404: only its header is stored. The store failed.
+pub(crate) async fn answer(
+    state: &AppState,
+    located: LocatedBlock,
+    query: BlockQuery,
+    headers: &HeaderMap,
+) -> Result<Response, ApiError> {
+    let finalized = finalized(&state.chain.view());
+    let height = finalized.as_ref().map(|it| it.height);
+    let etag = etag(&located, height, query.transactions);
+    if let Some(response) = response::not_modified(headers, &etag) {
+        return Ok(response);
     }
+    let key = (located.record.hash, located.tip.1, query.is_full());
+    // Finality can change while the tip stays, so such responses are not cached.
+    let written = if located.is_active && finalized.is_none() {
+        let write = write(state, located, finalized, query);
+        let answers = &state.caches.block_responses;
+        answers.get_or_insert_async(&key, write).await?
+    } else {
+        write(state, located, finalized, query).await?
+    };
+    Ok(cache::revalidated(headers, &etag, || {
+        response::json_bytes(written)
+    }))
 }
 
-impl Renderers {
-    /// Responds with a block in JSON.
-    ///
-    /// # Errors
-    /// 404: only its header is stored. The store failed.
-    pub(crate) async fn answer(
-        &self,
-        state: &AppState,
-        located: LocatedBlock,
-        query: BlockQuery,
-        headers: &HeaderMap,
-    ) -> Result<Response, ApiError> {
-        let finalized = finalized(&state.chain.view());
-        let height = finalized.as_ref().map(|it| it.height);
-        let etag = etag(&located, height, query.transactions);
-        if let Some(response) = response::not_modified(headers, &etag) {
-            return Ok(response);
-        }
-        let key = (located.record.hash, located.tip.1, query.is_full());
-        // Finality can change while the tip stays, so such responses are not cached.
-        let written = if located.is_active && finalized.is_none() {
-            let write = self.write(state, located, finalized, query);
-            let answers = &state.caches.block_responses;
-            answers.get_or_insert_async(&key, write).await?
-        } else {
-            self.write(state, located, finalized, query).await?
-        };
-        Ok(cache::revalidated(headers, &etag, || {
-            response::json_bytes(written)
-        }))
-    }
+/// Responds from the cache, if it has the block for the current tip.
+pub(crate) fn cached(
+    state: &AppState,
+    hash: HashHex,
+    query: BlockQuery,
+    headers: &HeaderMap,
+) -> Option<Response> {
+    let hash = BlockHash::from_bytes(hash.to_internal());
+    let tip = state.chain.view().hash;
+    let answers = &state.caches.block_responses;
+    let written = answers.get(&(hash, tip, query.is_full()))?;
+    let etag = tag((hash, tip), None, TipStatus::Active, query.transactions);
+    Some(cache::revalidated(headers, &etag, || {
+        response::json_bytes(written)
+    }))
+}
 
-    /// Responds from the cache, if it has the block for the current tip.
-    pub(crate) fn cached(
-        state: &AppState,
-        hash: HashHex,
-        query: BlockQuery,
-        headers: &HeaderMap,
-    ) -> Option<Response> {
-        let hash = BlockHash::from_bytes(hash.to_internal());
-        let tip = state.chain.view().hash;
-        let answers = &state.caches.block_responses;
-        let written = answers.get(&(hash, tip, query.is_full()))?;
-        let etag = tag((hash, tip), None, TipStatus::Active, query.transactions);
-        Some(cache::revalidated(headers, &etag, || {
-            response::json_bytes(written)
-        }))
-    }
-
-    async fn write(
-        &self,
-        state: &AppState,
-        located: LocatedBlock,
-        finalized: Option<Finalized>,
-        query: BlockQuery,
-    ) -> Result<Bytes, ApiError> {
-        let slot = Arc::clone(&self.0)
-            .acquire_owned()
-            .await
-            .map_err(ApiError::internal)?;
-        let raw = load::raw(state, located.record.hash).await?;
-        let undo = load::undo(state, &located).await?;
-        let is_cheap = !query.is_full() && raw.len() <= MAX_INLINE_BYTES;
-        let state = state.clone();
-        let write = move || {
-            // The thread goes on if the client disconnects, so it holds the slot.
-            let _slot = slot;
-            let damaged = |cause| ApiError::internal(format!("block: {cause}"));
-            let decoded = Block::decode(&raw).map_err(damaged)?;
-            let loaded = LoadedBlock {
-                located,
-                block: decoded,
-                undo,
-            };
-            response::to_json(&block(
-                &loaded,
-                &state.spec,
-                finalized.as_ref(),
-                query.is_full(),
-            )?)
+async fn write(
+    state: &AppState,
+    located: LocatedBlock,
+    finalized: Option<Finalized>,
+    query: BlockQuery,
+) -> Result<Bytes, ApiError> {
+    let raw = load::raw(state, located.record.hash).await?;
+    let (is_long, turns) = (raw.len() > MAX_INLINE_BYTES, &state.long_reads.conversions);
+    let state = state.clone();
+    let write = async move {
+        let damaged = |cause| ApiError::internal(format!("block: {cause}"));
+        let undo = load::undo(&state, &located).await?;
+        let loaded = LoadedBlock {
+            located,
+            block: Block::decode(&raw).map_err(damaged)?,
+            undo,
         };
-        if is_cheap {
-            return write();
-        }
-        tokio::task::spawn_blocking(write)
-            .await
-            .map_err(ApiError::internal)?
-    }
+        let body = block(&loaded, &state.rules, finalized.as_ref(), query.is_full())?;
+        response::to_json(&body)
+    };
+    turns.run_if(is_long, write).await
 }
 
 /// Returns a tag of everything that the JSON depends on: the block and its status, the tip, which

@@ -13,6 +13,7 @@ use super::transaction_offsets::transaction_offsets;
 use crate::http::error;
 use crate::http::problems::BlockProblem;
 use crate::http::response_cache::{BlockSpent, SpentIndex};
+use crate::long_reads::MAX_INLINE_ITEMS;
 use crate::state::AppState;
 
 /// Finds a block of any branch.
@@ -107,16 +108,37 @@ pub(crate) async fn undo(
     state: &AppState,
     located: &LocatedBlock,
 ) -> Result<Option<BlockUndo>, ApiError> {
+    decode_undo(located, raw_undo(state, located).await?.as_deref())
+}
+
+/// Reads the input of [`decode_undo`].
+pub(super) async fn raw_undo(
+    state: &AppState,
+    located: &LocatedBlock,
+) -> Result<Option<Bytes>, ApiError> {
+    if located.record.height == Height::GENESIS {
+        return Ok(None);
+    }
+    state
+        .reader
+        .undo(located.record.hash)
+        .await
+        .map_err(error::store)
+}
+
+pub(super) fn decode_undo(
+    located: &LocatedBlock,
+    raw: Option<&[u8]>,
+) -> Result<Option<BlockUndo>, ApiError> {
     let hash = located.record.hash;
     if located.record.height == Height::GENESIS {
         // Its coinbase spends nothing, and it is never disconnected.
         return Ok(Some(BlockUndo::default()));
     }
-    let Some(bytes) = state.reader.undo(hash).await.map_err(error::store)? else {
-        return Ok(None);
-    };
     let damaged = |cause| ApiError::internal(format!("undo data of {hash}: {cause}"));
-    BlockUndo::decode(&bytes, hash).map(Some).map_err(damaged)
+    raw.map(|it| BlockUndo::decode(it, hash))
+        .transpose()
+        .map_err(damaged)
 }
 
 /// Reads the offsets of a block's transactions and the coins that they spent.
@@ -127,18 +149,25 @@ pub(crate) async fn spent(
     state: &AppState,
     located: &LocatedBlock,
 ) -> Result<SpentIndex, ApiError> {
-    let hash = located.record.hash;
     let load = async {
-        let raw = raw(state, hash).await?;
-        let undo = undo(state, located).await?;
-        let damaged = |what: &dyn std::fmt::Display| ApiError::internal(format!("{hash}: {what}"));
-        let undo = undo.ok_or_else(|| damaged(&"undo data is missing"))?;
-        let (offsets, first_inputs) = transaction_offsets(&raw).map_err(|error| damaged(&error))?;
-        Ok(SpentIndex(Arc::new(BlockSpent {
-            offsets,
-            first_inputs,
-            undo,
-        })))
+        let is_long = located.record.transaction_count as usize > MAX_INLINE_ITEMS;
+        let index = index_spent(state.clone(), located.clone());
+        state.long_reads.excerpts.run_if(is_long, index).await
     };
-    state.caches.spent.get_or_insert_async(&hash, load).await
+    let hash = &located.record.hash;
+    state.caches.spent.get_or_insert_async(hash, load).await
+}
+
+async fn index_spent(state: AppState, located: LocatedBlock) -> Result<SpentIndex, ApiError> {
+    let hash = located.record.hash;
+    let raw = raw(&state, hash).await?;
+    let undo = undo(&state, &located).await?;
+    let damaged = |what: &dyn std::fmt::Display| ApiError::internal(format!("{hash}: {what}"));
+    let undo = undo.ok_or_else(|| damaged(&"undo data is missing"))?;
+    let (offsets, first_inputs) = transaction_offsets(&raw).map_err(|error| damaged(&error))?;
+    Ok(SpentIndex(Arc::new(BlockSpent {
+        offsets,
+        first_inputs,
+        undo,
+    })))
 }

@@ -1,6 +1,5 @@
 //! `GET /v1/blocks/{hash}`.
 
-use axum::Extension;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
@@ -8,7 +7,7 @@ use synod_api::HashHex;
 use synod_api::node::BlockBody;
 use synod_service::{ApiError, Query};
 
-use super::json::{BlockQuery, Renderers};
+use super::json::{self, BlockQuery};
 use super::path::BlockPath;
 use super::{load, raw};
 use crate::http::problems::BlockProblem;
@@ -33,7 +32,6 @@ use crate::state::AppState;
 )]
 pub(crate) async fn get_block(
     State(state): State<AppState>,
-    Extension(renderers): Extension<Renderers>,
     BlockPath(hash): BlockPath,
     Query(query): Query<BlockQuery>,
     headers: HeaderMap,
@@ -41,9 +39,9 @@ pub(crate) async fn get_block(
     if response::wants_raw(&headers) {
         return raw::answer(&state, hash, &headers).await;
     }
-    if let Some(cached) = Renderers::cached(&state, hash, query, &headers) {
+    if let Some(cached) = json::cached(&state, hash, query, &headers) {
         return Ok(cached);
     }
     let located = load::by_hash(&state, hash).await?;
-    renderers.answer(&state, located, query, &headers).await
+    json::answer(&state, located, query, &headers).await
 }

@@ -14,6 +14,7 @@ use crate::http::error;
 use crate::http::render::header::header;
 use crate::http::render::page_limit::PageLimit;
 use crate::http::render::{finalized, response};
+use crate::long_reads::MAX_INLINE_ITEMS;
 use crate::state::AppState;
 
 /// The query of the headers.
@@ -44,6 +45,17 @@ pub(crate) struct HeaderQuery {
 pub(crate) async fn get_headers(
     State(state): State<AppState>,
     Query(query): Query<HeaderQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let left = state.chain.view().height.0.saturating_sub(query.from);
+    let is_long = query.limit.count().min(left as usize) > MAX_INLINE_ITEMS;
+    let page = respond(state.clone(), query, headers);
+    state.long_reads.excerpts.run_if(is_long, page).await
+}
+
+async fn respond(
+    state: AppState,
+    query: HeaderQuery,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let page = lookup::page(&state.reader, Height(query.from), query.limit.count());

@@ -3,15 +3,24 @@
 use std::path::Path;
 
 use axum::extract::State;
+use serde::Deserialize;
 use synod_api::node::status::{ActivationHeights, NodeStatus};
 use synod_ledger::Rules;
-use synod_node_core::{BlockStatus, BlockTree};
 use synod_service::atomic_file::with_suffix;
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
+use utoipa::IntoParams;
 
 use crate::http::error;
 use crate::http::mempool::read;
 use crate::state::AppState;
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct NodeQuery {
+    /// Whether to add the response of `GET /v1/chain`, which saves that request.
+    #[serde(default)]
+    chain: bool,
+}
 
 /// Returns the node's progress and settings.
 #[utoipa::path(
@@ -19,38 +28,38 @@ use crate::state::AppState;
     summary = "Get the node's progress and settings",
     description = "How far headers are ahead of the tip and the transaction index is behind it, \
                    the size of the database, the relay policy, and the heights of the soft forks.",
+    params(NodeQuery),
     responses((status = 200, description = "The node", body = NodeStatus))
 )]
-pub(crate) async fn get_node(State(state): State<AppState>) -> Result<Json<NodeStatus>, ApiError> {
-    let stored = state.reader.status().await.map_err(error::store)?;
-    let (stored_height, indexed) = (stored.tip.map_or(0, |it| it.0.0), stored.transactions_tip);
-    let of_chain = state.chain.query(move |node, _| {
-        let (tree, rules) = (node.chain().tree(), node.chain().rules());
-        let fork = indexed.map(|hash| node.chain().fork_height(hash));
-        let behind = stored_height.saturating_sub(fork.transpose()?.unwrap_or_default().0);
-        Ok((headers_ahead(tree), behind, activations(rules)))
-    });
-    let (headers_ahead, transaction_index_behind, activations) =
-        of_chain.await.map_err(error::unavailable)?;
+pub(crate) async fn get_node(
+    State(state): State<AppState>,
+    Query(query): Query<NodeQuery>,
+) -> Result<Json<NodeStatus>, ApiError> {
+    let transaction_index_behind = index_lag(&state).await?;
     let policy = read(&state).policy().clone();
     Ok(Json(NodeStatus {
-        headers_ahead,
+        chain: query.chain.then(|| super::show::status(&state)),
+        headers_ahead: state.chain.headers_ahead(),
         transaction_index_behind,
         database_bytes: database_bytes(&state.database),
         min_relay_fee_sat_kvb: policy.min_relay_fee.sat_per_kvb().unsigned_abs(),
         has_full_rbf: policy.full_rbf,
-        activations,
-        chain: None,
+        activations: activations(&state.rules),
     }))
 }
 
-fn headers_ahead(tree: &BlockTree) -> u32 {
-    let tip = &tree.entry(tree.tip()).record;
-    let ends = tree.header_ends().map(|it| &tree.entry(it).record);
-    let missing = ends.filter(|it| it.status == BlockStatus::HeaderOnly);
-    let best = missing.max_by_key(|it| it.chainwork);
-    let best = best.filter(|it| it.chainwork > tip.chainwork);
-    best.map_or(0, |it| it.height.0.saturating_sub(tip.height.0))
+/// Returns how many blocks of the active chain the transaction index lacks.
+async fn index_lag(state: &AppState) -> Result<u32, ApiError> {
+    let progress = state.reader.index_progress().await.map_err(error::store)?;
+    if !progress.is_behind() {
+        return Ok(0);
+    }
+    let fork = state.chain.query(move |node, _| {
+        let fork = progress.indexed.map(|hash| node.chain().fork_height(hash));
+        fork.transpose()
+    });
+    let fork = fork.await.map_err(error::unavailable)?.unwrap_or_default();
+    Ok(progress.tip.map_or(0, |it| it.0.0).saturating_sub(fork.0))
 }
 
 fn activations(rules: &Rules) -> ActivationHeights {

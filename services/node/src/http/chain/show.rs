@@ -58,14 +58,14 @@ pub(crate) async fn get_chain(
     response::json(&headers, &status(&state))
 }
 
-fn status(state: &AppState) -> ChainStatus {
+pub(super) fn status(state: &AppState) -> ChainStatus {
     let view = state.chain.view();
     let initial_sync = is_syncing(state, &view);
     let engine = state.spec.consensus.engine.kind();
     let warnings = warnings(state, &view, initial_sync);
     ChainStatus {
         network: state.spec.name.clone(),
-        chain_id: HashHex::from_bytes(state.spec.chain_id().0),
+        chain_id: HashHex::from_bytes(state.chain_id.0),
         engine: engine.name.to_owned(),
         block_production: if engine.is_sealed() {
             BlockProduction::Sealing

@@ -6,7 +6,6 @@ use axum::response::Response;
 use serde::{Deserialize, Serialize};
 use synod_api::node::StateDigest;
 use synod_api::{AmountSat, HashHex};
-use synod_ledger::Rules;
 use synod_primitives::{BlockHash, Height};
 use synod_seal::{PoolRecord, SealedHeader};
 use synod_service::{ApiError, Query, cache};
@@ -82,7 +81,7 @@ pub(crate) async fn get_state(
                 .ok_or_else(|| unknown_height(height))?
         }
     };
-    let rules = Rules::from(&state.spec);
+    let rules = &state.rules;
     let supply_sat = rules.issued(digest.height).to_sat_unsigned();
     let accrued_sat = match rules.terms.at(digest.height).reward_interval_blocks {
         Some(_) => pool_balance(&state, digest.hash).await?,

@@ -8,7 +8,6 @@ use synod_node_core::{BlockStatus, BlockTree, EntryId};
 use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Query};
 
-use crate::http::error;
 use crate::http::render::{block_hash, response};
 use crate::state::AppState;
 
@@ -38,8 +37,10 @@ pub(crate) async fn get_tips(
     Query(query): Query<PageQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let tips = state.chain.query(|node, _| Ok(list(node.chain().tree())));
-    let tips = tips.await.map_err(error::unavailable)?;
+    let tips = state
+        .long_reads
+        .query(&state.chain, |node, _| Ok(list(node.chain().tree())));
+    let tips = tips.await?;
     let page = query.select(tips, ALL, |tip| tip.hash)?;
     response::json(&headers, &page.into_body(|tips| ChainTips { tips }))
 }

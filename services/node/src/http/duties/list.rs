@@ -141,7 +141,7 @@ fn body(state: &AppState, slots: SlotSchedule, keys: &[SealKey], wants_seals: bo
     let cursor = *duties.changes().borrow();
     let open = duties.open(keys, wants_seals, now_ms);
     Duties {
-        chain_id: HashHex::from_bytes(state.spec.chain_id().0),
+        chain_id: HashHex::from_bytes(state.chain_id.0),
         now_ms,
         slot_ms: slots.slot_ms,
         epoch_slots: slots.cycle_slots,

@@ -44,7 +44,7 @@ pub(crate) async fn submit_vote(
         key: SealKey(body.key.to_bytes()),
         signature: signature.map_err(|_| ApiError::bad_request("signature is 64 bytes."))?,
     };
-    if !vote.is_signed(&state.spec.chain_id().0) {
+    if !vote.is_signed(&state.chain_id.0) {
         let detail = "The signature is not this key's for this vote.";
         return Err(VoteProblem::BadSignature.error(detail));
     }

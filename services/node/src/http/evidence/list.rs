@@ -11,7 +11,6 @@ use synod_seal::{Evidence, SealKey, Statement, find_seal};
 use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Query};
 
-use crate::http::error;
 use crate::http::problems::StakeProblem;
 use crate::http::render::{response, txid};
 use crate::http::validators::slot_schedule;
@@ -38,14 +37,14 @@ pub(crate) async fn list_evidence(
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
     let evidence = Arc::clone(&state.stake.evidence);
-    let known = state.chain.query(move |node, _| {
+    let known = state.long_reads.query(&state.chain, move |node, _| {
         let known = evidence.newest_first().into_iter().map(|piece| {
             let has_stake = evidence.has_stake(node, &piece.key.delegate_hash());
             (piece, !has_stake)
         });
         Ok(known.collect::<Vec<_>>())
     });
-    let known = known.await.map_err(error::unavailable)?;
+    let known = known.await?;
     let evidence = known
         .iter()
         .map(|(piece, has_no_stake)| body(piece, *has_no_stake));

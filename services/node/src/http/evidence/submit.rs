@@ -33,7 +33,7 @@ pub(crate) async fn submit_evidence(
 ) -> Result<Json<SubmittedEvidence>, ApiError> {
     slot_schedule(&state)?;
     let evidence = Evidence::decode(body.first.as_bytes(), body.second.as_bytes())
-        .and_then(|it| it.check(&state.spec.chain_id().0).map(|key| (key, it)));
+        .and_then(|it| it.check(&state.chain_id.0).map(|key| (key, it)));
     let (guilty, evidence) =
         evidence.map_err(|error| ApiError::unprocessable(error.code(), format!("{error}.")))?;
     let outcome = handle_evidence(&state.chain, &state.stake, guilty, evidence).await;

@@ -13,6 +13,7 @@ use super::{entry, read};
 use crate::clock;
 use crate::http::render::page_limit::PageLimit;
 use crate::http::render::response;
+use crate::long_reads::MAX_INLINE_ITEMS;
 use crate::state::AppState;
 
 /// The query of the entries.
@@ -43,7 +44,14 @@ pub(crate) async fn get_mempool_entries(
     Query(query): Query<EntriesQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    response::json(&headers, &page(&state, query))
+    let entries = read(&state).len();
+    let visited = match clock::has_gone_back() {
+        true => entries,
+        false => entries.min(query.limit.count()),
+    };
+    let (turns, state) = (&state.long_reads.excerpts, state.clone());
+    let respond = async move { response::json(&headers, &page(&state, query)) };
+    turns.run_if(visited > MAX_INLINE_ITEMS, respond).await
 }
 
 fn page(state: &AppState, query: EntriesQuery) -> MempoolPage {

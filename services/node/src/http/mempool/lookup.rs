@@ -1,6 +1,7 @@
 //! `POST /v1/mempool/lookup`.
 
 use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
 use synod_api::node::MAX_PAGE;
 use synod_api::node::mempool_lookup::{DetailedEntry, FoundEntries, LookUpEntries};
 use synod_mempool::{Entry, Mempool};
@@ -8,6 +9,7 @@ use synod_primitives::Txid;
 use synod_service::{ApiError, Json};
 
 use super::{entry, read};
+use crate::long_reads::MAX_INLINE_ITEMS;
 use crate::state::AppState;
 
 /// Returns the details of mempool entries.
@@ -22,16 +24,23 @@ use crate::state::AppState;
 pub(crate) async fn look_up_entries(
     State(state): State<AppState>,
     Json(request): Json<LookUpEntries>,
-) -> Result<Json<FoundEntries>, ApiError> {
+) -> Result<Response, ApiError> {
     if request.txids.len() > MAX_PAGE as usize {
         let detail = format!("txids has more than {MAX_PAGE} items; split the request.");
         return Err(ApiError::bad_request(detail));
     }
-    let mempool = read(&state);
+    let is_long = request.txids.len() > MAX_INLINE_ITEMS;
+    let (turns, state) = (&state.long_reads.excerpts, state.clone());
+    let respond = async move { Ok(Json(find(&state, &request)).into_response()) };
+    turns.run_if(is_long, respond).await
+}
+
+fn find(state: &AppState, request: &LookUpEntries) -> FoundEntries {
+    let mempool = read(state);
     let txids = request.txids.iter();
     let found = txids.filter_map(|it| mempool.find(&Txid::from_bytes(it.to_internal())));
     let entries = found.map(|it| detailed(&mempool, it)).collect();
-    Ok(Json(FoundEntries { entries }))
+    FoundEntries { entries }
 }
 
 fn detailed(mempool: &Mempool, entry: &Entry) -> DetailedEntry {

@@ -18,6 +18,7 @@ use crate::clock;
 use crate::http::error;
 use crate::http::problems::{PayoutProblem, SyncProblem};
 use crate::http::render::response;
+use crate::long_reads::MAX_INLINE_ITEMS;
 use crate::mining::IssuedTemplate;
 use crate::mining::payout_script;
 use crate::monitor::sync::{future_template, template_refusal};
@@ -62,21 +63,34 @@ pub(crate) async fn get_template(
     if let Some(warning) = future_template(&state, &template) {
         return Err(SyncProblem::FutureTip.error(warning));
     }
+    let listed = template.chosen.transactions.len();
+    let is_long = query.transactions.unwrap_or(false) && listed > MAX_INLINE_ITEMS;
+    let (turns, state) = (&state.long_reads.excerpts, state.clone());
+    let respond = async move { issue(&state, &query, template, &longpoll_id) };
+    turns.run_if(is_long, respond).await
+}
+
+fn issue(
+    state: &AppState,
+    query: &TemplateQuery,
+    template: BlockTemplate,
+    longpoll_id: &str,
+) -> Result<Response, ApiError> {
     let tip_time = state.chain.view().header.time;
     let issued = state.templates.insert(&query.payout, template);
     let write = || {
-        let mut body = body(&issued, longpoll_id.clone())?;
+        let mut body = body(&issued, longpoll_id.to_owned())?;
         body.chain_tip_time = tip_time;
         body.bits_is_limit = state.limit_bits() == issued.template.bits;
         Ok::<_, ApiError>(body)
     };
     let written = if query.transactions.unwrap_or(false) {
         let templates = &state.templates;
-        templates.full_response(&issued, &longpoll_id, || {
-            with_list(&write()?, &transaction_list(&state, &issued.template)?)
+        templates.full_response(&issued, longpoll_id, || {
+            with_list(&write()?, &transaction_list(state, &issued.template)?)
         })?
     } else {
-        issued.response(&longpoll_id, || response::to_json(&write()?))?
+        issued.response(longpoll_id, || response::to_json(&write()?))?
     };
     Ok(no_store(response::json_bytes(written)))
 }

@@ -10,7 +10,7 @@ use synod_service::ApiError;
 
 use crate::http::error;
 use crate::http::problems::OutputProblem;
-use crate::http::render::{address, amount, narrow, txid};
+use crate::http::render::{address, amount, block_hash, narrow, txid};
 use crate::http::transactions::confirmed::{self, Confirmed};
 use crate::locks::read;
 use crate::state::AppState;
@@ -24,6 +24,8 @@ struct ConfirmedOutput {
     height: Height,
     /// The height of the tip.
     tip: Height,
+    /// Its hash.
+    tip_hash: BlockHash,
     /// Whether it is unspent on the active chain.
     is_coin: bool,
     /// Its spender in the mempool.
@@ -40,7 +42,11 @@ struct ConfirmedOutput {
 pub(super) async fn output(state: &AppState, outpoint: OutPoint) -> Result<OutputBody, ApiError> {
     for _ in 0..MAX_TRIES {
         if let Some(found) = in_mempool(&read(state.chain.mempool()), outpoint) {
-            return found;
+            let best_block_hash = Some(block_hash(state.chain.view().hash));
+            return found.map(|body| OutputBody {
+                best_block_hash,
+                ..body
+            });
         }
         let found = confirmed::find(state, txid(outpoint.txid)).await?;
         let output = output_of(&found.transaction, outpoint)?.clone();
@@ -92,12 +98,14 @@ fn look(
     let Some(height) = node.chain().active_height(block)? else {
         return Ok(None);
     };
-    let tip = node.chain().tree().tip_height();
+    let tree = node.chain().tree();
+    let (tip, tip_hash) = (tree.tip_height(), tree.entry(tree.tip()).record.hash);
     let is_coin = node.coin(outpoint)?.is_some();
     let spender = spender(&read(&node.mempool()), outpoint);
     Ok(Some(ConfirmedOutput {
         height,
         tip,
+        tip_hash,
         is_coin,
         spender,
     }))
@@ -136,6 +144,7 @@ fn in_block(
         height: Some(confirmed_output.height.0),
         is_coinbase: found.transaction.is_coinbase(),
         confirmations: (confirmed_output.tip.0 - confirmed_output.height.0).saturating_add(1),
+        best_block_hash: Some(block_hash(confirmed_output.tip_hash)),
         spender: confirmed_output.spender,
         ..body(outpoint, output, status)
     }

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
 use synod_api::node::BlockRef;
 use synod_api::node::coins::{CoinScan, MAX_SCANNED_COINS, ScanCoins, ScannedCoin};
 use synod_ledger::Coin;
 use synod_node_core::{Chain, StorageError};
 use synod_primitives::{BlockHash, OutPoint};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, cancel_on_disconnect};
 use synod_sqlite::StoreError;
 
 use crate::http::problems::ScanProblem;
@@ -32,7 +33,12 @@ const COINS_PER_QUERY: usize = 1_000;
 pub(crate) async fn scan_coins(
     State(state): State<AppState>,
     Json(request): Json<ScanCoins>,
-) -> Result<Json<CoinScan>, ApiError> {
+) -> Result<Response, ApiError> {
+    let scanned = state.long_reads.scans.run(scan(state.clone(), request));
+    cancel_on_disconnect(scanned).await
+}
+
+async fn scan(state: AppState, request: ScanCoins) -> Result<Response, ApiError> {
     let scripts: BTreeSet<Vec<u8>> = request.scripts.into_iter().map(|it| it.0).collect();
     let flushed = state.chain.run(|node, _| node.flush());
     flushed.await.map_err(error::unavailable)?;
@@ -73,7 +79,8 @@ pub(crate) async fn scan_coins(
         },
         scanned,
         coins,
-    }))
+    })
+    .into_response())
 }
 
 /// Adds the blocks of the branch that was scanned, which may no longer be active.

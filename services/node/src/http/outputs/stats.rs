@@ -34,6 +34,14 @@ pub(crate) async fn get_utxo_set_stats(
     Query(query): Query<StatsQuery>,
 ) -> Result<Json<UtxoSetStats>, ApiError> {
     state
+        .long_reads
+        .scans
+        .run(measure(state.clone(), query))
+        .await
+}
+
+async fn measure(state: AppState, query: StatsQuery) -> Result<Json<UtxoSetStats>, ApiError> {
+    state
         .chain
         .run(|node, _| node.flush())
         .await

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
 use synod_api::HashHex;
 use synod_api::p2p::{BlockTransactionsRequest, MAX_MISSING};
 use synod_gossip::{transactions_by_rank, wire};
@@ -12,6 +13,7 @@ use synod_service::{ApiError, Json, Path};
 use super::session::{PeerSession, SourceAddress};
 use crate::http::error;
 use crate::http::problems::{AbsentProblem, SessionProblem};
+use crate::long_reads::MAX_INLINE_BYTES;
 use crate::state::AppState;
 
 /// Sends transactions of a block.
@@ -45,14 +47,21 @@ pub(crate) async fn send_block_transactions(
     let hash = BlockHash::from_bytes(hash.to_internal());
     let raw = state.reader.block(hash).await.map_err(error::store)?;
     let raw = raw.ok_or_else(|| AbsentProblem::NotFound.error("Block not found."))?;
-    let block = Block::decode(&raw).map_err(ApiError::internal)?;
+    let is_long = raw.len() > MAX_INLINE_BYTES;
+    let frames = async move { frames(&raw, &request) };
+    let body = state.long_reads.excerpts.run_if(is_long, frames).await?;
+    state.peers.registry().count_traffic(peer, 0, body.len());
+    state.peers.inbound().record_upload(address, body.len());
+    Ok(([(CONTENT_TYPE, "application/octet-stream")], body).into_response())
+}
+
+fn frames(raw: &Bytes, request: &BlockTransactionsRequest) -> Result<Vec<u8>, ApiError> {
+    let block = Block::decode(raw).map_err(ApiError::internal)?;
     let mut body = Vec::new();
     let transactions = transactions_by_rank(&block, request.nonce.into(), &request.ranks);
     let not_there = || ApiError::bad_request("A rank is not in the block.");
     for raw in transactions.ok_or_else(not_there)? {
         wire::write_frame(&mut body, &raw);
     }
-    state.peers.registry().count_traffic(peer, 0, body.len());
-    state.peers.inbound().record_upload(address, body.len());
-    Ok(([(CONTENT_TYPE, "application/octet-stream")], body).into_response())
+    Ok(body)
 }

@@ -40,7 +40,12 @@ pub(crate) async fn send_headers(
     let hash = |it: &synod_api::HashHex| BlockHash::from_bytes(it.to_internal());
     let locator: Vec<BlockHash> = request.locator.iter().map(hash).collect();
     let stop = request.stop.as_ref().map(hash);
-    let find = move |chain: &Chain| chain.locate(&locator).map(Some);
+    let turn = state.long_reads.chain.take().await?;
+    let find = move |chain: &Chain| {
+        // The query stays queued if the peer disconnects, so it holds the turn.
+        let _turn = turn;
+        chain.locate(&locator).map(Some)
+    };
     let page = headers_after(&state.chain, &state.reader, MAX_HEADERS, stop, find).await;
     let page = page.map_err(error::unavailable)?.unwrap_or_default();
     let mut body = Vec::new();

@@ -1,7 +1,6 @@
 //! Blocks in the form of the API, with fees and spent outputs from their undo data.
 
 use synod_api::node::{BlockBody, BlockTransactions, Finalized, HeaderBody, TransactionBlock};
-use synod_chainspec::ChainSpec;
 use synod_ledger::{BlockUndo, Coin, Rules};
 use synod_primitives::{Block, Transaction};
 use synod_service::ApiError;
@@ -27,7 +26,7 @@ pub(crate) struct LoadedBlock {
 /// The undo data belongs to another block: damage.
 pub(crate) fn block(
     loaded: &LoadedBlock,
-    spec: &ChainSpec,
+    rules: &Rules,
     finalized: Option<&Finalized>,
     full: bool,
 ) -> Result<BlockBody, ApiError> {
@@ -59,7 +58,7 @@ pub(crate) fn block(
         size: narrow(block.size() as u64),
         stripped_size: narrow(block.stripped_size() as u64),
         weight: narrow(block.weight().0),
-        subsidy_sat: amount(Rules::from(spec).subsidy(located.record.height)),
+        subsidy_sat: amount(rules.subsidy(located.record.height)),
         fees_sat: fees,
         transactions,
     })

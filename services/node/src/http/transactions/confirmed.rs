@@ -1,19 +1,19 @@
 //! Transactions of the active chain, from the transaction index.
 
 use synod_api::HashHex;
-use synod_api::node::TransactionBody;
 use synod_ledger::Coin;
-use synod_primitives::{BlockHash, Transaction, Txid};
+use synod_primitives::{Transaction, Txid};
 use synod_service::ApiError;
 use synod_sqlite::TransactionLocation;
 
+use super::show::Shown;
 use crate::http::blocks::load;
-use crate::http::blocks::lookup;
+use crate::http::blocks::lookup::{self, LocatedBlock};
 use crate::http::error;
 use crate::http::problems::TransactionProblem;
 use crate::http::render::block::confirmation_status;
 use crate::http::render::header::is_final;
-use crate::http::render::transaction::{Spent, transaction};
+use crate::http::render::transaction::Spent;
 use crate::http::render::{finalized, narrow};
 use crate::http::response_cache::BlockSpent;
 use crate::state::AppState;
@@ -57,8 +57,8 @@ async fn locate(state: &AppState, txid: Txid) -> Result<Option<TransactionLocati
 }
 
 async fn is_index_behind(state: &AppState) -> Result<bool, ApiError> {
-    let status = state.reader.status().await.map_err(error::store)?;
-    Ok(status.transactions_tip != status.tip.map(|(_, hash)| hash))
+    let progress = state.reader.index_progress().await;
+    Ok(progress.map_err(error::store)?.is_behind())
 }
 
 async fn read(
@@ -90,57 +90,56 @@ async fn read(
     })
 }
 
-/// Returns a transaction of the active chain, and the tip for which the response is valid.
+impl Confirmed {
+    /// Finds its block.
+    ///
+    /// # Errors
+    /// 503: the block has just been disconnected. The store failed or is damaged.
+    pub(super) async fn block(&self, state: &AppState) -> Result<LocatedBlock, ApiError> {
+        let located = lookup::find(&state.reader, self.location.block).await;
+        let located = located.map_err(error::store)?;
+        located.filter(|it| it.is_active).ok_or_else(index_behind)
+    }
+
+    /// Returns its position in its block, and the coins that it spent.
+    ///
+    /// # Errors
+    /// The store is damaged.
+    pub(super) fn spent<'i>(&self, index: &'i BlockSpent) -> Result<(usize, &'i [Coin]), ApiError> {
+        let txid = self.transaction.txid();
+        let position = index.offsets.binary_search(&self.location.offset);
+        let position = position
+            .map_err(|_| damaged(txid, "the index points into the middle of a transaction"))?;
+        if position == 0 {
+            return Ok((0, &[]));
+        }
+        let skip = index
+            .first_inputs
+            .get(position)
+            .copied()
+            .unwrap_or_default() as usize;
+        let coins = index.undo.coins();
+        let coins = coins.get(skip..skip + self.transaction.inputs().len());
+        let coins = coins.ok_or_else(|| damaged(txid, "undo data is missing"))?;
+        Ok((position, coins))
+    }
+}
+
+/// Collects what the JSON of a transaction of the active chain shows.
 ///
 /// # Errors
 /// 503: its block has just been disconnected. The store failed or is damaged.
-pub(super) async fn show(
-    state: &AppState,
-    confirmed: &Confirmed,
-) -> Result<(TransactionBody, BlockHash), ApiError> {
-    let Confirmed {
-        location,
-        transaction: found,
-    } = confirmed;
-    let located = lookup::find(&state.reader, location.block)
-        .await
-        .map_err(error::store)?;
-    let located = located.filter(|it| it.is_active).ok_or_else(index_behind)?;
+pub(super) async fn show(state: &AppState, confirmed: Confirmed) -> Result<Shown, ApiError> {
+    let located = confirmed.block(state).await?;
     let index = load::spent(state, &located).await?.0;
-    let position = index.offsets.binary_search(&location.offset);
-    let not_found_in_block = |_| {
-        damaged(
-            found.txid(),
-            "the index points into the middle of a transaction",
-        )
-    };
-    let position = position.map_err(not_found_in_block)?;
-    let spent = match position {
-        0 => Spent::coins(found, &[]),
-        _ => Spent::coins(found, spent(&index, position, found)?),
-    };
+    let (position, coins) = confirmed.spent(&index)?;
     let is_final = is_final(&located, finalized(&state.chain.view()).as_ref());
-    let confirmation_status = confirmation_status(&located, narrow(position as u64), is_final);
-    Ok((
-        transaction(found, spent, confirmation_status),
-        located.tip.1,
-    ))
-}
-
-/// Returns the coins that a transaction spent; it must not be the coinbase.
-fn spent<'i>(
-    index: &'i BlockSpent,
-    position: usize,
-    transaction: &Transaction,
-) -> Result<&'i [Coin], ApiError> {
-    let skip = index
-        .first_inputs
-        .get(position)
-        .copied()
-        .unwrap_or_default() as usize;
-    let coins = index.undo.coins();
-    let coins = coins.get(skip..skip + transaction.inputs().len());
-    coins.ok_or_else(|| damaged(transaction.txid(), "undo data is missing"))
+    Ok(Shown {
+        spent: Spent::coins(&confirmed.transaction, coins),
+        transaction: confirmed.transaction.into(),
+        status: confirmation_status(&located, narrow(position as u64), is_final),
+        tip: Some(located.tip.1),
+    })
 }
 
 fn damaged(txid: Txid, cause: impl std::fmt::Display) -> ApiError {

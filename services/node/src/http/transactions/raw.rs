@@ -49,7 +49,7 @@ pub(super) async fn answer(
 }
 
 /// Finds a transaction of the mempool or the active chain.
-pub(super) async fn find(state: &AppState, txid: HashHex) -> Result<Transaction, ApiError> {
+async fn find(state: &AppState, txid: HashHex) -> Result<Transaction, ApiError> {
     look_up(state, || find_once(state, txid)).await
 }
 

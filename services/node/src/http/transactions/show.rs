@@ -1,18 +1,31 @@
 //! `GET /v1/transactions/{txid}`.
 
+use std::sync::Arc;
+
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use synod_api::node::TransactionBody;
 use synod_api::{HashHex, HexBytes};
-use synod_primitives::{BlockHash, Txid};
+use synod_primitives::{BlockHash, Transaction, Txid};
 use synod_service::{ApiError, Path, Query};
 
 use super::{confirmed, look_up, raw, unconfirmed};
 use crate::http::problems::TransactionProblem;
 use crate::http::render::response;
+use crate::http::render::transaction::{ConfirmationStatus, Spent, transaction};
+use crate::long_reads::MAX_INLINE_BYTES;
 use crate::state::AppState;
+
+/// What the JSON of a transaction shows.
+pub(super) struct Shown {
+    pub(super) transaction: Arc<Transaction>,
+    pub(super) spent: Spent,
+    pub(super) status: ConfirmationStatus,
+    /// For a confirmed transaction, the tip for which this is valid.
+    pub(super) tip: Option<BlockHash>,
+}
 
 /// The query of a transaction.
 #[derive(Clone, Copy, Debug, Deserialize)]
@@ -54,13 +67,16 @@ pub(crate) async fn get_transaction(
     {
         return Ok(response::cached_json(&headers, written));
     }
-    let (mut body, tip) = look_up(&state, || show(&state, txid)).await?;
-    if query.raw {
-        let transaction = raw::find(&state, txid).await?;
-        body.raw = Some(HexBytes::from(transaction.raw().as_ref()));
-        return response::json(&headers, &body);
-    }
-    let written = response::to_json(&body)?;
+    let shown = look_up(&state, || show(&state, txid)).await?;
+    let is_long = shown.transaction.size() > MAX_INLINE_BYTES;
+    let tip = shown.tip.filter(|_| !query.raw);
+    let write = async move {
+        let mut body = transaction(&shown.transaction, shown.spent, shown.status);
+        let raw = shown.transaction.raw();
+        body.raw = query.raw.then(|| HexBytes::from(raw.as_ref()));
+        response::to_json(&body)
+    };
+    let written = state.long_reads.excerpts.run_if(is_long, write).await?;
     // Finality can change while the tip stays, so such responses are not cached.
     let is_cacheable = state.chain.view().finalized.is_none();
     if let Some(tip) = tip.filter(|_| is_cacheable) {
@@ -73,15 +89,9 @@ pub(crate) async fn get_transaction(
     Ok(response::cached_json(&headers, written))
 }
 
-/// Returns a transaction, and for a confirmed one the tip for which the response is valid.
-async fn show(
-    state: &AppState,
-    txid: HashHex,
-) -> Result<(TransactionBody, Option<BlockHash>), ApiError> {
-    if let Some(body) = unconfirmed::show(state, Txid::from_bytes(txid.to_internal())).await? {
-        return Ok((body, None));
+async fn show(state: &AppState, txid: HashHex) -> Result<Shown, ApiError> {
+    match unconfirmed::show(state, Txid::from_bytes(txid.to_internal())).await? {
+        Some(shown) => Ok(shown),
+        None => confirmed::show(state, confirmed::find(state, txid).await?).await,
     }
-    let confirmed = confirmed::find(state, txid).await?;
-    let (body, tip) = confirmed::show(state, &confirmed).await?;
-    Ok((body, Some(tip)))
 }

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use synod_api::node::TransactionBody;
 use synod_ledger::Coin;
 use synod_node_core::{Node, StorageError};
 use synod_primitives::{Amount, OutPoint, Transaction, TxOut, Txid};
 use synod_service::ApiError;
 
+use super::show::Shown;
 use crate::http::error;
-use crate::http::render::transaction::{ConfirmationStatus, Spent, transaction};
+use crate::http::render::transaction::{ConfirmationStatus, Spent};
 use crate::http::render::{amount, prevout};
 use crate::locks::read;
 use crate::state::AppState;
@@ -33,10 +33,7 @@ pub(super) fn find(state: &AppState, txid: Txid) -> Option<Arc<Transaction>> {
 ///
 /// # Errors
 /// The chain thread refuses requests.
-pub(super) async fn show(
-    state: &AppState,
-    txid: Txid,
-) -> Result<Option<TransactionBody>, ApiError> {
+pub(super) async fn show(state: &AppState, txid: Txid) -> Result<Option<Shown>, ApiError> {
     if find(state, txid).is_none() {
         return Ok(None);
     }
@@ -54,11 +51,12 @@ pub(super) async fn show(
         in_mempool: true,
         ..ConfirmationStatus::default()
     };
-    Ok(Some(transaction(
-        &unconfirmed.transaction,
+    Ok(Some(Shown {
+        transaction: unconfirmed.transaction,
         spent,
-        confirmation_status,
-    )))
+        status: confirmation_status,
+        tip: None,
+    }))
 }
 
 /// Runs on the chain thread, where mempool and coins are consistent.

@@ -21,7 +21,6 @@ use synod_service::{ApiError, Query};
 use super::rewards::Emission;
 use super::slot_schedule;
 use crate::clock;
-use crate::http::error;
 use crate::http::problems::{CursorProblem, StakeProblem};
 use crate::http::render::page_limit::PageLimit;
 use crate::http::render::{block_ref, response, satoshis, txid};
@@ -60,8 +59,8 @@ pub(crate) async fn list_validators(
     let engine = state.spec.consensus.engine.name().to_owned();
     let has_equal_seats = state.spec.consensus.engine.kind().has_elections;
     let overview = state
-        .chain
-        .query(move |node, _| {
+        .long_reads
+        .query(&state.chain, move |node, _| {
             let chain = node.chain();
             let overview = chain.engine().validators(Millis(clock::now_ms()));
             Ok(overview.map(|it| {
@@ -70,8 +69,7 @@ pub(crate) async fn list_validators(
                 (it, emission, records)
             }))
         })
-        .await
-        .map_err(error::unavailable)?;
+        .await?;
     let (overview, emission, records) =
         overview.ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
     let is_halted = monitor::is_halted(&state);

@@ -11,7 +11,6 @@ use synod_service::{ApiError, Query};
 use super::list::turns;
 use super::slot_schedule;
 use crate::clock;
-use crate::http::error;
 use crate::http::problems::StakeProblem;
 use crate::http::render::{block_ref, response};
 use crate::state::AppState;
@@ -36,10 +35,11 @@ pub(crate) async fn list_missed_slots(
 ) -> Result<Response, ApiError> {
     slot_schedule(&state)?;
     let overview = state
-        .chain
-        .query(|node, _| Ok(node.chain().engine().validators(Millis(clock::now_ms()))))
-        .await
-        .map_err(error::unavailable)?
+        .long_reads
+        .query(&state.chain, |node, _| {
+            Ok(node.chain().engine().validators(Millis(clock::now_ms())))
+        })
+        .await?
         .ok_or_else(|| ApiError::internal("the engine lists no validators"))?;
     let page = query.select(turns(&overview, &overview.missed), ALL, |turn| turn.slot)?;
     let body = page.into_body(|items| MissedSlots::new(block_ref(&overview.at), items));

@@ -8,7 +8,6 @@ use synod_seal::StakeProgram;
 use synod_service::{ApiError, Json, Query};
 
 use super::slot_schedule;
-use crate::http::error;
 use crate::http::problems::StakeProblem;
 use crate::http::render::{address, satoshis};
 use crate::state::AppState;
@@ -28,10 +27,9 @@ pub(crate) async fn get_reward_pool(
 ) -> Result<Json<RewardPool>, ApiError> {
     slot_schedule(&state)?;
     let pool = state
-        .chain
-        .query(move |node, _| Ok(body(node, &query)))
-        .await
-        .map_err(error::unavailable)?;
+        .long_reads
+        .query(&state.chain, move |node, _| Ok(body(node, &query)))
+        .await?;
     pool.map(Json)
         .ok_or_else(|| ApiError::internal("the engine has no stake table"))
 }
@@ -40,7 +38,8 @@ fn body(node: &Node, query: &RewardPoolQuery) -> Option<RewardPool> {
     let (chain, height) = (node.chain(), node.view().height);
     let pool = chain.engine().stake_table()?.pool();
     let mut body = RewardPool::default();
-    for ((delegate, script), account) in pool.accounts() {
+    let has_selection = query.owner.is_some() || query.delegate.is_some();
+    for ((delegate, script), account) in pool.accounts().take_while(|_| has_selection) {
         let delegate = KeyHashHex::from_bytes(delegate.0);
         let is_selected = match StakeProgram::of_script(script.as_bytes()) {
             Some(program) => query.owner == Some(KeyHashHex::from_bytes(program.owner.0)),
