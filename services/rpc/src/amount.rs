@@ -8,6 +8,8 @@ use std::io;
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::context::MAX_INLINE_JSON_BYTES;
+
 const SAT_PER_BTC: f64 = 1e8;
 /// Any amount has fewer digits in satoshis.
 const MAX_DIGITS: usize = 18;
@@ -52,6 +54,26 @@ pub(crate) fn write_json(output: &mut Vec<u8>, value: &impl Serialize) {
     let mut serializer = serde_json::Serializer::with_formatter(output, EightDecimals);
     let written = value.serialize(&mut serializer);
     written.expect("a response has only string keys, and memory takes any write");
+}
+
+/// Returns whether writing and dropping a value would keep a thread from other requests for too long.
+pub(crate) fn is_large(value: &Value) -> bool {
+    let mut room = MAX_INLINE_JSON_BYTES;
+    !fits(value, &mut room)
+}
+
+fn fits(value: &Value, room: &mut usize) -> bool {
+    /// What a value costs besides its text, counted in bytes.
+    const OVERHEAD: usize = 64;
+    let Some(left) = room.checked_sub(OVERHEAD + value.as_str().map_or(0, str::len)) else {
+        return false;
+    };
+    *room = left;
+    match value {
+        Value::Array(items) => items.iter().all(|it| fits(it, room)),
+        Value::Object(members) => members.values().all(|it| fits(it, room)),
+        _ => true,
+    }
 }
 
 /// Writes a float with eight decimals if they represent it exactly. Others, such as a difficulty, keep all

@@ -2,12 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bitcoin::bip158::FilterHeader;
 use quick_cache::sync::Cache;
 use synod_api::{ControlClient, HashHex, NodeClient, WalletClient};
-use synod_service::Shutdown;
+use synod_service::{Shutdown, Turns};
 use tokio::sync::watch;
 
 use crate::wallet::OpenWallets;
@@ -15,6 +15,14 @@ use crate::{Config, FixedFeeRates, IpNet, Notifier, WalletSettings, ZmqTopic};
 
 /// The most blocks in each cache; at the limit, the least used are evicted.
 const MAX_CACHED_BLOCKS: usize = 100_000;
+/// The longest wait of a long read for its turn; it is below the 30 seconds after which many clients give up.
+const MAX_WAIT: Duration = Duration::from_secs(20);
+/// The most bytes of a block or a transaction whose conversion is not worth a switch to another thread.
+pub(crate) const MAX_INLINE_BYTES: usize = 8 << 10;
+/// The same for JSON that is only parsed or written.
+pub(crate) const MAX_INLINE_JSON_BYTES: usize = 64 << 10;
+/// The same for headers or mempool entries.
+pub(crate) const MAX_INLINE_ITEMS: usize = 32;
 
 /// The clients and settings that handlers use.
 pub(crate) struct Context {
@@ -39,6 +47,10 @@ pub(crate) struct Context {
     pub(crate) filter_headers: Cache<HashHex, FilterHeader>,
     /// The number of transactions up to a block.
     pub(crate) transaction_counts: Cache<HashHex, u64>,
+    /// The queue of reads with a large result.
+    pub(crate) conversions: Turns,
+    /// The queue of reads that fill these caches. Those that wait then find what the first has computed.
+    pub(crate) walks: Turns,
     allowed_clients: Option<Vec<IpNet>>,
 }
 
@@ -65,6 +77,8 @@ impl Context {
             started: Instant::now(),
             filter_headers: Cache::new(MAX_CACHED_BLOCKS),
             transaction_counts: Cache::new(MAX_CACHED_BLOCKS),
+            conversions: Turns::on_half_the_cores(MAX_WAIT),
+            walks: Turns::new(1, MAX_WAIT),
             allowed_clients: config.allowed_clients.clone(),
         })
     }

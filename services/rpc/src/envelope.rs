@@ -7,8 +7,9 @@ use serde::Serialize;
 use serde::de::{Deserializer, IgnoredAny, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
+use synod_service::off_runtime;
 
-use crate::amount::write_json;
+use crate::amount::{is_large, write_json};
 use crate::error::{Code, Result, RpcError};
 use crate::json::{Json, Object};
 
@@ -117,6 +118,10 @@ impl<'a> Request<'a> {
         match result.as_ref().map_err(|it| it.code) {
             _ if is_in_body && self.is_notification() => StatusCode::NO_CONTENT,
             Ok(_) => StatusCode::OK,
+            // As when Core's work queue is full.
+            Err(_) if result.as_ref().is_err_and(|it| it.is_overload) => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
             Err(_) if is_in_body => StatusCode::OK,
             Err(Code::INVALID_REQUEST) => StatusCode::BAD_REQUEST,
             Err(Code::METHOD_NOT_FOUND) => StatusCode::NOT_FOUND,
@@ -126,15 +131,42 @@ impl<'a> Request<'a> {
 
     /// Appends the response: `result` or `error` in version 2.0, both in the older dialect.
     pub(crate) fn write_response(&self, result: &Result<Value>, output: &mut Vec<u8>) {
-        let has_both = !self.is_version_2;
-        let response = Response {
-            jsonrpc: self.is_version_2.then_some("2.0"),
-            result: result.as_ref().ok().or(has_both.then_some(&Value::Null)),
-            error: (has_both || result.is_err()).then(|| result.as_ref().err()),
-            id: self.id,
-        };
-        write_json(output, &response);
+        write_response(self.id, self.is_version_2, result, output);
     }
+
+    /// Like [`Self::write_response`], but writes a large result on another thread.
+    pub(crate) async fn append_response(
+        &self,
+        result: Result<Value>,
+        mut output: Vec<u8>,
+    ) -> Vec<u8> {
+        if !result.as_ref().is_ok_and(is_large) {
+            self.write_response(&result, &mut output);
+            return output;
+        }
+        let (id, is_version_2) = (self.id.map(ToOwned::to_owned), self.is_version_2);
+        let write = async move {
+            write_response(id.as_deref(), is_version_2, &result, &mut output);
+            output
+        };
+        off_runtime(write).await
+    }
+}
+
+fn write_response(
+    id: Option<&RawValue>,
+    is_version_2: bool,
+    result: &Result<Value>,
+    output: &mut Vec<u8>,
+) {
+    let has_both = !is_version_2;
+    let response = Response {
+        jsonrpc: is_version_2.then_some("2.0"),
+        result: result.as_ref().ok().or(has_both.then_some(&Value::Null)),
+        error: (has_both || result.is_err()).then(|| result.as_ref().err()),
+        id,
+    };
+    write_json(output, &response);
 }
 
 fn is_version_2(request: &Object<'_>) -> Result<bool> {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 use synod_api::ClientError;
+use synod_service::ApiError;
 
 /// The result of a call, or of a part of it.
 pub(crate) type Result<T, E = RpcError> = std::result::Result<T, E>;
@@ -32,6 +33,7 @@ impl Code {
         RpcError {
             code: self,
             message: message.into(),
+            is_overload: false,
         }
     }
 }
@@ -42,6 +44,26 @@ impl Code {
 pub(crate) struct RpcError {
     pub(crate) code: Code,
     pub(crate) message: String,
+    /// Whether a read was refused because too many are waiting.
+    #[serde(skip)]
+    pub(crate) is_overload: bool,
+}
+
+impl RpcError {
+    /// Translates the failure of a request in a call that changes nothing, and so may be repeated.
+    pub(crate) fn of_read(error: ClientError) -> Self {
+        Self {
+            is_overload: error.code() == Some(synod_api::problem::code::OVERLOADED),
+            ..error.into()
+        }
+    }
+}
+
+impl From<ApiError> for RpcError {
+    /// Translates the refusal of a long read that has waited for its turn.
+    fn from(error: ApiError) -> Self {
+        Self::of_read(ClientError::Problem(Box::new(error.problem().clone())))
+    }
 }
 
 impl From<ClientError> for RpcError {

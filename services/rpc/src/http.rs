@@ -92,9 +92,9 @@ async fn handle(State(server): State<Arc<Server>>, request: HttpRequest) -> Resp
     let wallet = wallet.map(|it| percent_decode_str(it).decode_utf8_lossy());
     match Body::parse(&bytes) {
         Body::Single(request) => {
-            let (result, mut output) = (server.call(&request, wallet.as_deref()).await, Vec::new());
-            request.write_response(&result, &mut output);
-            respond(request.status(&result), output)
+            let result = server.call(&request, wallet.as_deref()).await;
+            let status = request.status(&result);
+            respond(status, request.append_response(result, Vec::new()).await)
         }
         Body::Batch(requests) => server.batch(&requests, wallet.as_deref()).await,
     }
@@ -142,8 +142,10 @@ impl Server {
             };
             if !request.is_notification() {
                 output.extend((output.len() > 1).then_some(b','));
-                request.write_response(&result, &mut output);
+                output = request.append_response(result, output).await;
             }
+            // Some methods never wait, and thousands of them would keep this thread from all other requests.
+            tokio::task::coop::consume_budget().await;
         }
         let status = if output.len() == 1 && !requests.is_empty() {
             StatusCode::NO_CONTENT

@@ -2,6 +2,7 @@
 
 mod admission;
 mod analyze_psbt;
+mod ancestors;
 mod block_filter;
 mod block_stats;
 mod blocks;

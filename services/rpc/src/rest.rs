@@ -15,10 +15,11 @@ use bitcoin::{TxOut, VarInt};
 use serde_json::{Value, json};
 use synod_api::HashHex;
 use synod_api::node::TipStatus;
+use synod_service::off_runtime;
 
-use crate::amount::{btc, write_json};
+use crate::amount::{btc, is_large, write_json};
 use crate::call::{Arguments, Call};
-use crate::context::Context;
+use crate::context::{Context, MAX_INLINE_ITEMS};
 use crate::error::{Code, Found, Result, RpcError};
 use crate::json::{Json, parse_hex};
 use crate::methods::{block_header, find_unspent};
@@ -57,6 +58,10 @@ async fn handle(
     };
     let segments: Vec<_> = path.split('/').skip(2).collect();
     match request.answer(&segments).await {
+        Ok(value) if is_large(&value) => {
+            let format = format.to_owned();
+            off_runtime(async move { success(&value, &format) }).await
+        }
         Ok(value) => success(&value, format),
         Err(error) => failure(&error),
     }
@@ -82,6 +87,7 @@ fn success(value: &Value, format: &str) -> Response {
 
 fn failure(error: &RpcError) -> Response {
     let status = match error.code {
+        _ if error.is_overload => StatusCode::SERVICE_UNAVAILABLE,
         Code::INVALID_PARAMETER => StatusCode::BAD_REQUEST,
         Code::INVALID_ADDRESS_OR_KEY => StatusCode::NOT_FOUND,
         Code::IN_WARMUP => StatusCode::SERVICE_UNAVAILABLE,
@@ -191,17 +197,25 @@ impl Request<'_> {
                 "Header count is invalid or out of acceptable range (1-{MAX_HEADERS}): {count}"
             )));
         };
-        let (mut next, mut blocks) = (Some(parse_hash(hash)?), Vec::new());
-        while let Some(hash) = next.filter(|_| blocks.len() < limit) {
-            let block = self.context.node.block(hash).await.found()?;
-            let block = block.filter(|block| block.header.status == TipStatus::Active);
-            next = block
-                .as_ref()
-                .and_then(|block| block.header.next_block_hash);
-            blocks.extend(block.map(|block| (block_header(&block), block.header.header.0)));
-        }
-        let (decoded, raw): (Vec<_>, Vec<_>) = blocks.into_iter().unzip();
-        Ok(self.choose(decoded.into(), &raw.concat()))
+        let first = self.context.node.header(parse_hash(hash)?).await.found()?;
+        let Some(first) = first.filter(|it| it.status == TipStatus::Active) else {
+            return Ok(self.choose(json!([]), &[]));
+        };
+        let (node, count) = (self.context.node.clone(), limit as u32);
+        let read = async move {
+            let page = node.headers(first.height, count).await;
+            let mut headers = page.map_err(RpcError::of_read)?.items;
+            // A reorganization may have come between the two requests.
+            if headers.first().is_some_and(|it| it.hash != first.hash) {
+                headers.clear();
+            }
+            let decoded: Value = headers.iter().map(block_header).collect();
+            let raw: Vec<u8> = headers.into_iter().flat_map(|it| it.header.0).collect();
+            Ok::<_, RpcError>((decoded, raw))
+        };
+        let turns = &self.context.conversions;
+        let (decoded, raw) = turns.run_if(limit > MAX_INLINE_ITEMS, read).await?;
+        Ok(self.choose(decoded, &raw))
     }
 
     async fn block_hash(&self, height: &str) -> Result<Value> {

@@ -21,19 +21,24 @@ const MISSING_INPUTS: &str = "bad-txns-inputs-missingorspent";
 /// The package's code when the fault is with one transaction.
 const TRANSACTION_FAILED: &str = "transaction failed";
 
-/// Tests or submits transactions under the call's `maxfeerate`.
-async fn admit(call: &Call, transactions: &[Transaction], dry_run: bool) -> Result<Admitted> {
+/// Reads `maxfeerate` in sat/kvB; `None` for no limit.
+fn max_fee_rate(call: &Call) -> Result<Option<u32>> {
     let limit = call.get::<Option<AmountSat>>("maxfeerate")?;
     let limit = u32::try_from(limit.map_or(DEFAULT_MAX_FEE_RATE, u64::from)).unwrap_or(u32::MAX);
     if limit >= ABSURD_FEE_RATE {
         let message = "Fee rates larger than or equal to 1BTC/kvB are not accepted";
         return Err(Code::INVALID_PARAMETER.error(message));
     }
+    Ok((limit > 0).then_some(limit))
+}
+
+/// Tests or submits transactions under the call's `maxfeerate`.
+async fn admit(call: &Call, transactions: &[Transaction], dry_run: bool) -> Result<Admitted> {
     let encoded = transactions.iter().map(|it| encode_transaction(it).into());
     let request = Admit {
         transactions: encoded.collect(),
         dry_run,
-        max_fee_sat_kvb: (limit > 0).then_some(limit),
+        max_fee_sat_kvb: max_fee_rate(call)?,
     };
     let admitted = call.context.node.admit(&request).await;
     admitted.map_err(|error| match error.code() {
@@ -79,38 +84,37 @@ fn explained(code: &str, detail: &str, script_message: Option<&str>) -> String {
     }
 }
 
-/// Correctness: the transaction is tested first, since the node would hold one with missing inputs and accept it
-/// later, after the caller was told that it failed.
+/// Correctness: the node must not hold a transaction with missing inputs, and accept it after the caller was told that it failed.
 pub(super) async fn sendrawtransaction(call: Call) -> Result<Value> {
     let (node, transactions) = (&call.context.node, [call.get("hexstring")?]);
     check_burn(&call, &transactions)?;
-    let tested = admit(&call, &transactions, true).await?.results.pop();
     let [transaction] = &transactions;
-    let txid = json!(hash_hex(transaction.compute_txid()));
-    if let Some(Admission::Rejected {
-        code,
-        detail,
-        script_message,
-    }) = tested
-    {
-        let message = explained(&code, &detail, script_message.as_deref());
-        match code.as_str() {
-            "txn-already-in-mempool" => {}
-            "txn-same-nonwitness-data-in-mempool" => return Ok(txid),
-            _ => return Err(rejection(node, transaction, &code, message).await?),
+    let (raw, limit) = (encode_transaction(transaction), max_fee_rate(&call)?);
+    let problem = match node.submit_transaction_within(raw, limit).await {
+        Ok(submitted) => return Ok(json!(submitted.txid)),
+        Err(ClientError::Problem(problem)) => problem,
+        Err(error) => return Err(error.into()),
+    };
+    // Only a test has Core's text of a script error, and decides while the node may be behind.
+    let (code, message) = match admit(&call, &transactions, true).await?.results.pop() {
+        Some(Admission::Rejected {
+            code,
+            detail,
+            script_message,
+        }) if code != "txn-already-in-mempool" => {
+            let message = explained(&code, &detail, script_message.as_deref());
+            (code, message)
         }
-    }
-    match node
-        .submit_transaction_unless_orphan(encode_transaction(transaction))
-        .await
-    {
-        Ok(_) => Ok(txid),
-        Err(ClientError::Problem(problem)) if problem.status == 422 => {
+        _ if problem.status == 422 => {
             let message = explained(&problem.code, &problem.detail, None);
-            Err(rejection(node, transaction, &problem.code, message).await?)
+            (problem.code, message)
         }
-        Err(error) => Err(error.into()),
+        _ => return Err(ClientError::Problem(problem).into()),
+    };
+    if code == "txn-same-nonwitness-data-in-mempool" {
+        return Ok(json!(hash_hex(transaction.compute_txid())));
     }
+    Err(rejection(node, transaction, &code, message).await?)
 }
 
 async fn rejection(

@@ -2,10 +2,10 @@
 
 use bitcoin::{Transaction, VarInt};
 use serde_json::{Map, Value, json};
-use synod_api::NodeClient;
 use synod_api::node::BlockBody;
+use synod_api::{HashHex, NodeClient};
 
-use super::blocks::{FullBlock, block_error, find_block};
+use super::blocks::{FullBlock, with_full_block, with_summary};
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::json::Json;
@@ -30,10 +30,17 @@ impl Spend<'_> {
 }
 
 pub(super) async fn getblockstats(call: Call) -> Result<Value> {
-    let node = &call.context.node;
+    let context = &call.context;
     let selected: Vec<String> = call.get_or("stats", Vec::new())?;
-    let block = by_hash_or_height(node, call.get("hash_or_height")?).await?;
-    let full = FullBlock::load(node, block.header.hash).await?;
+    let hash = by_hash_or_height(&context.node, call.get("hash_or_height")?).await?;
+    let block = with_summary(context, hash, std::convert::identity).await?;
+    with_full_block(context, hash, move |full| {
+        statistics(&block, full, &selected)
+    })
+    .await
+}
+
+fn statistics(block: &BlockBody, full: &FullBlock, selected: &[String]) -> Result<Value> {
     if !full.is_connected() {
         return Err(Code::MISC.error("Undo data not available"));
     }
@@ -47,8 +54,8 @@ pub(super) async fn getblockstats(call: Call) -> Result<Value> {
     });
     let parts = [
         of_block,
-        of_spends(&full),
-        of_coins(&full, block.header.height),
+        of_spends(full),
+        of_coins(full, block.header.height),
     ];
     let all = parts.iter().filter_map(Value::as_object).flatten();
     let mut all: Map<_, _> = all.map(|(name, it)| (name.clone(), it.clone())).collect();
@@ -59,15 +66,19 @@ pub(super) async fn getblockstats(call: Call) -> Result<Value> {
     Ok(all.into())
 }
 
-async fn by_hash_or_height(node: &NodeClient, block: Json<'_>) -> Result<BlockBody> {
+async fn by_hash_or_height(node: &NodeClient, block: Json<'_>) -> Result<HashHex> {
     if block.kind() != "number" {
-        return find_block(node, block.get()?).await;
+        return block.get();
     }
-    let (height, tip) = (block.get::<i64>()?, node.chain().await?.height);
-    let reason = match u32::try_from(height) {
-        Ok(height) if height <= tip => return node.block_at(height).await.map_err(block_error),
-        _ if height < 0 => "is negative".to_owned(),
-        _ => format!("after current tip {tip}"),
+    let height = block.get::<i64>()?;
+    if let Ok(height) = u32::try_from(height)
+        && let Some(header) = node.headers(height, 1).await?.items.first()
+    {
+        return Ok(header.hash);
+    }
+    let reason = match height {
+        ..0 => "is negative".to_owned(),
+        _ => format!("after current tip {}", node.chain().await?.height),
     };
     Err(Code::INVALID_PARAMETER.error(format!("Target block height {height} {reason}")))
 }

@@ -1,13 +1,15 @@
 //! Single blocks and their headers.
 
 use bitcoin::{Block, Transaction};
+use bytes::Bytes;
 use serde_json::{Value, json};
 use synod_api::node::coins::UtxoBody;
-use synod_api::node::{BlockBody, TipStatus};
+use synod_api::node::{BlockBody, HeaderBody, TipStatus};
 use synod_api::{ClientError, HashHex, NodeClient};
 
 use crate::amount::btc;
 use crate::call::Call;
+use crate::context::{Context, MAX_INLINE_BYTES, MAX_INLINE_JSON_BYTES};
 use crate::error::{Code, Result, RpcError};
 use crate::json::Json;
 use crate::render::{self, without_nulls};
@@ -18,12 +20,43 @@ pub(super) fn block_error(error: ClientError) -> RpcError {
         Some("block-not-found") => Code::INVALID_ADDRESS_OR_KEY.error("Block not found"),
         Some("block-pruned") => Code::MISC.error("Block not available (pruned data)"),
         Some("block-not-stored") => Code::MISC.error("Block not available (not fully downloaded)"),
-        _ => error.into(),
+        _ => RpcError::of_read(error),
     }
 }
 
-pub(super) async fn find_block(node: &NodeClient, hash: HashHex) -> Result<BlockBody> {
-    node.block(hash).await.map_err(block_error)
+pub(super) async fn find_header(node: &NodeClient, hash: HashHex) -> Result<HeaderBody> {
+    node.header(hash).await.map_err(block_error)
+}
+
+/// Converts the node's summary of a block; a large one on another thread.
+pub(super) async fn with_summary<T: Send + 'static>(
+    context: &Context,
+    hash: HashHex,
+    convert: fn(BlockBody) -> T,
+) -> Result<T> {
+    let json = context
+        .node
+        .block_unparsed(hash)
+        .await
+        .map_err(block_error)?;
+    let is_long = json.size() > MAX_INLINE_JSON_BYTES;
+    let work = async move { json.parse().map(convert).map_err(RpcError::from) };
+    context.conversions.run_if(is_long, work).await
+}
+
+/// Converts a block with the coins that it spent; a large one on another thread.
+pub(super) async fn with_full_block<T: Send + 'static>(
+    context: &Context,
+    hash: HashHex,
+    convert: impl FnOnce(&FullBlock) -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let raw = context.node.block_raw(hash).await.map_err(block_error)?;
+    let (is_long, node) = (raw.len() > MAX_INLINE_BYTES, context.node.clone());
+    let work = async move {
+        let full = FullBlock::load(&node, hash, raw).await?;
+        convert(&full)
+    };
+    context.conversions.run_if(is_long, work).await
 }
 
 /// Reads the parameter `verbosity`, which may also be a boolean.
@@ -42,10 +75,9 @@ pub(super) struct FullBlock {
 }
 
 impl FullBlock {
-    pub(super) async fn load(node: &NodeClient, hash: HashHex) -> Result<Self> {
-        let (raw, spent) = tokio::join!(node.block_raw(hash), node.spent_coins(hash));
-        let block = render::decode(&raw.map_err(block_error)?)?;
-        let spent = match spent {
+    async fn load(node: &NodeClient, hash: HashHex, raw: Bytes) -> Result<Self> {
+        let block = render::decode(&raw)?;
+        let spent = match node.spent_coins(hash).await {
             Err(error) if error.code() == Some("block-not-connected") => None,
             spent => Some(spent.map_err(block_error)?.coins),
         };
@@ -86,33 +118,49 @@ pub(super) async fn getblock(call: Call) -> Result<Value> {
         let raw = node.block_raw(hash).await.map_err(block_error)?;
         return Ok(const_hex::encode(raw).into());
     }
-    let block = find_block(node, hash).await?;
-    let mut shown = block_header(&block);
-    shown["strippedsize"] = block.stripped_size.into();
-    shown["size"] = block.size.into();
-    shown["weight"] = block.weight.into();
-    shown["tx"] = if verbosity == 1 {
-        json!(block.transactions)
-    } else {
-        let full = FullBlock::load(node, hash).await?;
+    if verbosity == 1 {
+        return with_summary(&call.context, hash, |block| {
+            let transactions = json!(block.transactions);
+            show_block(
+                &block.header,
+                block.size.into(),
+                block.weight.into(),
+                transactions,
+            )
+        })
+        .await;
+    }
+    let header = find_header(node, hash).await?;
+    with_full_block(&call.context, hash, move |full| {
         let show = |it| with_hex_and_fee(it, verbosity > 2);
-        full.transactions().map(show).collect()
-    };
-    Ok(shown)
+        let transactions = full.transactions().map(show).collect();
+        let (size, weight) = (full.block.total_size() as u64, full.block.weight().to_wu());
+        Ok(show_block(&header, size, weight, transactions))
+    })
+    .await
+}
+
+fn show_block(header: &HeaderBody, size: u64, weight: u64, transactions: Value) -> Value {
+    let mut shown = block_header(header);
+    // BIP141: the weight is three times the stripped size, plus the size.
+    shown["strippedsize"] = (weight.saturating_sub(size) / 3).into();
+    shown["size"] = size.into();
+    shown["weight"] = weight.into();
+    shown["tx"] = transactions;
+    shown
 }
 
 pub(super) async fn getblockheader(call: Call) -> Result<Value> {
     let (hash, is_verbose) = (call.get("blockhash")?, call.get_or("verbose", true)?);
-    let block = find_block(&call.context.node, hash).await?;
+    let header = find_header(&call.context.node, hash).await?;
     Ok(if is_verbose {
-        block_header(&block)
+        block_header(&header)
     } else {
-        json!(block.header.header)
+        json!(header.header)
     })
 }
 
-pub(crate) fn block_header(block: &BlockBody) -> Value {
-    let header = &block.header;
+pub(crate) fn block_header(header: &HeaderBody) -> Value {
     let is_active = header.status == TipStatus::Active;
     without_nulls(json!({
         "hash": header.hash,

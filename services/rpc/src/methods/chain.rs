@@ -1,9 +1,11 @@
 //! The chain as a whole.
 
 use serde_json::{Value, json};
-use synod_api::node::TipStatus;
+use synod_api::NodeClient;
+use synod_api::node::status::NodeStatus;
+use synod_api::node::{ChainStatus, TipStatus};
 
-use super::blocks::find_block;
+use super::blocks::find_header;
 use crate::call::Call;
 use crate::error::{Code, Result};
 use crate::render::without_nulls;
@@ -11,9 +13,15 @@ use crate::render::without_nulls;
 /// Every network has regtest's genesis block and addresses, which is what clients take from this name.
 pub(super) const CHAIN: &str = "regtest";
 
+/// Reads the state of the chain and of the node with one request.
+pub(super) async fn chain_and_status(node: &NodeClient) -> Result<(ChainStatus, NodeStatus)> {
+    let mut status = node.node_status_with_chain().await?;
+    let missing = || Code::INTERNAL.error("The node did not report its chain; upgrade it");
+    Ok((status.chain.take().ok_or_else(missing)?, status))
+}
+
 pub(super) async fn getblockchaininfo(call: Call) -> Result<Value> {
-    let node = &call.context.node;
-    let (chain, status) = tokio::try_join!(node.chain(), node.node_status())?;
+    let (chain, status) = chain_and_status(&call.context.node).await?;
     let headers = chain.height.saturating_add(status.headers_ahead);
     Ok(without_nulls(json!({
         "chain": CHAIN,
@@ -65,14 +73,12 @@ pub(super) async fn getchaintips(call: Call) -> Result<Value> {
 
 pub(super) async fn getdeploymentinfo(call: Call) -> Result<Value> {
     let node = &call.context.node;
+    let (chain, status) = chain_and_status(node).await?;
     let (hash, height) = match call.get("blockhash")? {
-        Some(hash) => (hash, find_block(node, hash).await?.header.height),
-        None => node
-            .chain()
-            .await
-            .map(|it| (it.best_block_hash, it.height))?,
+        Some(hash) => (hash, find_header(node, hash).await?.height),
+        None => (chain.best_block_hash, chain.height),
     };
-    let heights = node.node_status().await?.activations;
+    let heights = status.activations;
     // A soft fork is reported as active if it applies to the next block.
     let buried =
         |from: u32| json!({ "type": "buried", "active": height + 1 >= from, "height": from });
@@ -102,8 +108,7 @@ pub(super) async fn getindexinfo(call: Call) -> Result<Value> {
     if !matches!(name.as_str(), "" | "txindex") {
         return Ok(json!({}));
     }
-    let node = &call.context.node;
-    let (chain, status) = tokio::try_join!(node.chain(), node.node_status())?;
+    let (chain, status) = chain_and_status(&call.context.node).await?;
     let behind = status.transaction_index_behind;
     let height = chain.height.saturating_sub(behind);
     Ok(json!({ "txindex": { "synced": behind == 0, "best_block_height": height } }))

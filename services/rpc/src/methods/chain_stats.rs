@@ -1,17 +1,21 @@
 //! Statistics of the chain and its UTXO set.
 
-use bitcoin::Work;
+use std::sync::Arc;
+
+use bitcoin::block::Header;
+use bitcoin::{CompactTarget, Work};
 use serde_json::{Value, json};
-use synod_api::node::{ChainStatus, HeaderBody, MAX_PAGE, TipStatus};
+use synod_api::node::{ChainStatus, HeaderBody, MAX_HEADERS, TipStatus};
 use synod_api::{HashHex, NodeClient};
 
-use super::blocks::{block_error, find_block};
+use super::ancestors::nearest_cached;
+use super::blocks::find_header;
 use crate::amount::btc;
 use crate::call::Call;
 use crate::context::Context;
-use crate::error::{Code, Result};
+use crate::error::{Code, Result, RpcError};
 use crate::json::Json;
-use crate::render::without_nulls;
+use crate::render::{decode, without_nulls};
 
 /// The blocks over which the hash rate is estimated by default.
 pub(super) const HASH_RATE_BLOCKS: u32 = 120;
@@ -58,28 +62,38 @@ pub(super) async fn hash_rate(
     height: u32,
     blocks: u32,
 ) -> Result<f64> {
-    let (mut earliest, mut latest, mut first, mut last) = (u32::MAX, 0, None, None);
-    for from in (height.saturating_sub(blocks)..=height).step_by(MAX_PAGE as usize) {
-        for header in node
-            .headers(from, MAX_PAGE.min(height - from + 1))
-            .await?
-            .items
-        {
+    if !chain.is_mined() {
+        return Ok(0.0);
+    }
+    let (mut earliest, mut latest) = (u32::MAX, 0);
+    let mut sum = Work::from_be_bytes([0; 32]);
+    let mut previous: Option<(CompactTarget, Work)> = None;
+    for from in (height.saturating_sub(blocks)..=height).step_by(MAX_HEADERS as usize) {
+        let page = node
+            .headers_raw(from, MAX_HEADERS.min(height - from + 1))
+            .await;
+        for raw in page.map_err(RpcError::of_read)?.chunks(Header::SIZE) {
+            let header: Header = decode(raw)?;
             (earliest, latest) = (earliest.min(header.time), header.time.max(latest));
-            last = Some(Work::from_be_bytes(header.chainwork.to_bytes()));
-            first = first.or(last);
+            // Speed: a target's work takes a long division, and the target seldom changes.
+            let work = match previous {
+                Some((bits, work)) if bits == header.bits => work,
+                _ => header.work(),
+            };
+            // The first block only marks the start.
+            if previous.replace((header.bits, work)).is_some() {
+                sum = sum + work;
+            }
         }
     }
-    Ok(match (first, last) {
-        (Some(first), Some(last)) if chain.is_mined() && first < last && earliest < latest => {
-            let bytes = (last - first).to_be_bytes();
-            let work = bytes
-                .iter()
-                .fold(0.0, |sum, byte| sum * 256.0 + f64::from(*byte));
-            work / f64::from(latest - earliest)
-        }
-        _ => 0.0,
-    })
+    if earliest >= latest {
+        return Ok(0.0);
+    }
+    let bytes = sum.to_be_bytes();
+    let work = bytes
+        .iter()
+        .fold(0.0, |sum, byte| sum * 256.0 + f64::from(*byte));
+    Ok(work / f64::from(latest - earliest))
 }
 
 pub(super) async fn getchaintxstats(call: Call) -> Result<Value> {
@@ -93,13 +107,12 @@ pub(super) async fn getchaintxstats(call: Call) -> Result<Value> {
             Code::INVALID_PARAMETER
                 .error("Invalid block count: should be between 0 and the block's height - 1")
         })?;
-    let before = node
-        .block_at(last.height - blocks)
-        .await
-        .map_err(block_error)?
-        .header;
-    let total = count_transactions(&call.context, last.hash).await?;
-    let count = total.saturating_sub(count_transactions(&call.context, before.hash).await?);
+    let page = node.headers(last.height - blocks, 1).await?;
+    let before = page.items.into_iter().next().ok_or_else(not_in_chain)?;
+    // The lower block goes first, so that the way back from the higher one ends there.
+    let earlier = count_transactions(&call.context, before.clone()).await?;
+    let total = count_transactions(&call.context, last.clone()).await?;
+    let count = total.saturating_sub(earlier);
     let seconds = last.median_time.saturating_sub(before.median_time);
     Ok(without_nulls(json!({
         "time": last.time,
@@ -119,30 +132,40 @@ async fn active_header(node: &NodeClient, hash: Option<HashHex>) -> Result<Heade
         Some(hash) => hash,
         None => node.chain().await?.best_block_hash,
     };
-    let header = find_block(node, hash).await?.header;
+    let header = find_header(node, hash).await?;
     if header.status != TipStatus::Active {
-        return Err(Code::INVALID_PARAMETER.error("Block is not in main chain"));
+        return Err(not_in_chain());
     }
     Ok(header)
 }
 
+fn not_in_chain() -> RpcError {
+    Code::INVALID_PARAMETER.error("Block is not in main chain")
+}
+
 /// Returns the number of transactions up to a block, going back to a cached one or to the genesis block.
-async fn count_transactions(context: &Context, mut hash: HashHex) -> Result<u64> {
-    let (mut total, mut missing) = (0, Vec::new());
-    while hash != HashHex::from_bytes([0; 32]) {
-        if let Some(cached) = context.transaction_counts.get(&hash) {
-            total = cached;
-            break;
+async fn count_transactions(context: &Arc<Context>, last: HeaderBody) -> Result<u64> {
+    let near = [last.hash, last.previous_block_hash];
+    let is_long = near
+        .iter()
+        .all(|it| context.transaction_counts.get(it).is_none());
+    let (turns, context) = (&context.walks, Arc::clone(context));
+    let count = async move {
+        let (cache, hash, mut total) = (&context.transaction_counts, last.hash, 0);
+        let mut is_complete = true;
+        let cached = nearest_cached(&context.node, cache, last, |it| {
+            total += u64::from(it.transaction_count);
+            is_complete &= it.transaction_count > 0;
+        });
+        let earlier = cached.await?.unwrap_or(0);
+        // A node that started from a snapshot lacks the blocks below it.
+        if !is_complete {
+            return Err(Code::MISC.error("Block not available (not fully downloaded)"));
         }
-        let block = find_block(&context.node, hash).await?;
-        missing.push((hash, block.header.transaction_count));
-        hash = block.header.previous_block_hash;
-    }
-    for (hash, count) in missing.into_iter().rev() {
-        total += u64::from(count);
-        context.transaction_counts.insert(hash, total);
-    }
-    Ok(total)
+        cache.insert(hash, earlier + total);
+        Ok(earlier + total)
+    };
+    turns.run_if(is_long, count).await
 }
 
 pub(super) async fn gettxoutsetinfo(call: Call) -> Result<Value> {
@@ -160,7 +183,8 @@ pub(super) async fn gettxoutsetinfo(call: Call) -> Result<Value> {
         .context
         .node
         .utxo_set_stats(hash_type == "muhash")
-        .await?;
+        .await
+        .map_err(RpcError::of_read)?;
     let mut shown = json!({
         "height": stats.tip.height,
         "bestblock": stats.tip.hash,

@@ -9,16 +9,20 @@ use synod_api::{HashHex, NodeClient};
 
 use crate::amount::{btc, signed_btc};
 use crate::call::Call;
-use crate::error::{Code, Result};
+use crate::context::{MAX_INLINE_ITEMS, MAX_INLINE_JSON_BYTES};
+use crate::error::{Code, Result, RpcError};
 
 /// The highest confirmation target, in blocks.
 const MAX_TARGET: u32 = 1008;
+/// An id in a list, with its quotes and a comma.
+const TXID_JSON_BYTES: usize = 67;
 
 /// Returns the entries of those transactions that are in the mempool.
 pub(super) async fn look_up(node: &NodeClient, txids: &[HashHex]) -> Result<Vec<DetailedEntry>> {
     let mut entries = Vec::new();
     for chunk in txids.chunks(MAX_PAGE as usize) {
-        entries.extend(node.look_up_entries(chunk).await?.entries);
+        let found = node.look_up_entries(chunk).await;
+        entries.extend(found.map_err(RpcError::of_read)?.entries);
     }
     Ok(entries)
 }
@@ -70,16 +74,30 @@ pub(super) async fn getmempoolentry(call: Call) -> Result<Value> {
 pub(super) async fn getrawmempool(call: Call) -> Result<Value> {
     let is_verbose = call.get_or("verbose", false)?;
     let has_sequence = call.get_or("mempool_sequence", false)?;
-    let mempool = call.context.node.mempool_txids().await?;
-    match (is_verbose, has_sequence) {
-        (false, false) => Ok(json!(mempool.txids)),
-        (false, true) => {
-            Ok(json!({ "txids": mempool.txids, "mempool_sequence": mempool.sequence }))
-        }
-        (true, false) => Ok(by_txid(&look_up(&call.context.node, &mempool.txids).await?)),
-        (true, true) => Err(Code::INVALID_PARAMETER
-            .error("Verbose results cannot contain mempool sequence values.")),
+    if is_verbose && has_sequence {
+        let message = "Verbose results cannot contain mempool sequence values.";
+        return Err(Code::INVALID_PARAMETER.error(message));
     }
+    let node = call.context.node.clone();
+    let json = node
+        .mempool_txids_unparsed()
+        .await
+        .map_err(RpcError::of_read)?;
+    let is_long = match is_verbose {
+        true => json.size() > MAX_INLINE_ITEMS * TXID_JSON_BYTES,
+        false => json.size() > MAX_INLINE_JSON_BYTES,
+    };
+    let list = async move {
+        let mempool = json.parse()?;
+        Ok::<_, RpcError>(match (is_verbose, has_sequence) {
+            (true, _) => by_txid(&look_up(&node, &mempool.txids).await?),
+            (false, true) => {
+                json!({ "txids": mempool.txids, "mempool_sequence": mempool.sequence })
+            }
+            (false, false) => json!(mempool.txids),
+        })
+    };
+    call.context.conversions.run_if(is_long, list).await
 }
 
 pub(super) async fn getmempoolancestors(call: Call) -> Result<Value> {

@@ -5,14 +5,16 @@ use std::collections::{BTreeSet, HashMap};
 use bitcoin::consensus::{deserialize, serialize};
 use bitcoin::{Address, Block, Network, Script, Transaction, TxOut, Witness};
 use serde_json::{Value, json};
+use synod_api::node::status::ActivationHeights;
 use synod_api::node::{SubmitStatus, Template, TemplateQuery};
 use synod_api::{ClientError, NodeClient};
 
-use super::chain::CHAIN;
+use super::chain::{CHAIN, chain_and_status};
 use super::chain_stats::{HASH_RATE_BLOCKS, hash_rate};
 use super::mempool::look_up;
 use crate::call::Call;
-use crate::error::{Code, Result};
+use crate::context::MAX_INLINE_ITEMS;
+use crate::error::{Code, Result, RpcError};
 use crate::json::{Object, parse_hex};
 use crate::render::{self, hash_hex, without_nulls};
 
@@ -50,9 +52,9 @@ fn template_query(request: &Object<'_>) -> Result<TemplateQuery> {
 }
 
 pub(super) async fn getblocktemplate(call: Call) -> Result<Value> {
-    let node = &call.context.node;
+    let node = call.context.node.clone();
     let query = template_query(&call.get("template_request")?)?;
-    let chain = node.chain().await?;
+    let (chain, status) = chain_and_status(&node).await?;
     if !chain.is_mined() {
         let message = format!(
             "Blocks are sealed, not mined, under the engine {}",
@@ -60,12 +62,34 @@ pub(super) async fn getblocktemplate(call: Call) -> Result<Value> {
         );
         return Err(Code::MISC.error(message));
     }
-    let template = synod_service::cancel_on_disconnect(node.template(&query)).await?;
+    // A long poll waits without a turn.
+    let polled = match query.longpoll {
+        Some(_) => Some(synod_service::cancel_on_disconnect(node.template(&query)).await?),
+        None => None,
+    };
+    let count = polled
+        .as_ref()
+        .map_or(chain.mempool_count, |it| it.transaction_count.into());
+    let show = async move {
+        let template = match polled {
+            Some(template) => template,
+            None => node.template(&query).await.map_err(RpcError::of_read)?,
+        };
+        show_template(&node, &template, status.activations).await
+    };
+    let is_long = count > MAX_INLINE_ITEMS as u64;
+    call.context.conversions.run_if(is_long, show).await
+}
+
+async fn show_template(
+    node: &NodeClient,
+    template: &Template,
+    heights: ActivationHeights,
+) -> Result<Value> {
     let extra_nonce = vec![0; template.extra_nonce_bytes as usize];
     let (prefix, suffix) = (&template.coinbase_prefix.0, &template.coinbase_suffix.0);
     let coinbase = render::decode(&[&prefix[..], &extra_nonce, suffix].concat())?;
     let commitment = commitment_of(&coinbase).map(|it| it.script_pubkey.to_hex_string());
-    let heights = node.node_status().await?.activations;
     let rules = [
         ("csv", heights.csv),
         ("!segwit", heights.segwit),
@@ -79,7 +103,7 @@ pub(super) async fn getblocktemplate(call: Call) -> Result<Value> {
         "vbavailable": {},
         "vbrequired": 0,
         "previousblockhash": template.previous_block_hash,
-        "transactions": template_transactions(node, &template).await?,
+        "transactions": template_transactions(node, template).await?,
         "coinbaseaux": {},
         "coinbasevalue": template.coinbase_value_sat,
         "longpollid": template.longpoll_id,

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use synod_api::node::PeerDirection;
 use synod_api::node::connection::PeerConnection;
 
+use super::chain::chain_and_status;
 use crate::amount::btc;
 use crate::call::Call;
 use crate::error::Result;
@@ -29,9 +30,9 @@ fn services(is_pruned: bool) -> (&'static str, &'static [&'static str]) {
 
 pub(super) async fn getnetworkinfo(call: Call) -> Result<Value> {
     let node = &call.context.node;
-    let (chain, mempool, status) =
-        tokio::try_join!(node.chain(), node.mempool(), node.node_status())?;
-    let peers = node.connections().await?.items;
+    let (chain, status) = chain_and_status(node).await?;
+    let (mempool, connections) = tokio::try_join!(node.mempool(), node.connections())?;
+    let peers = connections.items;
     let outbound = || {
         peers
             .iter()

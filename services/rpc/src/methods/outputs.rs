@@ -5,11 +5,12 @@ use serde_json::{Value, json};
 use synod_api::node::coins::ScanCoins;
 use synod_api::node::{OutputBody, OutputStatus};
 use synod_api::{HashHex, HexBytes, NodeClient};
+use synod_service::off_runtime;
 
 use super::descriptors::expand;
 use crate::amount::btc;
 use crate::call::Call;
-use crate::error::{Code, Found, Result};
+use crate::error::{Code, Found, Result, RpcError};
 use crate::json::{Json, Object, parse_address};
 use crate::render::{is_unspendable, script_pubkey, without_nulls};
 
@@ -45,23 +46,12 @@ pub(super) async fn gettxout(call: Call) -> Result<Value> {
     };
     let script = output.script_pubkey.as_ref();
     Ok(json!({
-        "bestblock": tip_of(node, &output).await?,
+        "bestblock": output.best_block_hash,
         "confirmations": output.confirmations,
         "value": output.value_sat.map(btc),
         "scriptPubKey": script.map(|it| script_pubkey(Script::from_bytes(&it.0))),
         "coinbase": output.is_coinbase,
     }))
-}
-
-/// Returns the block that an output's confirmations were counted to, which a new one may have followed.
-async fn tip_of(node: &NodeClient, output: &OutputBody) -> Result<HashHex> {
-    if let Some(height) = output.height {
-        let tip = (height + output.confirmations).saturating_sub(1);
-        if let Some(header) = node.headers(tip, 1).await?.items.first() {
-            return Ok(header.hash);
-        }
-    }
-    Ok(node.chain().await?.best_block_hash)
 }
 
 pub(super) async fn gettxspendingprevout(call: Call) -> Result<Value> {
@@ -105,11 +95,13 @@ pub(super) async fn scantxoutset(call: Call) -> Result<Value> {
         action => return Err(Code::INVALID_PARAMETER.error(format!("Invalid action '{action}'"))),
     }
     let mut aborted = scans.subscribe();
+    let node = call.context.node.clone();
     tokio::select! {
-        result = scan(&call) => return result,
+        // The node lets one scan run at a time, and a large result takes long to convert.
+        result = off_runtime(async move { scan(&call).await }) => return result,
         _ = aborted.changed() => {}
     }
-    let chain = call.context.node.chain().await?;
+    let chain = node.chain().await?;
     Ok(json!({
         "success": false, "txouts": 0, "height": chain.height, "bestblock": chain.best_block_hash,
         "unspents": [], "total_amount": btc(0_u64),
@@ -124,7 +116,8 @@ async fn scan(call: &Call) -> Result<Value> {
     let request = ScanCoins {
         scripts: scripts.collect(),
     };
-    let scan = call.context.node.scan_coins(&request).await?;
+    let scan = call.context.node.scan_coins(&request).await;
+    let scan = scan.map_err(RpcError::of_read)?;
     let unspents = scan.coins.iter().map(|found| {
         json!({
             "txid": found.txid,

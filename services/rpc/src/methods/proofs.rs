@@ -10,6 +10,7 @@ use synod_api::{HashHex, HexBytes};
 
 use super::blocks::block_error;
 use crate::call::Call;
+use crate::context::MAX_INLINE_BYTES;
 use crate::error::{Code, Found, Result};
 use crate::render::{decode, hash_hex};
 
@@ -27,13 +28,20 @@ pub(super) async fn gettxoutproof(call: Call) -> Result<Value> {
     let hash = match call.get("blockhash")? {
         Some(hash) => hash,
         None => node
-            .transaction(*first)
+            .transaction_context(*first, false)
             .await
             .found()?
-            .and_then(|transaction| Some(transaction.block?.hash))
+            .and_then(|transaction| transaction.block_hash)
             .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Transaction not yet in block"))?,
     };
-    let block: Block = decode(&node.block_raw(hash).await.map_err(block_error)?)?;
+    let raw = node.block_raw(hash).await.map_err(block_error)?;
+    let is_long = raw.len() > MAX_INLINE_BYTES;
+    let proof = async move { prove(&raw, &wanted) };
+    call.context.conversions.run_if(is_long, proof).await
+}
+
+fn prove(raw: &[u8], wanted: &BTreeSet<HashHex>) -> Result<Value> {
+    let block: Block = decode(raw)?;
     let txids: Vec<_> = block.txdata.iter().map(Transaction::compute_txid).collect();
     if !wanted.is_subset(&txids.iter().copied().map(hash_hex).collect()) {
         return Err(Code::INVALID_ADDRESS_OR_KEY
@@ -52,14 +60,14 @@ pub(super) async fn verifytxoutproof(call: Call) -> Result<Value> {
     if proof.extract_matches(&mut txids, &mut Vec::new()).is_err() {
         return Ok(json!([]));
     }
-    let block = node
-        .block(hash_hex(proof.header.block_hash()))
+    let header = node
+        .header(hash_hex(proof.header.block_hash()))
         .await
         .found()?
-        .filter(|block| block.header.status == TipStatus::Active)
+        .filter(|it| it.status == TipStatus::Active && it.transaction_count > 0)
         .ok_or_else(|| Code::INVALID_ADDRESS_OR_KEY.error("Block not found in chain"))?;
     // Security: with a wrong count, a proof can pass off an inner node of the tree as a transaction.
-    if block.header.transaction_count != proof.txn.num_transactions() {
+    if header.transaction_count != proof.txn.num_transactions() {
         return Ok(json!([]));
     }
     Ok(txids.iter().map(ToString::to_string).collect())

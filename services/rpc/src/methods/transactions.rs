@@ -1,16 +1,22 @@
 //! Reading and decoding transactions.
 
+use std::sync::LazyLock;
+
 use bitcoin::constants::genesis_block;
 use bitcoin::{Network, Transaction};
 use serde_json::{Value, json};
-use synod_api::node::TipStatus;
-use synod_api::{HashHex, NodeClient};
+use synod_api::HashHex;
+use synod_api::node::{TipStatus, TransactionContext};
 
-use super::blocks::{FullBlock, find_block, verbosity, with_hex_and_fee};
+use super::blocks::{find_header, verbosity, with_full_block, with_hex_and_fee};
 use crate::call::Call;
+use crate::context::{Context, MAX_INLINE_BYTES};
 use crate::error::{Code, Found, Result, RpcError};
 use crate::json::parse_hex;
 use crate::render::{self, hash_hex};
+
+static GENESIS_COINBASE: LazyLock<HashHex> =
+    LazyLock::new(|| hash_hex(genesis_block(Network::Regtest).header.merkle_root));
 
 fn not_found(what: &str) -> RpcError {
     let message = format!("No such {what}. Use gettransaction for wallet transactions.");
@@ -18,15 +24,15 @@ fn not_found(what: &str) -> RpcError {
 }
 
 pub(super) async fn getrawtransaction(call: Call) -> Result<Value> {
-    let (node, txid) = (&call.context.node, call.get("txid")?);
-    if txid == hash_hex(genesis_block(Network::Regtest).header.merkle_root) {
+    let (context, txid) = (&call.context, call.get::<HashHex>("txid")?);
+    if txid == *GENESIS_COINBASE {
         return Err(Code::INVALID_ADDRESS_OR_KEY.error(
             "The genesis block coinbase is not considered an ordinary transaction and cannot be retrieved",
         ));
     }
     let verbosity = verbosity(&call, 0)?;
     if let Some(block) = call.get("blockhash")? {
-        let (mut shown, is_active) = in_block(node, txid, block, verbosity).await?;
+        let (mut shown, is_active) = in_block(context, txid, block, verbosity).await?;
         shown["in_active_chain"] = is_active.into();
         return Ok(if verbosity > 0 {
             shown
@@ -35,39 +41,53 @@ pub(super) async fn getrawtransaction(call: Call) -> Result<Value> {
         });
     }
     let unknown = || not_found("mempool or blockchain transaction");
-    let raw = node.transaction_raw(txid).await.found()?;
-    let raw = raw.ok_or_else(unknown)?;
     if verbosity <= 0 {
-        return Ok(const_hex::encode(raw).into());
+        let raw = context.node.transaction_raw(txid).await.found()?;
+        return Ok(const_hex::encode(raw.ok_or_else(unknown)?).into());
     }
-    let found = node.transaction(txid).await.found()?.ok_or_else(unknown)?;
-    let mut shown = with_hex_and_fee((&render::decode(&raw)?, &[]), false);
-    match found.block {
-        Some(block) if verbosity > 1 => {
-            shown = in_block(node, txid, block.hash, verbosity).await?.0;
+    let found = context.node.transaction_context(txid, verbosity > 1).await;
+    show(context, found.found()?.ok_or_else(unknown)?).await
+}
+
+/// Decodes a transaction of the mempool or the active chain; a large one on another thread.
+async fn show(context: &Context, found: TransactionContext) -> Result<Value> {
+    let is_long = found.raw.0.len() > MAX_INLINE_BYTES;
+    let work = async move {
+        let transaction: Transaction = render::decode(&found.raw.0)?;
+        let mut shown = with_hex_and_fee((&transaction, &found.spent), true);
+        if let Some((hash, time)) = found.block_hash.zip(found.block_time) {
+            add_block(&mut shown, hash, found.confirmations, time);
         }
-        Some(block) => add_block(&mut shown, block.hash, found.confirmations, block.time),
-        None => {}
-    }
-    Ok(shown)
+        Ok::<_, RpcError>(shown)
+    };
+    context.conversions.run_if(is_long, work).await
 }
 
 /// Returns a transaction of a block, and whether that is on the active chain.
 async fn in_block(
-    node: &NodeClient,
+    context: &Context,
     txid: HashHex,
     hash: HashHex,
     verbosity: i64,
 ) -> Result<(Value, bool)> {
-    let header = find_block(node, hash).await?.header;
-    let full = FullBlock::load(node, hash).await?;
-    let is_wanted = |it: &Transaction| hash_hex(it.compute_txid()) == txid;
-    let found = full.transactions().find(|it| is_wanted(it.0));
-    let (transaction, spent) =
-        found.ok_or_else(|| not_found("transaction found in the provided block"))?;
-    let mut shown = with_hex_and_fee((transaction, if verbosity > 1 { spent } else { &[] }), true);
-    add_block(&mut shown, hash, header.confirmations, header.time);
-    Ok((shown, header.status == TipStatus::Active))
+    // The index spares reading the block, but has only the active chain and may lag.
+    if let Ok(found) = context.node.transaction_context(txid, verbosity > 1).await
+        && found.block_hash == Some(hash)
+    {
+        return Ok((show(context, found).await?, true));
+    }
+    let header = find_header(&context.node, hash).await?;
+    with_full_block(context, hash, move |full| {
+        let is_wanted = |it: &Transaction| hash_hex(it.compute_txid()) == txid;
+        let found = full.transactions().find(|it| is_wanted(it.0));
+        let (transaction, spent) =
+            found.ok_or_else(|| not_found("transaction found in the provided block"))?;
+        let spent = if verbosity > 1 { spent } else { &[] };
+        let mut shown = with_hex_and_fee((transaction, spent), true);
+        add_block(&mut shown, hash, header.confirmations, header.time);
+        Ok((shown, header.status == TipStatus::Active))
+    })
+    .await
 }
 
 fn add_block(shown: &mut Value, hash: HashHex, confirmations: u32, time: u32) {
