@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
-from synod_client import Wallet
+from synod_client import ControlError, Wallet
 
 if TYPE_CHECKING:
     from synod_client.types import ContractFileBody, Deposit
@@ -17,6 +17,7 @@ ORDER_VALID_S = 3600
 DUST_SAT = 546
 VAULT_DELAY_S = 24 * 3600
 MAX_WEBHOOK_AGE_S = 300
+RETRY_PAUSES_S = (0.1, 1, 5)
 
 
 @dataclass(frozen=True)
@@ -49,7 +50,18 @@ class Shop:
         owed = total(settled(self._deposits(order))) - refunded - keep_sat
         if owed < DUST_SAT:
             return None
-        return self.wallet.pay(address, owed, label="refund", idempotency_key=f"refund-{order.address}-{count}")
+        return self._pay(address, owed, key=f"refund-{order.address}-{count}")
+
+    def _pay(self, address: str, amount_sat: int, key: str) -> str:
+        """Retries with the same key, since a request without a response may have paid."""
+        pauses = list(RETRY_PAUSES_S)
+        while True:
+            try:
+                return self.wallet.pay(address, amount_sat, label="refund", idempotency_key=key)
+            except (ControlError, OSError) as error:
+                if not pauses or (isinstance(error, ControlError) and error.status < 500):
+                    raise
+            time.sleep(pauses.pop(0))
 
     def _deposits(self, order: Order) -> list[Deposit]:
         """A fee bump drops a deposit and makes another, with the time of the first."""

@@ -214,7 +214,16 @@ export class Network {
   part(...sides: string[][]): Promise<NetworkNode[]>;
   /** Makes the explorer, and so wallets and later steps, use this node. */
   follow(node: string): Promise<void>;
-  /** Lets all nodes reach each other again, without delays and losses. */
+  /**
+   * Makes the next request to a path of a service fail; only under `--test`.
+   * It is refused with 503 by default. `delay` needs `delayMs`, and `lose-response` executes the request first.
+   */
+  fail(
+    service: 'wallet' | 'explorer',
+    path: string,
+    options?: { effect?: 'refuse' | 'delay' | 'lose-response'; method?: string; delayMs?: number },
+  ): Promise<void>;
+  /** Lets all nodes reach each other again, without delays and losses, and ends what `fail` has asked for. */
   heal(): Promise<NetworkNode[]>;
   /** All snapshots, the oldest first. */
   snapshots(): Promise<NetworkSnapshot[]>;

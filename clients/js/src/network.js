@@ -276,7 +276,18 @@ class Network {
     await this.#control.request('PUT', 'explorer/node', { node });
   }
 
-  /** Lets all nodes reach each other again, without delays and losses. */
+  /**
+   * Makes the next request to a path of a service fail; only under `--test`.
+   * @param {'wallet' | 'explorer'} service
+   * @param {string} path
+   * @param {{ effect?: 'refuse' | 'delay' | 'lose-response', method?: string, delayMs?: number }} [options]
+   */
+  async fail(service, path, options = {}) {
+    const { effect = 'refuse', method, delayMs } = checkOptions(options, 'effect', 'method', 'delayMs');
+    await this.#control.request('POST', 'faults', { service, path, effect, method, delay_ms: delayMs });
+  }
+
+  /** Lets all nodes reach each other again, without delays and losses, and ends what `fail` has asked for. */
   async heal() {
     return this.#requestNodes('DELETE', 'partition');
   }

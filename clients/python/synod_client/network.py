@@ -292,8 +292,18 @@ class Network:
         """Makes the explorer, and so wallets and later steps, use this node."""
         self._control.request("PUT", "explorer/node", {"node": node})
 
+    def fail(
+        self, service: str, path: str, effect: str = "refuse", *, method: Optional[str] = None, delay_ms: Optional[int] = None
+    ) -> None:
+        """Makes the next request to a path of the `wallet` service or the `explorer` fail; only under `--test`.
+
+        The effect is `refuse` (503), `delay` (by `delay_ms`), or `lose-response`, which executes the request first.
+        """
+        body = {"service": service, "path": path, "effect": effect, "method": method, "delay_ms": delay_ms}
+        self._control.request("POST", "faults", body)
+
     def heal(self) -> List[NetworkNode]:
-        """Lets all nodes reach each other again, without delays and losses."""
+        """Lets all nodes reach each other again, without delays and losses, and ends what `fail` has asked for."""
         return self._nodes(self._control.request("DELETE", "partition"))
 
     def snapshots(self) -> List[NetworkSnapshot]:

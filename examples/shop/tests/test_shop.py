@@ -110,6 +110,17 @@ def test_a_refund_pays_the_current_fee_rate_and_is_sent_once(network, shop, cust
     assert refund["fee_sat"] / refund["vsize"] == pytest.approx(40, rel=0.02)
 
 
+@pytest.mark.parametrize("effect", ["refuse", "lose-response"])
+@pytest.mark.parametrize("engine", ["pow"], indirect=True)
+def test_a_refund_is_paid_once_when_the_wallet_service_fails(network, shop, customer, settle, effect):
+    order, address = shop.order(PRICE), customer.new_address()
+    customer.pay(order.address, PRICE)
+    settle()
+    network.fail("wallet", "/v1/wallets/shop/payments", effect, method="POST")
+    txid = shop.refund(order, address)
+    assert [(it["txid"], it["amount_sat"]) for it in customer.payments(address)] == [(txid, PRICE)]
+
+
 @pytest.mark.parametrize("engine", ["pow"], indirect=True)
 def test_partial_excess_late_and_bumped_payments_are_refunded_as_they_arrived(network, shop, customer, settle):
     def refunded(order, keep_sat=0):

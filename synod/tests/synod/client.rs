@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use synod_api::ClientError;
-use synod_api::control::{NodeState, Partition, RunScenario, SetNodeState, WaitFor};
+use synod_api::control::{
+    FaultyService, NodeState, Partition, RunScenario, ServiceFault, SetNodeState, WaitFor,
+};
 use synod_api::explorer::{AddWebhook, ExplorerEvent};
 use synod_api::wallet::{PaymentRequest, Recipient};
 use synod_client::{Network, NetworkBuilder, NetworkError};
@@ -36,6 +38,27 @@ async fn a_reorganization_unconfirms_a_wallet_payment() -> Result<(), NetworkErr
         ..WaitFor::default()
     };
     assert_eq!(network.wait(everybody).await?.height, None);
+    network.stop().await
+}
+
+#[tokio::test]
+async fn a_fault_hits_one_request_of_the_test() -> Result<(), NetworkError> {
+    const PATH: &str = "/v1/wallets/faucet/balance";
+    let builder = Network::for_test().program(env!("CARGO_BIN_EXE_synod"));
+    let network = builder.start().await?;
+    let wallets = network.wallets()?;
+    for (fault, status) in [
+        (ServiceFault::refuse(FaultyService::Wallet, PATH), Some(503)),
+        (
+            ServiceFault::lose_response(FaultyService::Wallet, PATH),
+            None,
+        ),
+    ] {
+        network.control().fail(&fault.with_method("GET")).await?;
+        let error = wallets.balance("faucet").await.expect_err("it fails");
+        assert_eq!(error.status(), status);
+        wallets.balance("faucet").await?;
+    }
     network.stop().await
 }
 

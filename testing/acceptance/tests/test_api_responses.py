@@ -38,9 +38,9 @@ ONLY_UNDER = {
     # They need a Lightning node. The explorer's own tests record their responses, and the linter validates those.
     r"/lightning/(channels/\{id|nodes/\{public_key)": set(),
 }
-# Endless binary streams; what only the scenario may call, because it opens a device or ends the network; and the lease, which
-# needs --test, and which test_shared_port.py validates.
-NOT_SWEPT = r"/api/v1/ws|/p2p/|/signers|/control/v1/stop|/control/v1/lease"
+# Endless binary streams; what only the scenario may call, because it opens a device or ends the network; and leases and
+# faults, which need --test, and which test_shared_port.py and test_service_faults.py validate.
+NOT_SWEPT = r"/api/v1/ws|/p2p/|/signers|/control/v1/stop|/control/v1/lease|/control/v1/faults"
 # The operations that follow all other writes, in order.
 LAST = ["renameWallet", "deleteWallet", "start", "startMining", "partNetwork", "healNetwork"]
 LAST += ["saveSnapshot", "listSnapshots", "revertToSnapshot", "deleteSnapshot", "fillMempool"]

@@ -22,6 +22,7 @@ VALUES |= {"KEY": TXID, "OLD": TXID, "NEW": TXID, "FINGERPRINT": TXID[:8]}
 ARGUMENTS = {
     "synod balance": SOMEBODY,
     "synod faucet": f"{SOMEBODY} 5000sat",
+    "synod net fail": "wallet /v1/wallets",
     "synod wait": "--synced",
     "synod-wallet send": f"{SOMEBODY} 5000sat",
     "synod-wallet psbt create": f"{SOMEBODY} 5000sat",
