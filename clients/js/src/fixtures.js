@@ -1,4 +1,4 @@
-/** A network for one test: its own, or a lease of the one that SYNOD_TEST_NETWORK names. */
+/** A network for one test: its own, or a lease of one that SYNOD_TEST_NETWORK names. */
 
 'use strict';
 
@@ -6,9 +6,8 @@ const { mkdtemp, rm } = require('node:fs/promises');
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 
-const { Control } = require('./control.js');
 const { Network } = require('./network.js');
-const { fetchEndpoints, lease, parseToken, parseUrl } = require('./remote.js');
+const { fetchEndpoints, leaseFirstFree, parseToken, parseUrls } = require('./remote.js');
 
 const URL_VARIABLE = 'SYNOD_TEST_NETWORK';
 const TOKEN_VARIABLE = 'SYNOD_REMOTE_TOKEN';
@@ -50,7 +49,7 @@ async function networkFor(test, ...options) {
 
 /**
  * As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk.
- * With SYNOD_TEST_NETWORK it is that network, reverted and leased to this test; it must have these options.
+ * With SYNOD_TEST_NETWORK it is the first of those networks that is free, reverted and leased to this test; it must have these options.
  * @param {TestContext} test
  * @param {...string} options
  * @returns {Promise<Network>}
@@ -60,13 +59,18 @@ async function testNetwork(test, ...options) {
     return networkFor(test, '--test', ...options);
   }
   const after = afterOf(test);
-  const url = parseUrl(process.env[URL_VARIABLE], URL_VARIABLE);
+  const urls = parseUrls(process.env[URL_VARIABLE], URL_VARIABLE);
   const token = parseToken(process.env[TOKEN_VARIABLE], TOKEN_VARIABLE);
-  // This request names the cause if the URL or token is wrong. The revert then outdates its response.
-  const leased = fetchEndpoints(url, token, TOKEN_VARIABLE).then(() => lease(new Control(url, token), options));
-  // Registered first, since the test may time out during the revert. A refusal is reported below.
-  after(async () => (await leased.catch(() => undefined))?.());
-  await leased;
+  const ended = new AbortController();
+  // These requests name the cause if a URL or the token is wrong. The revert then outdates their responses.
+  const checked = Promise.all(urls.map((it) => fetchEndpoints(it, token, TOKEN_VARIABLE)));
+  const leased = checked.then(() => leaseFirstFree(urls, token, options, ended.signal));
+  // Registered first, since the test may time out during the wait or the revert. A refusal is reported below.
+  after(async () => {
+    ended.abort();
+    await (await leased.catch(() => undefined))?.release();
+  });
+  const { url } = await leased;
   return new Network(await fetchEndpoints(url, token, TOKEN_VARIABLE), undefined, { isRemote: true, isLeased: true });
 }
 

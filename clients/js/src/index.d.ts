@@ -124,7 +124,7 @@ export function networkFor(
 
 /**
  * As `networkFor`, but each option changes only its own default, and the network keeps nothing on disk.
- * With SYNOD_TEST_NETWORK it is that network, reverted and leased to this test; it must have these options.
+ * With SYNOD_TEST_NETWORK it is the first of those networks that is free, reverted and leased to this test; it must have these options.
  */
 export const testNetwork: typeof networkFor;
 

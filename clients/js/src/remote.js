@@ -2,8 +2,9 @@
 
 'use strict';
 
-// Taken at load time, so that a test's fake timers do not stop the renewals.
-const { clearInterval, setInterval } = require('node:timers');
+// Taken at load time, so that a test's fake timers do not stop the renewals or the wait for a lease.
+const { clearInterval, setInterval, setTimeout } = require('node:timers');
+const { uptime } = process;
 
 const { Control, ControlError } = require('./control.js');
 
@@ -13,6 +14,10 @@ const CONNECT_TIMEOUT_MS = 60_000;
 const LEASE_TTL_MS = 30_000;
 /** One late or lost renewal must not cost the lease. */
 const RENEWALS_PER_TTL = 3;
+/** How long a test waits for a free network. */
+const LEASE_WAIT_S = 600;
+/** The pause between two rounds over the networks. */
+const LEASE_POLL_MS = 50;
 /** The path of the control plane at a shared port. */
 const SHARED_PATH = '/services/control';
 
@@ -31,6 +36,15 @@ function parseUrl(text, name) {
     // The host or the port is malformed.
   }
   throw new TypeError(`${name} must have the form http://HOST:PORT, such as http://localhost:9300`);
+}
+
+/**
+ * Returns the base URLs of a list that commas or white space separate.
+ * @param {string} text
+ * @param {string} name
+ */
+function parseUrls(text, name) {
+  return (text.match(/[^,\s]+/g) ?? ['']).map((url) => parseUrl(url, name));
 }
 
 /**
@@ -130,4 +144,29 @@ async function lease(control, options) {
   };
 }
 
-module.exports = { asReached, fetchEndpoints, lease, parseToken, parseUrl, servicesAsReached };
+/**
+ * Waits until one of the networks is free, and returns its URL and the function that gives it back.
+ * @param {string[]} urls
+ * @param {string} token
+ * @param {string[]} options
+ * @param {AbortSignal} signal Ends the wait, as when the test has timed out.
+ * @returns {Promise<{ url: string, release: () => Promise<void> }>}
+ */
+async function leaseFirstFree(urls, token, options, signal) {
+  const deadline = uptime() + LEASE_WAIT_S;
+  for (;;) {
+    for (const url of urls) {
+      try {
+        return { url, release: await lease(new Control(url, token), options) };
+      } catch (error) {
+        const isLeased = error instanceof ControlError && error.code === 'leased';
+        if (!isLeased || signal.aborted || (url === urls.at(-1) && uptime() > deadline)) {
+          throw error;
+        }
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, LEASE_POLL_MS));
+  }
+}
+
+module.exports = { asReached, fetchEndpoints, leaseFirstFree, parseToken, parseUrl, parseUrls, servicesAsReached };

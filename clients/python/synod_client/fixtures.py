@@ -9,9 +9,9 @@ from typing import Iterator, Sequence
 
 import pytest
 
-from .control import Control, ControlError
+from .control import ControlError
 from .network import Network
-from .remote import Lease, fetch_endpoints, parse_token, parse_url
+from .remote import fetch_endpoints, lease_first_free, parse_token, parse_urls
 
 URL_VARIABLE = "SYNOD_TEST_NETWORK"
 TOKEN_VARIABLE = "SYNOD_REMOTE_TOKEN"
@@ -37,18 +37,18 @@ def synod_options() -> Sequence[str]:
 
 @pytest.fixture(scope="session")
 def synod_remote_engine() -> str | None:
-    """The engine of the network that SYNOD_TEST_NETWORK names, or None without that variable."""
+    """The engine of the first network that SYNOD_TEST_NETWORK names, or None without that variable."""
     with _reported():
         remote = _remote()
-        return str(fetch_endpoints(*remote, TOKEN_VARIABLE)["engine"]) if remote else None
+        return str(fetch_endpoints(remote[0][0], remote[1], TOKEN_VARIABLE)["engine"]) if remote else None
 
 
 @pytest.fixture
 def synod_network(tmp_path: pathlib.Path, request: pytest.FixtureRequest, synod_options: Sequence[str]) -> Iterator[Network]:
     """A network with regtest's rules, where blocks come only when asked for.
 
-    `synod_options` and the marker `synod` each change single defaults. With SYNOD_TEST_NETWORK it is that network, reverted
-    and leased to this test; it must have these options.
+    `synod_options` and the marker `synod` each change single defaults. With SYNOD_TEST_NETWORK it is the first of those networks
+    that is free, reverted and leased to this test; it must have these options.
     """
     marked = [option for marker in reversed(list(request.node.iter_markers("synod"))) for option in marker.args]
     with _reported():
@@ -62,18 +62,19 @@ def synod_network(tmp_path: pathlib.Path, request: pytest.FixtureRequest, synod_
         yield network
 
 
-def _remote() -> tuple[str, str] | None:
-    """The URL and token of the shared network, if there is one."""
+def _remote() -> tuple[list[str], str] | None:
+    """The URLs and the token of the shared networks, if there are any."""
     if not os.environ.get(URL_VARIABLE):
         return None
-    return parse_url(os.environ[URL_VARIABLE], URL_VARIABLE), parse_token(os.environ.get(TOKEN_VARIABLE), TOKEN_VARIABLE)
+    return parse_urls(os.environ[URL_VARIABLE], URL_VARIABLE), parse_token(os.environ.get(TOKEN_VARIABLE), TOKEN_VARIABLE)
 
 
-def _leased(url: str, token: str, options: Sequence[str], item: pytest.Item) -> Iterator[Network]:
+def _leased(urls: Sequence[str], token: str, options: Sequence[str], item: pytest.Item) -> Iterator[Network]:
     with _reported(), contextlib.ExitStack() as stack:
         # This request names the cause if the URL or token is wrong. The revert then outdates its response.
-        fetch_endpoints(url, token, TOKEN_VARIABLE)
-        lease = Lease(Control(url, token), options)
+        for url in urls:
+            fetch_endpoints(url, token, TOKEN_VARIABLE)
+        url, lease = lease_first_free(urls, token, options)
         stack.callback(lease.release)
         item._synod_lease = lease  # type: ignore[attr-defined]
         stack.callback(delattr, item, "_synod_lease")

@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import re
 import threading
+import time
 import urllib.parse
 from collections.abc import Sequence
 from typing import Any
@@ -18,6 +19,9 @@ CONNECT_TIMEOUT_S = 60
 LEASE_TTL_MS = 30_000
 # One late or lost renewal must not cost the lease.
 RENEWALS_PER_TTL = 3
+# How long a test waits for a free network, and the pause between two rounds over them.
+LEASE_WAIT_S = 600
+LEASE_POLL_S = 0.05
 # The path of the control plane at a shared port.
 SHARED_PATH = "/services/control"
 
@@ -30,6 +34,11 @@ def parse_url(text: str | None, name: str) -> str:
         if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and not re.search("[^!-~]|[@?#]", url):
             return url
     raise ValueError(f"{name} must have the form http://HOST:PORT, such as http://localhost:9300")
+
+
+def parse_urls(text: str, name: str) -> list[str]:
+    """Returns the base URLs of a list that commas or white space separate."""
+    return [parse_url(it, name) for it in text.replace(",", " ").split() or [""]]
 
 
 def parse_token(text: str | None, name: str) -> str:
@@ -125,3 +134,17 @@ class Lease:
         except (OSError, http.client.HTTPException) as error:
             self._ended.set()
             raise ConnectionError(f"the network stopped responding during the test: {getattr(error, 'reason', error)}") from None
+
+
+def lease_first_free(urls: Sequence[str], token: str, options: Sequence[str]) -> tuple[str, Lease]:
+    """Waits until one of the networks is free, and returns its URL and its lease."""
+    deadline = time.monotonic() + LEASE_WAIT_S
+    controls = {url: Control(url, token) for url in urls}
+    while True:
+        for url, control in controls.items():
+            try:
+                return url, Lease(control, options)
+            except ControlError as error:
+                if error.code != "leased" or (url == urls[-1] and time.monotonic() > deadline):
+                    raise
+        time.sleep(LEASE_POLL_S)

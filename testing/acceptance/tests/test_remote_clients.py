@@ -32,6 +32,7 @@ class Forwarder(socketserver.ThreadingTCPServer):
     def __init__(self, url):
         super().__init__(("127.0.0.1", 0), None)
         self.port, self.renewals, self.has_wait = int(url.rsplit(":", 1)[1]), [], False
+        self.lease_requests = 0
 
     def finish_request(self, caller, _):
         with socket.create_connection(("127.0.0.1", self.port)) as network:
@@ -42,6 +43,7 @@ class Forwarder(socketserver.ThreadingTCPServer):
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
                 self.renewals += re.findall(r"PUT (/control/v1/lease/\S+)", data.decode("latin-1"))
+                self.lease_requests += data.count(b"POST /control/v1/lease ")
                 if b"/control/v1/wait " in data:
                     self.has_wait = True
                 sink.sendall(re.sub(rb'("ttl_ms": ?)30000', rb"\1 1000", data))
@@ -227,6 +229,39 @@ def test_each_test_gets_the_reverted_network_and_gives_it_back(source, summary, 
         assert port.network.explorer.height() == port.height
 
 
+PYTHON_MINES = """
+def test_mines(synod_network):
+    synod_network.mine()
+"""
+JAVASCRIPT_MINES = "test('mines', async (t) => (await testNetwork(t)).mine());"
+
+
+@in_both_languages((PYTHON_MINES, "1 passed"), (JAVASCRIPT_MINES, "# pass 1\n"))
+def test_a_test_waits_for_the_first_of_several_networks_that_is_free(source, summary, port, tmp_path):
+    with mapped(tmp_path, *OPTIONS) as other, leased(port), ThreadPoolExecutor() as pool:
+        with leased(other):
+            result = pool.submit(run, write_suite(tmp_path, source), tmp_path, port, SYNOD_TEST_NETWORK=f"{port.url}, {other.url}")
+            wait_for("a second refusal", lambda: other.lease_requests > 1 or result.done())
+        code, output = result.result()
+        assert code == 0 and summary in output, output
+        assert [it.network.explorer.height() for it in (port, other)] == [port.height, port.height + 1]
+
+
+PYTHON_IN_PARALLEL = """
+@pytest.mark.parametrize("turn", range(4))
+def test_alone(synod_network, turn):
+    height = synod_network.explorer.height()
+    synod_network.mine()
+    assert (height, synod_network.explorer.height()) == (int(os.environ["HEIGHT"]), height + 1)
+"""
+
+
+def test_the_workers_of_pytest_take_turns(port, tmp_path):
+    command = [*write_suite(tmp_path, PYTHON_IN_PARALLEL), "-p", "xdist.plugin", "-n", "2"]
+    code, output = run(command, tmp_path, port, SYNOD_TEST_NETWORK=port.shared_url, HEIGHT=str(port.height))
+    assert code == 0 and "4 passed" in output, output
+
+
 PYTHON_WAITS = """
 def test_waits(synod_network):
     synod_network.wait(height=int(os.environ["HEIGHT"]))
@@ -318,7 +353,7 @@ def test_a_fixture_names_what_keeps_it_from_the_network(source, summary, port, o
         "SYNOD_TEST_NETWORK must have the form http://HOST:PORT": {"SYNOD_TEST_NETWORK": port.url.removeprefix("http://")},
         f"cannot reach a network at {closed}": {"SYNOD_TEST_NETWORK": closed},
         f"{other_server.url} is not the shared port": {"SYNOD_TEST_NETWORK": other_server.url},
-        "(leased)": {},
+        "SYNOD_TEST_NETWORK must have the form": {"SYNOD_TEST_NETWORK": f"{port.url},localhost"},
     }
     with leased(port):
         _, output = run(write_suite(tmp_path, source), tmp_path, port, MISTAKES=json.dumps(list(mistakes.values())))
