@@ -90,7 +90,7 @@ def rest():
     for file in sorted((ROOT / "openapi").glob("*.json")):
         document = json.loads(file.read_text())
         rows = [
-            (f"`{method.upper()} {path}`", it.get("summary", ""), "yes" if it.get("security") else "")
+            (f"`{method.upper()} {path}`", it.get("summary", ""), "optional" if {} in it.get("security", []) else "yes" if it.get("security") else "")
             for path, methods in document["paths"].items()
             for method, it in methods.items()
         ]

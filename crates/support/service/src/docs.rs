@@ -21,7 +21,8 @@ use bytes::Bytes;
 use flate2::read::GzDecoder;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
+use utoipa::openapi::path::Operation;
+use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Components, OpenApi, Server};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_swagger_ui::{Config, SwaggerFile};
@@ -74,6 +75,12 @@ pub fn complete(mut document: OpenApi) -> OpenApi {
         .get_or_insert_with(Components::new)
         .add_security_scheme(BEARER, SecurityScheme::Http(bearer));
     document
+}
+
+/// Returns whether an operation always requires the token. An empty requirement beside it makes the token optional.
+pub(crate) fn needs_token(operation: &Operation) -> bool {
+    let choices = operation.security.as_deref().unwrap_or_default();
+    !choices.is_empty() && !choices.contains(&SecurityRequirement::default())
 }
 
 /// Writes a document as it is served and committed: with its [`Guide`], pretty, with a final line break.

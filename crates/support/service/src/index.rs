@@ -90,6 +90,6 @@ fn link<'a>(method: &'static str, url: &'a str, operation: &'a Operation) -> Lin
         method,
         url,
         summary: operation.summary.as_deref(),
-        needs_token: operation.security.as_ref().is_some_and(|it| !it.is_empty()),
+        needs_token: crate::docs::needs_token(operation),
     }
 }

@@ -84,6 +84,7 @@ pub(crate) struct EntryBody {
     path = "/block-template",
     operation_id = "getBlockTemplate",
     tag = "esplora",
+    security((), ("bearer" = [])),
     responses(
         (status = 200, description = "The template.", body = TemplateBody),
         (status = 403, description = "Visitors may not mine, or blocks are sealed.", body = String, content_type = "text/plain"),

@@ -67,6 +67,7 @@ fn all(explorer: &Explorer) -> Vec<NameBody> {
     path = "/v1/names",
     operation_id = "giveNames",
     tag = "synod",
+    security((), ("bearer" = [])),
     request_body = Vec<NameBody>,
     responses((status = 200, description = "All names.", body = Vec<NameBody>), NameProblem),
 )]

@@ -206,7 +206,7 @@ impl Traits {
         Self {
             is_write,
             is_limited,
-            needs_token: operation.security.as_ref().is_some_and(|it| !it.is_empty()),
+            needs_token: super::needs_token(operation),
             has_body: operation.request_body.is_some(),
             has_json_body: body.is_some_and(|it| it.content.keys().any(has_json)),
             has_etag: operation.responses.responses.values().any(has_etag),
