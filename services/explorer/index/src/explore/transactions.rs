@@ -46,7 +46,7 @@ pub struct TxView {
     pub transaction: Transaction,
     /// What each input spends; nothing for a coinbase, and where it is not known.
     pub prevouts: Vec<Option<TxOut>>,
-    /// Its fee.
+    /// Its fee; 0 unless [`Self::has_known_fee`].
     pub fee_sat: i64,
     /// Where the transaction is.
     pub status: TxStatus,
@@ -100,6 +100,11 @@ impl TxView {
             .iter()
             .map(|output| output.value.sat())
             .sum()
+    }
+
+    /// Returns whether the amounts of all inputs are known.
+    pub fn has_known_fee(&self) -> bool {
+        self.transaction.is_coinbase() || self.prevouts.iter().all(Option::is_some)
     }
 
     /// The fee rate in satoshis a vbyte.
@@ -171,7 +176,7 @@ impl Snapshot {
                 .map(|input| input.prevout)
                 .filter(|outpoint| !outpoint.is_null())
                 .collect();
-            let outputs = self.reader.outputs(&spent).await?;
+            let outputs = self.reader.confirmed_prevouts(&spent).await?;
             let rules = match numbers.iter().any(|number| number.position() == 0) {
                 true => Some(self.reader.coinbase_rules().await?),
                 false => None,

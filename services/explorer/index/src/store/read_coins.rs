@@ -28,11 +28,35 @@ impl Reader {
         const OUTPUTS: Bulk = Bulk {
             head: "WITH asked (half, txid, vout) AS (",
             tail: ") SELECT asked.txid, outputs.vout, outputs.value_sat, outputs.script
+                   FROM asked CROSS JOIN parts CROSS JOIN tx_keys CROSS JOIN transactions CROSS JOIN outputs
+                   WHERE tx_keys.part = parts.id AND tx_keys.head = asked.half
+                       AND transactions.id = tx_keys.tx_id AND transactions.txid = asked.txid
+                       AND outputs.tx_id = tx_keys.tx_id AND outputs.vout = asked.vout",
+        };
+        self.read_outputs(&OUTPUTS, outpoints).await
+    }
+
+    /// Looks up what transactions of the active chain spend. These outputs exist, so half of a txid identifies them.
+    pub(crate) async fn confirmed_prevouts(
+        &mut self,
+        outpoints: &[OutPoint],
+    ) -> Result<HashMap<OutPoint, TxOut>, StoreError> {
+        const PREVOUTS: Bulk = Bulk {
+            head: "WITH asked (half, txid, vout) AS (",
+            tail: ") SELECT asked.txid, outputs.vout, outputs.value_sat, outputs.script
                    FROM asked CROSS JOIN parts CROSS JOIN tx_keys CROSS JOIN outputs
                    WHERE tx_keys.part = parts.id AND tx_keys.head = asked.half
                        AND outputs.tx_id = tx_keys.tx_id AND outputs.vout = asked.vout",
         };
-        let rows = OUTPUTS
+        self.read_outputs(&PREVOUTS, outpoints).await
+    }
+
+    async fn read_outputs(
+        &mut self,
+        statement: &Bulk,
+        outpoints: &[OutPoint],
+    ) -> Result<HashMap<OutPoint, TxOut>, StoreError> {
+        let rows = statement
             .fetch(&mut self.tx, outpoints, |outpoint| {
                 let txid = outpoint.txid.as_bytes();
                 let half = HashPrefix::of_txid(outpoint.txid).into();

@@ -119,6 +119,12 @@ impl Reader {
         Ok(None)
     }
 
+    /// Returns whether a hash has only its first half in common with that of a known script. The other reads would take
+    /// it for that script.
+    pub async fn is_mistyped_script(&mut self, hash: &[u8; 32]) -> Result<bool, StoreError> {
+        Ok(self.first_use(hash).await?.is_some() && self.script(hash).await?.is_none())
+    }
+
     /// Lists a script's transactions before a place in the chain, the newest first.
     pub async fn script_history(
         &mut self,

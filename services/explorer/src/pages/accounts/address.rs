@@ -170,8 +170,24 @@ pub(crate) async fn script(
         script: None,
         is_address: false,
     };
-    let outcome = show(&explorer, &visit, subject, &cursor).await;
-    page_or_error(&explorer, &visit, outcome)
+    let outcome = async {
+        let is_mistyped = explorer
+            .snapshot()
+            .await?
+            .reader
+            .is_mistyped_script(&key)
+            .await?;
+        if is_mistyped {
+            return Ok(not_found_page(
+                &explorer,
+                &visit,
+                t.not_found,
+                t.search_none,
+            ));
+        }
+        show(&explorer, &visit, subject, &cursor).await
+    };
+    page_or_error(&explorer, &visit, outcome.await)
 }
 
 async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cursor) -> PageResult {
