@@ -54,6 +54,7 @@ pub(super) struct ReorgRow {
     pub(super) old_height: String,
     pub(super) new_height: String,
     pub(super) dropped_count: u32,
+    pub(super) is_node_change: bool,
     pub(super) diagram: Html,
     pub(super) dropped: Vec<DroppedRow>,
 }
@@ -100,6 +101,7 @@ impl ReorgRow {
             old_height: text::grouped(u64::from(record.old_height)),
             new_height: text::grouped(u64::from(record.new_height)),
             dropped_count: record.dropped,
+            is_node_change: record.is_node_change,
             diagram: diagram(record, t),
             dropped: Vec::new(),
         }
@@ -223,6 +225,7 @@ const COLUMNS: Columns<'_, ReorgRecord> = &[
     ("new_tip", &|row| plain(row.new_tip)),
     ("new_height", &|row| plain(row.new_height)),
     ("payments", &|row| plain(row.dropped)),
+    ("node_changed", &|row| plain(row.is_node_change)),
 ];
 
 async fn write_table(explorer: &Explorer, dates: &Dates) -> PageResult {

@@ -85,6 +85,9 @@ catalogue! {
     healed_text: "The nodes reconnect and exchange the blocks that they missed.", "节点重新连接，并交换各自缺少的区块。";
     started: "Started", "已启动";
     explorer_moved: "Explorer moved", "数据来源已切换";
+    explorer_moved_text: "The explorer began to follow a node that has another branch. No node need have abandoned these blocks, and the new branch may be shorter.", "区块浏览器改为跟随位于另一条分支上的节点。这不代表有节点放弃了这些区块，新分支也可能更短。";
+    tied: "Equal branches", "分支持平";
+    tied_text: "The branches have height {number}, so each node keeps the one that it saw first. The next block decides.", "各分支的高度都是 {number}，因此每个节点保留自己最先看到的分支。下一个区块将决定胜负。";
     view_text: "The explorer now follows {nodes}.", "区块浏览器现在跟随 {nodes}。";
     progress_text: "{nodes}: {cause}.", "{nodes}：{cause}。";
     election: "Election", "选举";

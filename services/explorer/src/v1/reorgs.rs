@@ -56,6 +56,9 @@ pub(crate) struct ReorgBody {
     old_tip: TipBody,
     /// The tip after.
     new_tip: TipBody,
+    /// Whether the explorer moved to a node that has another branch. Then no node need have reorganized, and the new
+    /// branch may have less work.
+    node_changed: bool,
     /// The number of disconnected transactions, excluding coinbases.
     dropped_count: u32,
     /// The first 200 of them.
@@ -178,6 +181,7 @@ async fn body(snapshot: &mut Snapshot, record: &ReorgRecord) -> Result<ReorgBody
             height: record.new_height,
             chainwork: NumberHex::from_bytes(record.new_work.to_be_bytes()),
         },
+        node_changed: record.is_node_change,
         dropped_count: record.dropped,
         dropped,
     })

@@ -149,6 +149,7 @@ async fn the_index_after_random_reorganizations_equals_a_fresh_index() {
         let back = u32::try_from([0, 0, 1, 3, 12][random.index(5)]).expect("few");
         let height = chain.height().saturating_sub(back);
         let switch = (height < chain.height()).then_some(BranchSwitch {
+            is_node_change: false,
             fork_height: height,
             new_tip: Tip {
                 height: 0,
@@ -222,6 +223,7 @@ async fn a_large_block_is_connected_and_disconnected_completely() {
 
     chain.mine(p2wpkh(SCRIPTS + 1), Vec::new());
     let switch = BranchSwitch {
+        is_node_change: false,
         fork_height: 2,
         new_tip: Tip {
             height: 3,

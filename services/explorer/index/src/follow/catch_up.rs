@@ -163,6 +163,7 @@ pub(super) async fn find_reorg(
     indexer: &Indexer,
     node: &Node,
     chain: &NodeChain,
+    is_node_change: bool,
 ) -> Result<Option<BranchSwitch>, FollowError> {
     let Some(tip) = indexer.tip() else {
         return Ok(None);
@@ -186,6 +187,7 @@ pub(super) async fn find_reorg(
                 fork_height,
                 new_tip: chain.tip,
                 new_work: chain.work,
+                is_node_change,
             };
             return Ok(has_left.then_some(switch));
         }

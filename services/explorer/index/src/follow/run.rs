@@ -40,6 +40,8 @@ pub struct Follower {
     shared: Arc<Shared>,
     submitted: mpsc::Receiver<Submitted>,
     prefetched: Option<PrefetchedBatch>,
+    /// The URL of the last node that had the branch of the index; `None` after a start.
+    branch_source: Option<String>,
     /// The node may have been upgraded since its parameters were read.
     are_parameters_stale: bool,
     /// The index may be behind the node.
@@ -84,6 +86,7 @@ impl Follower {
             shared,
             submitted,
             prefetched: None,
+            branch_source: None,
             are_parameters_stale: false,
             is_behind: true,
             is_at_tip: false,

@@ -52,6 +52,8 @@ pub struct BranchSwitch {
     pub new_tip: Tip,
     /// The chainwork of that tip.
     pub new_work: Work,
+    /// Whether the old branch came from another node.
+    pub is_node_change: bool,
 }
 
 /// Changes of the node's mempool that become one view.
@@ -377,6 +379,7 @@ impl Indexer {
             new_tip: switch.new_tip.hash,
             new_height: switch.new_tip.height,
             new_work: switch.new_work,
+            is_node_change: switch.is_node_change,
         }
     }
 

@@ -23,6 +23,7 @@ pub(crate) struct Fork {
     pub new_tip: BlockHash,
     pub new_height: u32,
     pub new_work: Work,
+    pub is_node_change: bool,
 }
 
 /// The transactions of a block without the coinbase.
@@ -94,7 +95,8 @@ impl WriteTx<'_> {
     fn insert_reorg(&self, fork: &Fork) -> Result<i64, StoreError> {
         let id = self.tx.first(
             "INSERT INTO reorgs (time, fork_height, depth, old_tip, old_height, old_work, new_tip,
-             new_height, new_work, dropped) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, 0) RETURNING id",
+             new_height, new_work, is_node_change, dropped)
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0) RETURNING id",
             &[
                 fork.time.into(),
                 fork.height.into(),
@@ -105,6 +107,7 @@ impl WriteTx<'_> {
                 fork.new_tip.as_bytes()[..].into(),
                 fork.new_height.into(),
                 fork.new_work.to_be_bytes().to_vec().into(),
+                i64::from(fork.is_node_change).into(),
             ],
             |row| row.get(0),
         )?;

@@ -83,6 +83,11 @@ static SCHEMA: Schema = Schema::new(
             "signed webhooks",
             include_str!("../../../../../migrations/explorer/0013_signed_webhooks.sql"),
         ),
+        (
+            14,
+            "node changes",
+            include_str!("../../../../../migrations/explorer/0014_node_changes.sql"),
+        ),
     ],
 );
 

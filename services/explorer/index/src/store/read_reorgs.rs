@@ -33,6 +33,8 @@ pub struct ReorgRecord {
     pub new_work: Work,
     /// Transactions taken off, coinbases apart.
     pub dropped: u32,
+    /// The explorer moved to a node that has another branch; no node need have reorganized.
+    pub is_node_change: bool,
 }
 
 /// A block that is not on the active chain any more.
@@ -69,6 +71,7 @@ fn record(row: &Row) -> Result<ReorgRecord, StoreError> {
         new_height: number_column(row, "reorgs", "new_height")?,
         new_work: Work::from_be_bytes(hash("new_work")?),
         dropped: number_column(row, "reorgs", "dropped")?,
+        is_node_change: row.try_get::<i64>("is_node_change")? != 0,
     })
 }
 
@@ -98,7 +101,7 @@ impl Reader {
     ) -> Result<Vec<ReorgRecord>, StoreError> {
         let rows = query(
             "SELECT id, time, fork_height, depth, old_tip, old_height, old_work, new_tip,
-             new_height, new_work, dropped FROM reorgs
+             new_height, new_work, dropped, is_node_change FROM reorgs
              WHERE id < $1 AND time >= $2 AND time < $3 ORDER BY id DESC LIMIT $4",
         )
         .bind(before.unwrap_or(i64::MAX))

@@ -4,6 +4,7 @@
 use axum::http::StatusCode;
 use synod_api::ControlClient;
 use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
+use synod_api::node::ChainStatus;
 use synod_service::ApiError;
 
 use super::wallet_actions;
@@ -18,7 +19,8 @@ pub(super) async fn payment(explorer: &Explorer, console: &Console) -> Result<St
     Ok(format!("../tx/{txid}"))
 }
 
-/// Splits off the leader, or else the last node. Under proof of work each side then mines, so that their tips compete.
+/// Splits off the leader, or else the last node. Under proof of work the explorer moves to that node, and each side
+/// mines. Its side mines less, so that healing reorganizes the chain that the pages show.
 pub(super) async fn partition(explorer: &Explorer, console: &Console) -> Result<String, ApiError> {
     let control = &console.operator.control;
     if control.nodes().await?.nodes.len() == 1 {
@@ -35,17 +37,26 @@ pub(super) async fn partition(explorer: &Explorer, console: &Console) -> Result<
     if sample.is_partitioned() {
         return Ok(NETWORK_PAGE.to_owned());
     }
+    let running = |node: &usize| sample.nodes[*node].is_running();
+    let first = (0..sample.nodes.len()).find(running).ok_or_else(too_few)?;
+    let is_mined = sample.nodes[first]
+        .chain
+        .as_ref()
+        .is_some_and(ChainStatus::is_mined);
+    let kept = if is_mined { first } else { sample.followed };
     let last = (0..sample.nodes.len())
-        .rfind(|node| *node != sample.followed && sample.nodes[*node].is_running())
+        .rfind(|node| *node != kept && running(node))
         .ok_or_else(too_few)?;
     let alone = sample.name(sample.leader().map_or(last, |(_, leader)| leader));
+    if is_mined {
+        control.follow_node(alone).await?;
+    }
     let sides = vec![vec![alone.to_owned()]];
     control.part(&Partition { sides }).await?;
-    if let Some(chain) = &sample.nodes[last].chain
-        && chain.is_mined()
-    {
+    if is_mined {
+        mine(control, 2, Some(sample.name(first))).await?;
         mine(control, 1, Some(alone)).await?;
-        mine(control, 2, None).await?;
+        explorer.follower.catch_up().await;
     }
     Ok(NETWORK_PAGE.to_owned())
 }

@@ -58,6 +58,7 @@ fn wording(
         Event::Elected { .. } => ("ok", n.election, n.term_text),
         Event::CompetingTips => ("pending", n.competing_tips, n.competing_text),
         Event::Reorganized { .. } => ("pending", t.reorg, n.reorganized_text),
+        Event::Tied(_) => ("pending", n.tied, n.tied_text),
         Event::Converged(_) => ("ok", n.converged, n.converged_text),
         Event::Finalized { .. } => ("ok", n.finality, n.finality_text),
         Event::Reverted => ("quiet", n.snapshot, n.reverted_text),
@@ -86,7 +87,7 @@ fn values(event: &Event, t: &Texts) -> Vec<(&'static str, Html)> {
         Event::Finalized { nodes, height } => {
             vec![named(nodes), number(u64::from(*height))]
         }
-        Event::Converged(height) => vec![number(u64::from(*height))],
+        Event::Tied(height) | Event::Converged(height) => vec![number(u64::from(*height))],
         Event::DoubleSpent { payment, conflict } => {
             vec![("payment", link(payment)), ("conflict", link(conflict))]
         }

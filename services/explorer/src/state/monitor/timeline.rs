@@ -33,6 +33,8 @@ pub(crate) enum Event {
         nodes: BTreeMap<usize, String>,
         height: u32,
     },
+    /// After a partition, mined branches of this height have equal work.
+    Tied(u32),
     /// All running nodes have the same tip after a partition.
     Converged(u32),
     /// A block that was produced after the last fault or repair is final.
@@ -63,6 +65,8 @@ pub(super) struct Timeline {
     /// Competing tips were reported for the current partition.
     has_fork: bool,
     awaits_convergence: bool,
+    /// The height of the last tie that was reported since the partition.
+    tie: Option<u32>,
     /// The greatest height at the last fault or repair, until a later block is final.
     awaits_finality: Option<u32>,
 }
@@ -101,6 +105,7 @@ impl Timeline {
             (0..before.nodes.len()).any(|node| before.side_index(node) != now.side_index(node));
         if is_rewired {
             self.has_fork = false;
+            self.tie = None;
             self.awaits_convergence = !now.is_partitioned();
             events.push(if now.is_partitioned() {
                 Event::Partitioned(now.sides.iter().map(|side| side.names.clone()).collect())
@@ -126,6 +131,7 @@ impl Timeline {
                 events.push(event);
             }
         }
+        events.extend(self.new_tie(now));
         events.extend(self.convergence(now));
         events.extend(self.finality(now));
         for event in events {
@@ -145,6 +151,16 @@ impl Timeline {
             node: now.name(node).to_owned(),
             term,
         })
+    }
+
+    fn new_tie(&mut self, now: &Sample) -> Option<Event> {
+        let mut chains = now.nodes.iter().filter_map(|node| node.chain.as_ref());
+        let first = chains.next().filter(|chain| chain.is_mined())?;
+        let has_rival = chains.clone().any(|chain| chain.best_block_hash != first.best_block_hash);
+        let is_level = chains.all(|chain| chain.chainwork == first.chainwork);
+        let is_tied = self.awaits_convergence && has_rival && is_level;
+        (is_tied && self.tie.replace(first.height) != Some(first.height))
+            .then_some(Event::Tied(first.height))
     }
 
     fn convergence(&mut self, now: &Sample) -> Option<Event> {

@@ -24,6 +24,7 @@ const FAR_BEHIND: u32 = 1000;
 impl Follower {
     /// Moves the index towards the node's tip, by one batch at most.
     pub(super) async fn advance(&mut self) -> Result<(), FollowError> {
+        let source = Some(self.node.url());
         let (chain, ()) = tokio::join!(self.node.chain(), self.clock.sync(&self.node));
         let chain = chain?;
         self.check_identity(&chain).await?;
@@ -54,6 +55,7 @@ impl Follower {
                 self.live.announce(LiveEvent::Health);
             }
             (self.is_behind, self.is_at_tip) = (false, true);
+            self.branch_source = source;
             self.set_held(false);
             return Ok(());
         }
@@ -62,11 +64,14 @@ impl Follower {
             // Correctness: an event reports whatever happened after the request.
             (self.is_behind, self.is_at_tip) = (false, true);
             self.prefetched = None;
+            self.branch_source = source;
             self.set_held(false);
             self.announce(Step::Advanced);
             return Ok(());
         }
-        let switch = catch_up::find_reorg(&self.indexer, &self.node, &chain).await?;
+        let is_node_change = self.has_changed_node(&chain);
+        let switch =
+            catch_up::find_reorg(&self.indexer, &self.node, &chain, is_node_change).await?;
         if let Some(switch) = switch
             && self.keeps_branch(&chain, switch.fork_height).await?
         {
@@ -74,7 +79,17 @@ impl Follower {
             return Ok(());
         }
         self.set_held(false);
-        self.add_batch(&chain, switch).await
+        self.add_batch(&chain, switch).await?;
+        self.branch_source = source;
+        Ok(())
+    }
+
+    /// Returns whether the branch of the index came from another node. After a start only less work reveals that.
+    fn has_changed_node(&self, chain: &NodeChain) -> bool {
+        match &self.branch_source {
+            Some(url) => *url != self.node.url(),
+            None => chain.work < self.indexer.work(),
+        }
     }
 
     /// Continues as after a start, which includes the facts about the network that the index may have lost.

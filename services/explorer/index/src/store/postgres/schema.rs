@@ -16,6 +16,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../../migrations/explorer-postgres/0007_pool_payees.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0008_stale_inputs.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0009_signed_webhooks.sql"),
+    include_str!("../../../../../../migrations/explorer-postgres/0010_node_changes.sql"),
 ];
 
 fn newest() -> i64 {
