@@ -15,6 +15,7 @@ use crate::explorer::{
     Webhook,
 };
 use crate::faucet::{FaucetPayment, FaucetRequest};
+use crate::node::{ValidatorPage, ValidatorsQuery};
 use crate::sync::{ExplorerState, StateQuery, SyncAnswer, SyncRequest};
 use crate::{AmountSat, HashHex};
 
@@ -106,6 +107,17 @@ impl ExplorerClient {
     pub async fn fee_estimates(&self) -> Result<BTreeMap<u16, f64>, ClientError> {
         let path = ["api", "fee-estimates"];
         self.http.json(self.http.get(&path, &[])).await
+    }
+
+    /// Reads a page of `GET /v1/validators`, with each validator's totals over the whole chain.
+    pub async fn validators(&self, query: &ValidatorsQuery) -> Result<ValidatorPage, ClientError> {
+        let limit = query.limit.map(|it| it.to_string());
+        let mut pairs = Vec::new();
+        pairs.extend(query.cursor.as_deref().map(|it| ("cursor", it)));
+        pairs.extend(limit.as_deref().map(|it| ("limit", it)));
+        self.http
+            .json(self.http.get(&["v1", "validators"], &pairs))
+            .await
     }
 
     /// Follows `GET /v1/events`. Events that occur while it is not connected are lost.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{BlockRef, CheckpointBody, Handover, VoterSet};
-use crate::AmountSat;
+use crate::{AmountSat, KeyHashHex};
 
 /// The most epochs whose votes one response lists, the latest ones.
 pub const MAX_EPOCHS: usize = 16;
@@ -66,7 +66,7 @@ pub struct PublishedLag {
 }
 
 /// The votes for one link of checkpoints.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EpochVotes {
     /// The justified checkpoint that the votes start from.
     pub source: CheckpointWithHeight,
@@ -80,6 +80,9 @@ pub struct EpochVotes {
     pub validators: Option<u32>,
     /// The weight of all of them: more than two thirds of it justify.
     pub total_sat: Option<AmountSat>,
+    /// Those of them that have not voted for this link; absent if there are none, or they are not known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<KeyHashHex>,
     /// The target is justified.
     pub is_justified: bool,
 }

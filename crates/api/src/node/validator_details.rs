@@ -63,6 +63,12 @@ pub struct ValidatorDetails {
     /// Whether its owner has renewed it since it was jailed; only for jailed delegates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_renewed: Option<bool>,
+    /// The last block of the round after which it was last jailed, also once it is free again; absent if it never was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_jailed_height: Option<u32>,
+    /// Whether it is active, but about to lose its seat to keys with more stake; absent if it is not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_outvoted: bool,
     /// The percentage of its delegators' rewards that it keeps; 100 under stake rules version 1.
     pub commission_percent: Option<u8>,
     /// The higher commission that it has announced.
@@ -78,6 +84,9 @@ pub struct ValidatorDetails {
     pub rewards_sat: Option<AmountSat>,
     /// What delegated stake is expected to earn in a year, in percent: from emission, stake, commission and uptime, without fees.
     pub yield_percent: Option<f64>,
+    /// What `yield_percent` would be if it missed no slot; absent unless it is active and keeps its seat.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_yield_percent: Option<f64>,
     /// Its totals over the whole chain; only explorers report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<ValidatorHistory>,

@@ -137,7 +137,8 @@ impl DelegatedStake {
         let seen_key = self.recent.seen_key(delegate);
         let is_voter = context.voters.contains(delegate) && !self.chain.is_expelled(delegate);
         let jailed = self.jailed(delegate, context.number);
-        ValidatorSummary {
+        let record = self.chain.jail().participation(delegate);
+        let mut summary = ValidatorSummary {
             delegate: *delegate,
             key: seen_key.map(|it| it.key),
             name: tally.registration(delegate).and_then(|it| it.name.clone()),
@@ -162,6 +163,8 @@ impl DelegatedStake {
             is_renewed: jailed
                 .zip(registration)
                 .is_some_and(|(term, (_, coin))| coin.height > term.since),
+            last_jailed: record.and_then(|it| it.jailed).map(|term| term.since),
+            is_outvoted: false,
             registration: registration.map(|(outpoint, coin)| registration_bond(*outpoint, coin)),
             amount_sat,
             active_sat: if seat.is_some() { amount_sat } else { 0 },
@@ -172,7 +175,10 @@ impl DelegatedStake {
             last_missed_slot: count.last_missed_slot,
             last_vote: None,
             next_slot: context.next.get(delegate).copied(),
-        }
+        };
+        summary.is_outvoted =
+            summary.state == ValidatorStatus::Active && !elected.contains(delegate);
+        summary
     }
 
     pub(crate) fn finality_status(&self) -> Finality {

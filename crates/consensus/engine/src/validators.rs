@@ -62,6 +62,15 @@ impl ValidatorOverview {
             return None;
         }
         let cycle = |slot: Slot| slot.0.saturating_sub(1) / u64::from(self.cycle_slots.max(1));
+        // The slots that it missed before its jail term say nothing about a key that has come back.
+        let has_had_no_slot = validator.seat.is_none()
+            || validator
+                .last_slot
+                .max(validator.last_missed_slot)
+                .is_none_or(|last| cycle(self.slot) > cycle(last).saturating_add(1));
+        if validator.has_renewed_since_jail() && has_had_no_slot && !is_halted {
+            return None;
+        }
         let voted = validator.last_vote.map(|it| it.0);
         if validator.missed_in_a_row >= OFFLINE_SLOTS
             && voted <= validator.last_missed_slot.map(cycle)
@@ -105,6 +114,10 @@ pub struct ValidatorSummary {
     pub votes_above: Option<Height>,
     /// Whether a jailed validator's registration has been renewed since it was jailed.
     pub is_renewed: bool,
+    /// The last block of the round after which the validator was last jailed, also once it is free again.
+    pub last_jailed: Option<Height>,
+    /// Whether the validator is active, but a selection at the current tip would give it no seat.
+    pub is_outvoted: bool,
     /// The bond that registers the validator.
     pub registration: Option<RegistrationBond>,
     /// The stake bonded or delegated to the validator, in satoshis.
@@ -125,6 +138,14 @@ pub struct ValidatorSummary {
     pub last_vote: Option<Epoch>,
     /// The validator's next slot, if one is already determined.
     pub next_slot: Option<Slot>,
+}
+
+impl ValidatorSummary {
+    fn has_renewed_since_jail(&self) -> bool {
+        self.last_jailed
+            .zip(self.registration)
+            .is_some_and(|(jailed, bond)| bond.height > jailed)
+    }
 }
 
 /// The bond that registers a validator or candidate.
@@ -205,7 +226,7 @@ pub struct LocatedCheckpoint {
 }
 
 /// The votes for a Casper FFG link from a source checkpoint to a target checkpoint.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LinkVotes {
     /// The link.
     pub link: VoteLink,
@@ -219,6 +240,8 @@ pub struct LinkVotes {
     pub weight_sat: u64,
     /// The number and total stake of the target epoch's validators; `None` if they are unknown.
     pub electorate: Option<(u32, u64)>,
+    /// The target epoch's validators that have not voted for the link; empty if they are unknown.
+    pub missing: Vec<DelegateHash>,
     /// The target is justified.
     pub is_justified: bool,
 }

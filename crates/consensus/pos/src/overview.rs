@@ -8,7 +8,7 @@ use synod_engine::{
     TurnCount, ValidatorOverview, ValidatorStatus, ValidatorSummary,
 };
 use synod_primitives::Height;
-use synod_seal::{Checkpoint, DelegateHash, Epoch, Slot};
+use synod_seal::{Checkpoint, DelegateHash, Epoch, SealKey, Slot};
 
 use crate::ProofOfStake;
 use crate::snapshot::Snapshot;
@@ -181,6 +181,9 @@ impl ProofOfStake {
                 && !matches!(state, ValidatorStatus::Slashed | ValidatorStatus::Excluded),
             votes_above: None,
             is_renewed: false,
+            last_jailed: None,
+            is_outvoted: state == ValidatorStatus::Active
+                && context.next_validators.find(delegate).is_none(),
             registration,
             amount_sat: bonds.map_or(0, |it| it.amount),
             active_sat: validator.map_or(0, |it| it.amount.into()),
@@ -208,7 +211,11 @@ impl ProofOfStake {
                 let snapshot = snapshot.as_ref()?;
                 Some(snapshot.find(&key.delegate_hash())?.amount)
             });
+            let voted: BTreeSet<DelegateHash> = voters.iter().map(SealKey::delegate_hash).collect();
+            let missing = snapshot.iter().flat_map(|it| it.validators());
+            let missing = missing.map(|it| it.delegate);
             LinkVotes {
+                missing: missing.filter(|it| !voted.contains(it)).collect(),
                 link,
                 source_height: self.height_of(&link.source),
                 target_height: self.height_of(&link.target),
@@ -269,7 +276,7 @@ impl ProofOfStake {
 
     /// Records a block and the empty slots before it in the statistics. Call this while the block's
     /// parent is still the tip.
-    pub(crate) fn record_turns(&mut self, slot: Slot, key: synod_seal::SealKey) {
+    pub(crate) fn record_turns(&mut self, slot: Slot, key: SealKey) {
         let before = self.active.state.slot;
         let tip = self.active.state.tip.hash;
         let schedule = self.rules.schedule;

@@ -39,6 +39,7 @@ async fn with_a_third_of_the_stake_offline_the_chain_grows_without_finality_and_
     let latest = votes.epochs.first().expect("votes");
     assert_eq!((latest.votes, latest.validators), (2, Some(3)));
     assert!(!latest.is_justified);
+    assert_eq!(latest.missing.len(), 1);
 
     let three = network.validator(3, &[&node]).await;
     run_slots(17..=32, &[&node], &[&one, &two, &three]).await;

@@ -123,6 +123,7 @@ fn votes(link: &LinkVotes) -> EpochVotes {
         weight_sat: satoshis(link.weight_sat),
         validators: link.electorate.map(|(count, _)| count),
         total_sat: link.electorate.map(|(_, total)| satoshis(total)),
+        missing: link.missing.iter().map(hex).collect(),
         is_justified: link.is_justified,
     }
 }

@@ -219,17 +219,9 @@ fn details(
     let next_commission_percent = announced.map(|next| next.declared_percent);
     // An announced increase applies for most of the year.
     let yearly_commission = commission.max(next_commission_percent);
-    let yield_percent = yearly_commission.and_then(|percent| match state {
-        // It earns for now, but not for a year.
-        KeyState::Jailed if summary.seat.is_some() => None,
-        KeyState::Active if summary.seat.is_some() => emission.yield_percent(
-            summary.sealed,
-            emission.missed(summary),
-            summary.amount_sat,
-            percent,
-        ),
-        _ => Some(0.0),
-    });
+    let (yield_percent, max_yield_percent) = yearly_commission
+        .map(|percent| emission.yields(summary, percent))
+        .unwrap_or_default();
     ValidatorDetails {
         delegate: delegate(summary),
         key: summary.key.map(|it| HashHex::from_bytes(it.0)),
@@ -261,12 +253,15 @@ fn details(
         is_online: None,
         votes_above_height: summary.votes_above.map(|it| it.0),
         is_renewed: (state == KeyState::Jailed).then_some(summary.is_renewed),
+        last_jailed_height: summary.last_jailed.map(|it| it.0),
+        is_outvoted: summary.is_outvoted,
         commission_percent: commission,
         next_commission_percent,
         next_commission_height: announced.map(|next| next.from.0),
         owner_proven: record.map(|record| record.is_proven),
         rewards_sat: Some(satoshis(emission.rewards_sat(summary.sealed))),
         yield_percent,
+        max_yield_percent,
         history: None,
     }
 }

@@ -45,7 +45,8 @@ impl Emission {
             .filter(|summary| summary.state == ValidatorStatus::Active && summary.seat.is_some());
         let schedule = if has_equal_seats {
             Schedule::BySeat {
-                seats: active.count(),
+                // During a handover, old and new delegates have slots for a few rounds.
+                seats: active.count().min(overview.seats as usize),
             }
         } else {
             Schedule::ByStake {
@@ -76,7 +77,7 @@ impl Emission {
     }
 
     /// Returns a validator's missed slots without those in which a new network waited for its first block.
-    pub(super) fn missed(&self, summary: &ValidatorSummary) -> u64 {
+    fn missed(&self, summary: &ValidatorSummary) -> u64 {
         let excused = self
             .unstarted
             .iter()
@@ -88,9 +89,28 @@ impl Emission {
         self.subsidy_sat.saturating_mul(sealed)
     }
 
+    /// Returns a validator's expected yield, and the one that it would have without missed slots.
+    pub(super) fn yields(
+        &self,
+        summary: &ValidatorSummary,
+        commission_percent: u8,
+    ) -> (Option<f64>, Option<f64>) {
+        let with = |sealed, missed| {
+            self.yield_percent(sealed, missed, summary.amount_sat, commission_percent)
+        };
+        match summary.state {
+            _ if summary.seat.is_none() => (Some(0.0), None),
+            // It earns for now, but not for a year.
+            ValidatorStatus::Jailed(_) => (None, None),
+            ValidatorStatus::Active if summary.is_outvoted => (None, None),
+            ValidatorStatus::Active => (with(summary.sealed, self.missed(summary)), with(1, 0)),
+            _ => (Some(0.0), None),
+        }
+    }
+
     /// Returns the expected annual yield of an active validator's delegators to two decimals; `None` without stake or before
     /// its first slot. Its recent slots give only its uptime: their number is luck.
-    pub(super) fn yield_percent(
+    fn yield_percent(
         &self,
         sealed: u64,
         missed: u64,
