@@ -12,9 +12,11 @@ import pytest
 from .control import ControlError
 from .network import Network
 from .remote import fetch_endpoints, lease_first_free, parse_token, parse_urls
+from .reuse import NetworkPool
 
 URL_VARIABLE = "SYNOD_TEST_NETWORK"
 TOKEN_VARIABLE = "SYNOD_REMOTE_TOKEN"
+_POOL = pytest.StashKey[NetworkPool]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -56,10 +58,19 @@ def synod_network(tmp_path: pathlib.Path, request: pytest.FixtureRequest, synod_
     if remote:
         yield from _leased(*remote, [str(it) for it in (*synod_options, *marked)], request.node)
         return
-    folder = tmp_path / "synod"
-    folder.mkdir()
-    with Network.up(folder, "--test", *synod_options, *marked) as network:
+    options = [os.fspath(it) if isinstance(it, os.PathLike) else str(it) for it in (*synod_options, *marked)]
+    with _pool(request).network(tmp_path / "synod", options) as network:
         yield network
+
+
+def _pool(request: pytest.FixtureRequest) -> NetworkPool:
+    """The networks of this session, which stop at its end."""
+    session = request.session
+    if _POOL not in session.stash:
+        folders: pytest.TempPathFactory = request.getfixturevalue("tmp_path_factory")
+        session.stash[_POOL] = NetworkPool(lambda: folders.mktemp("synod"))
+        session.addfinalizer(session.stash[_POOL].close)
+    return session.stash[_POOL]
 
 
 def _remote() -> tuple[list[str], str] | None:

@@ -30,7 +30,6 @@ def local_network(synod_options, tmp_path_factory):
 def network(request, engine, synod_remote_engine):
     if synod_remote_engine:
         return request.getfixturevalue("synod_network")
-    # `synod_network` would work here too, but a new network for each test makes the suite about a third slower.
     network = request.getfixturevalue("local_network")
     network.revert("start")
     return network

@@ -3,13 +3,16 @@
 import dataclasses
 import json
 import multiprocessing
+import os
+import subprocess
+import sys
 import urllib.error
 from concurrent.futures import ProcessPoolExecutor
 
 import pytest
 import synod_client
 
-from network import ROOT, SOMEBODY, get
+from network import PATIENCE_S, ROOT, SOMEBODY, get
 
 
 def test_a_payment_lives_through_a_reorganisation_a_partition_and_a_revert(synod_network):
@@ -83,6 +86,46 @@ def test_clients_results_and_refusals_pass_between_processes(synod_network):
         # The worker's copy does not own the network.
         pool.submit(network.stop).result()
         assert pool.submit(network.nodes).result() == network.nodes()
+
+
+TESTS_OF_A_SUITE = """
+import pathlib
+import pytest
+from synod_client import Network
+
+pytestmark = pytest.mark.synod("--nodes", 2, "--wallet=shop=1btc")
+
+
+@pytest.mark.parametrize("end", ["", "", "", "stop", "", "down", pytest.param("", marks=pytest.mark.synod("--ephemeral")), ""])
+def test_the_first_state(synod_network, tmp_path, end):
+    network = synod_network
+    assert [node.state for node in network.nodes()] == ["running"] * 2 == ["running"] * len(network.endpoints["nodes"])
+    assert network.snapshots() == [] and not network.time().is_fixed
+    assert Network.attach(tmp_path / "synod/data").nodes() == network.nodes()
+    with pathlib.Path("seen").open("a") as seen:
+        print(network.endpoints["control"]["token"], network.explorer.height(), network.wallet("shop").balance()["spendable_sat"], file=seen)
+    network.wallet("shop").pay(network.create_wallet("new").new_address(), 10_000)
+    network.mine()
+    if end:
+        return getattr(network, end)()
+    network.set_time(2_000_000_000)
+    network.set_node("node-2", "stopped")
+"""
+
+
+def test_the_fixture_reuses_a_network_in_its_first_state_unless_a_test_has_stopped_it(tmp_path):
+    (tmp_path / "test_suite.py").write_text(TESTS_OF_A_SUITE)
+    command = [sys.executable, "-m", "pytest", "-p", "synod_client.fixtures", "--basetemp=tests", "test_suite.py"]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "clients/python"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    ran = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    assert ran.returncode == 0, ran.stdout + ran.stderr
+    tokens, heights, balances = zip(*map(str.split, (tmp_path / "seen").read_text().splitlines()))
+    assert len(set(heights)) == 1 and set(balances) == {"100000000"}
+    # On a slow machine a network may reach its age limit, and so be replaced earlier.
+    assert len(set(tokens)) < len(tokens)
+    assert tokens.count(tokens[6]) == 1
+    for endpoints in tmp_path.glob("tests/*/data/endpoints.json"):
+        pytest.fail(f"{endpoints} belongs to a network that still runs")
 
 
 def test_answers_have_the_fields_of_the_openapi_document():
