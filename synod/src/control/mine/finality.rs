@@ -1,6 +1,6 @@
 //! `synod mine --until-final`.
 
-use synod_api::node::ValidatorsQuery;
+use synod_api::node::{ValidatorPage, ValidatorsQuery};
 use synod_api::{ClientError, HashHex, NodeClient};
 
 use super::source::Source;
@@ -11,7 +11,7 @@ use crate::failure::{Exit, Failure};
 
 /// The confirmations that stand in for finality under proof of work.
 pub(super) const POW_CONFIRMATIONS: u32 = 6;
-/// The epochs or rounds of blocks after which finality counts as stopped. It normally takes up to three.
+/// The epochs or rounds after which finality counts as stopped. It normally takes up to three.
 const MAX_EPOCHS: u64 = 5;
 
 /// Adds signed blocks to `mined` until the last one that it has now is final on all nodes.
@@ -30,19 +30,17 @@ pub(super) async fn mine_on(
     };
     let node = network.services.first_node()?.clone();
     let height = node.block(last).await.map_err(unread)?.header.height;
-    let validators = node.validators(&ValidatorsQuery::default()).await;
-    let limit = MAX_EPOCHS.saturating_mul(validators.map_err(unread)?.epoch_slots);
-    let mut added = 0;
+    let start = validators(&node).await?;
+    let last_slot = start.slot + MAX_EPOCHS * start.epoch_slots;
     while !is_final(&node, height).await? {
         if job.cancelled.is_cancelled() {
             return Ok(());
         }
-        if added >= limit {
-            return Err(stopped(&network.services, height, added));
+        if validators(&node).await?.slot >= last_slot {
+            return Err(stopped(&network.services, height));
         }
         (job.settle)().await;
         mined.extend(source.mine(1).await?);
-        added += 1;
     }
     let everywhere = Condition::Final(height);
     everywhere.wait(network, SPREAD_LIMIT).await.map(drop)
@@ -53,9 +51,15 @@ async fn is_final(node: &NodeClient, height: u32) -> Result<bool, Failure> {
     Ok(finalized.is_some_and(|last| last.height >= height))
 }
 
-fn stopped(network: &Services, height: u32, added: u64) -> Failure {
-    let message =
-        format!("finality has stopped: block {height} is not final after {added} more blocks");
+async fn validators(node: &NodeClient) -> Result<ValidatorPage, Failure> {
+    let page = node.validators(&ValidatorsQuery::default()).await;
+    page.map_err(unread)
+}
+
+fn stopped(network: &Services, height: u32) -> Failure {
+    let message = format!(
+        "finality has stopped: block {height} is not final after {MAX_EPOCHS} epochs or rounds"
+    );
     let remedy = match network.nodes.len() < network.all_nodes.len() {
         true => network.remedy(),
         false => "`synod status` shows which are stopped".to_owned(),
