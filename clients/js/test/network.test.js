@@ -49,6 +49,7 @@ test('time and refusals are as on the command line', async (t) => {
     assert.deepEqual([error.status, error.code], [409, 'no-finality']);
     return true;
   });
+  assert.equal((await network.mine(1, { untilFinal: true })).length, 6);
   await assert.rejects(network.wait({ height: 1_000_000, timeoutMs: 100 }), { code: 'timeout' });
 });
 

@@ -25,6 +25,16 @@ async fn mining_101_blocks_leaves_the_difficulty_of_the_default_network_unchange
     network.stop();
 }
 
+#[test]
+fn until_final_mines_six_blocks_under_pow() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let here = folder.path();
+    let network = Network::start(&here.join(".synod"), &["--nodes=1"]);
+    let mined = ask(here, "mine --until-final");
+    assert_eq!(mined["blocks"].as_array().map(Vec::len), Some(6));
+    network.stop();
+}
+
 #[tokio::test]
 async fn an_interrupted_command_stops_mining_and_lets_the_next_step_run() {
     for options in ["--preset=devnet", "--engine=raft"] {

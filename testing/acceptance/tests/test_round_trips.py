@@ -54,8 +54,7 @@ def test_the_round_trips_of_pay_mine_and_check(network, tmp_path):
         assert get(f"{network.endpoints['explorer']['api']}/tx/{txid}/status").json["confirmed"]
 
     requests, calls = count(step, tmp_path)
-    # The explorer reads the node's clock for the payment too if 10 ms have passed since the last block.
-    assert 0 < len(requests) <= 17, requests
+    assert 0 < len(requests) <= 15 and "/dev/v1/time" not in requests, requests
     assert 0 < calls <= 17
 
 

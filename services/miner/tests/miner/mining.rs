@@ -73,6 +73,7 @@ async fn on_tx_waits_for_a_transaction() {
         node.wait_for(|chain| chain.height == height).await;
     }
     assert_eq!(node.chain().submissions, 3);
+    assert_eq!(node.chain().deaf_polls, 0);
     miner.stop().await;
 }
 

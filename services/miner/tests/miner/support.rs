@@ -57,6 +57,8 @@ pub(crate) struct Chain {
     /// Submissions that broke a rule of the template; must stay empty.
     pub wrong: Vec<String>,
     pub submissions: u32,
+    /// Long polls for an empty template that a transaction would not have ended.
+    pub deaf_polls: u32,
     templates: HashMap<String, (Template, String)>,
     issued: u64,
 }
@@ -83,6 +85,7 @@ impl FakeNode {
             mined: Vec::new(),
             wrong: Vec::new(),
             submissions: 0,
+            deaf_polls: 0,
             templates: HashMap::new(),
             issued: 0,
         };
@@ -171,6 +174,14 @@ async fn template(
     let mut changes = node.changes.subscribe();
     if let Some(known) = &query.longpoll {
         let is_mempool = query.longpoll_mempool == Some(true);
+        {
+            let mut chain = node.chain();
+            let is_empty = |(it, _): &(Template, String)| {
+                it.longpoll_id == *known && it.transaction_count == 0
+            };
+            let is_deaf = !is_mempool && chain.templates.values().any(is_empty);
+            chain.deaf_polls += u32::from(is_deaf);
+        }
         let is_new = |(tip, mempool): &(u64, u64)| {
             if is_mempool {
                 *known != format!("{tip}.{mempool}")
