@@ -46,6 +46,6 @@ def customer(network):
 
 
 @pytest.fixture
-def settle(network, engine):
+def settle(network):
     """Mines enough blocks to settle what is in the mempool."""
-    return functools.partial(network.mine, {"pow": 6, "pos": 25, "dpos": 15}.get(engine, 2))
+    return functools.partial(network.mine, until_final=True)
