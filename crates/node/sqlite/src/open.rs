@@ -26,8 +26,8 @@ use crate::writer::Writer;
 /// How long a checkpoint that resets the log may block the writer.
 const CHECKPOINT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// One each for the chain's thread and the thread that writes behind it.
-const STORAGE_CONNECTIONS: u32 = 2;
+/// One each for the chain's thread, the thread that writes behind it, and the validation of a snapshot.
+const STORAGE_CONNECTIONS: u32 = 3;
 
 /// An open database: one writer, readers, maintenance.
 ///

@@ -116,8 +116,9 @@ impl Reader {
         }
     }
 
-    /// Changes to the connections that clients cannot occupy: a read of the storage that times out stops the node.
-    pub(crate) fn for_storage(mut self) -> Self {
+    /// Changes to the connections that clients cannot occupy: for reads whose timeout would stop the node.
+    #[must_use]
+    pub fn for_storage(mut self) -> Self {
         self.pool = self.storage_pool.clone();
         self.lookups = Arc::clone(&self.storage_lookups);
         self

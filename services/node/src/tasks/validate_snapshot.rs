@@ -137,7 +137,8 @@ async fn validate(config: NodeConfig, state: &AppState, snapshot: &SnapshotState
             // The node may have left the snapshot's block since.
             history.flush(None).await?;
         } else {
-            let engine_state = state.reader.record(Record::ENGINE_STATE).await?;
+            let reader = state.reader.clone().for_storage();
+            let engine_state = reader.record(Record::ENGINE_STATE).await?;
             history
                 .compare(record, engine_state.filter(|it| !it.is_empty()))
                 .await?;
@@ -169,10 +170,9 @@ async fn verify_blocks(
             return Ok(true);
         }
         let count = (last.0 - height.0).min(BATCH_BLOCKS);
-        let wanted = state
-            .reader
-            .active_chain(height.next(), count as usize)
-            .await?;
+        // Correctness: a timeout here stops the node, so clients must not be able to cause one.
+        let reader = state.reader.clone().for_storage();
+        let wanted = reader.active_chain(height.next(), count as usize).await?;
         let blocks = download_batch(state, &wanted, height, turn).await;
         turn += 1;
         if history.submit(blocks).await? {
