@@ -125,3 +125,17 @@ fn deep_nesting_does_not_overflow_the_stack() {
     let body = format!(r#"{{"method":"help","params":{nested}}}"#);
     assert_eq!(responses(body.as_bytes())[0]["result"], "bound");
 }
+
+#[test]
+fn a_read_that_has_waited_too_long_gets_503_in_both_dialects() {
+    let refusal = Err(synod_service::ApiError::overloaded("Too many.").into());
+    for text in [
+        r#"{"method":"getblock"}"#,
+        r#"{"jsonrpc":"2.0","id":1,"method":"getblock"}"#,
+    ] {
+        let Body::Single(request) = Body::parse(text.as_bytes()) else {
+            panic!("{text}");
+        };
+        assert_eq!(request.status(&refusal), 503);
+    }
+}

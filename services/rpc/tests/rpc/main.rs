@@ -7,6 +7,7 @@ mod blocks;
 mod envelope;
 mod mempool;
 mod mining;
+mod requests;
 mod support;
 mod transactions;
 mod zmq;
