@@ -26,6 +26,7 @@ use serde_json::json;
 use synod_fixtures::{Kind, Plan};
 use tempfile::TempDir;
 
+pub(crate) use self::bitcoind::core_version;
 use crate::chain::{self, Shortened};
 use crate::http::Call;
 use crate::programs::{Port, Programs, Service, scratch};
@@ -72,7 +73,7 @@ pub(crate) enum Benchmark {
     TestSteps,
     /// A revert and the first payment after it, under every engine.
     Revert,
-    /// Startup, mining and memory of the program bitcoind.
+    /// Start, mining, payments, reads and import by JSON-RPC and REST, and with --bitcoind in Bitcoin Core.
     Bitcoind,
     /// Memory, startup and disk use of node and explorer on a long chain of final blocks.
     History,
@@ -249,6 +250,8 @@ pub(crate) struct Workload {
     anvil: Option<PathBuf>,
     /// The program that finality and records are compared with.
     etcd: Option<PathBuf>,
+    /// The program of Bitcoin Core, which JSON-RPC and REST are compared with.
+    pub(crate) bitcoind: Option<PathBuf>,
     /// The program that counts system calls.
     strace: Option<PathBuf>,
     folder: TempDir,
@@ -266,6 +269,7 @@ impl Workload {
             size,
             anvil,
             etcd,
+            bitcoind: None,
             strace,
             folder: scratch()?,
             shortened: OnceCell::new(),

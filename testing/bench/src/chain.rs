@@ -5,6 +5,7 @@ use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use bytes::Bytes;
 use synod_blockfile::{BlockFileWriter, BlockFiles};
 use synod_fixtures::{Plan, build};
 use synod_primitives::{Block, Transaction};
@@ -27,6 +28,14 @@ pub(crate) fn create(path: &Path) -> Result<BlockFileWriter<BufWriter<File>>> {
     Ok(BlockFileWriter::new(BufWriter::new(file), None))
 }
 
+/// Reads the blocks of a file.
+pub(crate) fn read(path: &Path) -> Result<Vec<Bytes>> {
+    BlockFiles::find(path)?
+        .read()
+        .map(|it| Ok(it?.raw))
+        .collect()
+}
+
 /// A chain whose last blocks are held back.
 pub(crate) struct Shortened {
     /// The block file without them.
@@ -40,16 +49,16 @@ pub(crate) struct Shortened {
 
 impl Shortened {
     pub(crate) fn new(whole: &Path) -> Result<Self> {
-        let blocks: Vec<_> = BlockFiles::find(whole)?.read().collect::<Result<_, _>>()?;
+        let blocks = read(whole)?;
         let (imported, held_back) = blocks.split_at(blocks.len() - HELD_BACK);
         let file = whole.with_extension("shortened.dat");
         let mut writer = create(&file)?;
-        imported.iter().try_for_each(|it| writer.write(&it.raw))?;
+        imported.iter().try_for_each(|it| writer.write(it))?;
         writer.finish()?.flush()?;
-        let held_back = held_back.iter().map(|it| Block::decode(&it.raw));
+        let held_back = held_back.iter().map(Block::decode);
         Ok(Self {
             file,
-            tip: Block::decode(&imported.last().context("the chain is too short")?.raw)?,
+            tip: Block::decode(imported.last().context("the chain is too short")?)?,
             held_back: held_back.collect::<Result<_, _>>()?,
         })
     }

@@ -76,6 +76,9 @@ struct Options {
     /// The program etcd, version 3.4 or later, to compare finality and records with.
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
+    /// The program bitcoind of Bitcoin Core 28 or later, to compare JSON-RPC and REST with.
+    #[arg(long, value_name = "FILE")]
+    bitcoind: Option<PathBuf>,
     /// The program strace, to count the connections and fsyncs of a payment.
     #[arg(long, value_name = "FILE")]
     strace: Option<PathBuf>,
@@ -193,8 +196,12 @@ impl Options {
                 version.lines().next().unwrap_or_default()
             );
         }
+        if let Some(core) = &self.bitcoind {
+            results += &format!("Compared with {}.\n", benchmarks::core_version(core)?);
+        }
         print!("{results}");
-        let workload = Workload::new(size, self.anvil, self.etcd, self.strace)?;
+        let mut workload = Workload::new(size, self.anvil, self.etcd, self.strace)?;
+        workload.bitcoind = self.bitcoind;
         for benchmark in benchmarks {
             let section = report::section(*benchmark, &benchmark.measure(&programs, &workload)?);
             print!("{section}");

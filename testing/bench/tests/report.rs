@@ -98,7 +98,9 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "snapshot and revert, 3 nodes",
         "mine 3 --to",
         "2 blocks, raft",
-        "bitcoind",
+        "getblockcount, ms",
+        "getrawtransaction, verbose, ms",
+        "send a signed payment, mine, check, ms",
         "node, 50 blocks",
         "explorer, 50 blocks",
     ] {
@@ -158,4 +160,18 @@ fn wrong_arguments_are_errors_that_say_what_is_expected() {
     let page = format!("{path}/page.md");
     fs::write(&page, "# No markers\n").expect("written");
     assert!(error(&["report", "--write", &page]).contains("has no generated part"));
+}
+
+#[test]
+fn the_drop_in_is_refused_as_bitcoin_core() {
+    let Some(folder) = programs() else { return };
+    let links = tempfile::tempdir().expect("a directory");
+    let link = links.path().join("bitcoind");
+    std::os::unix::fs::symlink(Path::new(folder).join("synod"), &link).expect("a link");
+    let link = link.to_str().expect("UTF-8");
+    let error = bench(&["run", "bitcoind", "--quick", "--bitcoind", link]).expect_err("it fails");
+    assert!(
+        error.contains("is not Bitcoin Core, but \"Synod"),
+        "{error}"
+    );
 }
