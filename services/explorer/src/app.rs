@@ -8,6 +8,9 @@
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::Request;
+use axum::middleware::Next;
+use axum::response::Response;
 use axum::routing::any;
 use futures_util::future::join_all;
 use synod_api::NodeClient;
@@ -17,6 +20,7 @@ use synod_explorer_index::follow::Follower;
 use synod_explorer_index::index::Indexer;
 use synod_explorer_index::lightning::Lightning;
 use synod_explorer_index::node::Node;
+use synod_explorer_index::offload;
 use synod_explorer_index::snapshot::Snapshots;
 use synod_explorer_index::store::{Store, Writer};
 use synod_service::{
@@ -107,7 +111,7 @@ async fn follow_and_serve(
     config.access.is_closed = handle.closed_flag();
     let explorer = Explorer {
         snapshots,
-        store,
+        store: store.for_tasks(),
         node,
         follower: handle,
         live,
@@ -302,6 +306,7 @@ impl ServerContext {
     /// Pages, `/api`, `/api/v1` and the explorer's own API.
     fn main(self: Arc<Self>, explorer: Explorer) -> Router {
         let router = App::deferred(move || self.main_app(&explorer))
+            .layer(axum::middleware::from_fn(offload_long_reads))
             .layer(axum::middleware::from_fn(v1::webhooks::keep_private))
             .layer(axum::middleware::from_fn(
                 proxy::prefix_redirects_and_reference,
@@ -348,7 +353,8 @@ impl ServerContext {
 
     /// The Esplora API, and the chain id, records and validators, because wallets that are given this port read them too.
     fn root(self: Arc<Self>, explorer: Explorer) -> Router {
-        synod_service::compress_json(App::deferred(move || self.root_app(&explorer)))
+        let router = App::deferred(move || self.root_app(&explorer));
+        synod_service::compress_json(router.layer(axum::middleware::from_fn(offload_long_reads)))
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {
@@ -362,6 +368,10 @@ impl ServerContext {
             .streams(v1::records::streams().with_state(explorer.clone()))
             .pages(fallback)
     }
+}
+
+async fn offload_long_reads(request: Request, next: Next) -> Response {
+    offload::scope(next.run(request)).await
 }
 
 /// Returns the hint for a path whose job no route with a similar name does.

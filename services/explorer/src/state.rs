@@ -45,7 +45,7 @@ use self::webhook_positions::FeedPositions;
 #[derive(Clone)]
 pub(crate) struct Explorer {
     pub(crate) snapshots: Snapshots,
-    /// Reads what is stored beside the chain.
+    /// Reads what is stored beside the chain, on the connections of the explorer's own tasks.
     pub(crate) store: Store,
     pub(crate) node: Node,
     pub(crate) follower: FollowerHandle,

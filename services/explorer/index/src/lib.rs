@@ -7,6 +7,7 @@
 //! `synod-records`, `synod-references`, `synod-webhooks`.
 //! Must never know: routes and pages, the node's database, ledger rules, keys.
 
+mod cache;
 pub mod clock;
 pub mod explore;
 pub mod feed;
@@ -16,6 +17,7 @@ pub mod kv;
 pub mod lightning;
 pub mod names;
 pub mod node;
+pub mod offload;
 pub mod pool;
 pub mod reward;
 pub mod snapshot;

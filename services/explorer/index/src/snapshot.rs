@@ -104,6 +104,14 @@ impl Snapshots {
         }
     }
 
+    /// Returns the same source for the explorer's own tasks, which never wait for a request.
+    pub fn for_tasks(&self) -> Self {
+        Self {
+            store: self.store.for_tasks(),
+            ..self.clone()
+        }
+    }
+
     /// Names what readers see now; `None` while the index is empty.
     pub fn state(&self) -> Option<String> {
         let pool = self.pool();

@@ -17,6 +17,7 @@ mod issuance;
 mod kv_apply;
 mod kv_read;
 mod kv_rows;
+mod lanes;
 mod left_transactions;
 mod legacy_tables;
 mod mempool_history;
@@ -102,6 +103,9 @@ pub enum StoreError {
         /// Whether all refused the login, lack the database or are unsuitable poolers, which waiting does not change.
         is_refused: bool,
     },
+    /// A read has waited too long for a connection, or for its turn among the long reads.
+    #[error("too many concurrent reads of the index")]
+    Busy,
     /// The explorer is shutting down.
     #[error("the index database is closed")]
     Closed,
@@ -169,7 +173,9 @@ impl StoreError {
     pub fn is_busy(&self) -> bool {
         matches!(
             self,
-            Self::Closed | Self::Sql(sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed)
+            Self::Busy
+                | Self::Closed
+                | Self::Sql(sqlx::Error::PoolTimedOut | sqlx::Error::PoolClosed)
         )
     }
 

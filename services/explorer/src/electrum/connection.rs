@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use synod_explorer_index::offload;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -36,7 +37,7 @@ pub(super) fn run(stream: TcpStream, mut session: Session) -> BoxFuture<'static,
         let limit = session.config.max_line_bytes;
         let codec = AnyDelimiterCodec::new_with_max_length(b"\n".to_vec(), Vec::new(), limit);
         let mut lines = FramedRead::new(stream, codec);
-        exchange(&mut lines, &mut session).await?;
+        offload::scope(exchange(&mut lines, &mut session)).await?;
         // Closing with unread input resets the connection, and the client might lose the last error.
         let mut stream = lines.into_inner();
         stream.shutdown().await?;

@@ -18,7 +18,8 @@ use crate::state::Explorer;
     ),
 )]
 pub(crate) async fn mempool_txids(State(explorer): State<Explorer>) -> HandlerResult {
-    let snapshot = explorer.snapshot().await?;
+    let mut snapshot = explorer.snapshot().await?;
+    snapshot.reader.charge(snapshot.pool.len() / 4).await?;
     let txids: Vec<_> = snapshot
         .pool
         .entries()

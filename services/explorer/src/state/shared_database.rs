@@ -43,7 +43,7 @@ pub(crate) async fn watch(explorer: Explorer, check: Check) {
 async fn poll(explorer: &Explorer, revision: &mut Option<String>) -> Result<(), SnapshotError> {
     reload_names(explorer, revision).await?;
     let has_blocks = explorer.snapshots.pool().tip.is_some();
-    match explorer.snapshots.take().await {
+    match explorer.snapshots.for_tasks().take().await {
         Err(SnapshotError::Empty) if !has_blocks => Ok(()),
         taken => taken.map(drop),
     }

@@ -104,7 +104,7 @@ impl Scanner<'_> {
         {
             return Ok(());
         }
-        let mut snapshot = explorer.snapshots.take().await?;
+        let mut snapshot = explorer.snapshots.for_tasks().take().await?;
         let final_height = self.final_height(&mut snapshot).await?;
         let mut result = Ok(());
         let webhooks = snapshot.reader.webhooks().await?;

@@ -116,6 +116,7 @@ impl Reader {
     /// Divides the audits of the active chain from a height on into at most `steps`, and returns the one with the most
     /// missing, or else expected, transactions of each, the newest first.
     pub async fn worst_audits(&mut self, from: u32, steps: u32) -> Result<Vec<Audit>, StoreError> {
+        self.take_turn().await?;
         let sql = "WITH stepped AS (
                        SELECT audits.*, ntile(CAST($2 AS INTEGER)) OVER (ORDER BY audits.height) AS step
                        FROM audits CROSS JOIN blocks

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::StoreError;
+use super::lanes::Place;
 use super::query::{Connection, Output, ReadTx};
 use super::value::{Row, Value};
 
@@ -71,18 +72,21 @@ impl Bulk {
         connection: &'a mut Connection<'_>,
         (values, columns): (&'a [Value<'a>], usize),
         output: &'a mut Output,
+        mut place: Option<&'a mut Place>,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         match connection {
             Connection::Sqlite(connection) => Box::pin(async move {
                 for values in cut(values, columns) {
                     let sql = self.for_sqlite(values.len() / columns, columns);
-                    output.add_sqlite(connection, sql, values).await?;
+                    output
+                        .add_sqlite(connection, sql, values, place.as_deref_mut())
+                        .await?;
                 }
                 Ok(())
             }),
             Connection::Postgres(connection) => Box::pin(async move {
                 let (sql, arrays) = (self.for_postgres(columns), Value::arrays(values, columns)?);
-                output.add_postgres(connection, sql, arrays).await
+                output.add_postgres(connection, sql, arrays, place).await
             }),
         }
     }
@@ -102,7 +106,7 @@ impl Bulk {
             if chunk.is_empty() {
                 return Ok(output);
             }
-            self.run_chunk(connection, (chunk.as_flattened(), N), &mut output)
+            self.run_chunk(connection, (chunk.as_flattened(), N), &mut output, None)
                 .await?;
         }
     }
@@ -120,8 +124,16 @@ impl Bulk {
         let rows: Vec<_> = items.iter().map(bind).collect();
         let mut output = Output::default();
         for chunk in rows.chunks(CHUNK) {
-            self.run_chunk(&mut tx.connection(), (chunk.as_flattened(), N), &mut output)
-                .await?;
+            // A lookup that finds nothing costs less than a row that is returned.
+            tx.place.charge(chunk.len() / 2).await?;
+            let (mut connection, place) = (tx.pooled.connection(), Some(&mut tx.place));
+            self.run_chunk(
+                &mut connection,
+                (chunk.as_flattened(), N),
+                &mut output,
+                place,
+            )
+            .await?;
         }
         Ok(output.rows)
     }

@@ -123,6 +123,10 @@ impl Reader {
         since: i64,
         every: i64,
     ) -> Result<Vec<MempoolSample>, StoreError> {
+        // A step has a sample for each minute.
+        if every > 60 {
+            self.take_turn().await?;
+        }
         let sql = "SELECT time, tx_count, vsize, fees_sat, arrived, vsizes
                    FROM (SELECT *, row_number() OVER (PARTITION BY time / $2 ORDER BY tx_count DESC, time) AS place
                          FROM mempool_history WHERE time >= $1) AS ranked

@@ -10,7 +10,8 @@ use sqlx::{ConnectOptions as _, Executor as _};
 use synod_schema::Schema;
 use synod_service::atomic_file::private;
 
-use super::query::ReadTx;
+use super::lanes::{CONNECTIONS, Lane, Lanes, MAX_WAIT, Place, SHORT_WORK};
+use super::query::{Pooled, ReadTx};
 use super::segments::Totals;
 use super::writer::Database;
 use super::{StoreError, Tip, Writer, postgres};
@@ -95,10 +96,6 @@ static SCHEMA: Schema = Schema::new(
 const PAGE_BYTES: u32 = 16 << 10;
 /// The page size where most blocks are empty: each of them rewrites about nine pages.
 const SMALL_PAGE_BYTES: u32 = 4 << 10;
-/// Read-only connections, and so requests that read at the same time.
-pub(super) const READERS: u32 = 8;
-/// How long a request waits for a connection before it is refused: nearly as long as it may take.
-pub(super) const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(55);
 /// Prepared statements that each connection keeps: ours, in six sizes each.
 pub(super) const STATEMENTS: usize = 384;
 /// Rows that SQLite's thread reads ahead: a whole bulk lookup, so that it does not wait for the caller.
@@ -118,6 +115,9 @@ const PART_TRANSACTIONS: u32 = 1 << 17;
 pub struct Store {
     readers: Readers,
     totals: Arc<Totals>,
+    lanes: Arc<Lanes>,
+    /// Where its reads begin.
+    lane: Lane,
 }
 
 #[derive(Clone, Debug)]
@@ -157,13 +157,39 @@ fn options(path: &Path) -> SqliteConnectOptions {
 
 impl Store {
     fn new(readers: Readers) -> Self {
-        let totals = Arc::default();
-        Self { readers, totals }
+        Self {
+            readers,
+            totals: Arc::default(),
+            lanes: Arc::default(),
+            lane: Lane::Short,
+        }
     }
 
-    fn reader(&self, tx: ReadTx) -> Reader {
-        let totals = Arc::clone(&self.totals);
-        Reader { tx, totals }
+    /// Returns the same index for the explorer's own tasks, which have connections that no request can take.
+    pub fn for_tasks(&self) -> Self {
+        Self {
+            lane: Lane::Task,
+            ..self.clone()
+        }
+    }
+
+    /// Waits for a place and a connection. In PostgreSQL it also begins the transaction.
+    async fn reader(&self) -> Result<Reader, StoreError> {
+        let entered = Place::enter(&self.lanes, self.lane);
+        let (place, pooled) = match &self.readers {
+            Readers::Sqlite(pool) => (entered.await?, Pooled::Sqlite(pool.acquire().await?)),
+            Readers::Postgres(server) => {
+                let place = tokio::select! {
+                    place = entered => place?,
+                    error = server.outage() => return Err(error),
+                };
+                (place, Pooled::Postgres(server.begin().await?))
+            }
+        };
+        Ok(Reader {
+            tx: ReadTx { pooled, place },
+            totals: Arc::clone(&self.totals),
+        })
     }
 
     /// Opens or creates the index and brings its schema up to date.
@@ -228,8 +254,8 @@ impl Store {
     /// There is no such file, or it is no database.
     pub async fn read_file(path: &Path) -> Result<Self, StoreError> {
         let readers = SqlitePoolOptions::new()
-            .max_connections(READERS)
-            .acquire_timeout(ACQUIRE_TIMEOUT)
+            .max_connections(CONNECTIONS)
+            .acquire_timeout(MAX_WAIT)
             .test_before_acquire(false)
             .after_release(|connection, _| {
                 // The savepoint begins a transaction if none is open, so that the rollback cannot fail.
@@ -262,15 +288,11 @@ impl Store {
     /// No connection became free in time.
     pub fn begin(&self) -> BoxFuture<'_, Result<Reader, StoreError>> {
         Box::pin(async move {
-            let tx = match &self.readers {
-                Readers::Sqlite(pool) => {
-                    let mut connection = pool.acquire().await?;
-                    connection.execute("BEGIN").await?;
-                    ReadTx::Sqlite(connection)
-                }
-                Readers::Postgres(server) => ReadTx::Postgres(server.begin().await?),
-            };
-            Ok(self.reader(tx))
+            let mut reader = self.reader().await?;
+            if !self.is_shared() {
+                reader.tx.pooled.connection().run_script("BEGIN").await?;
+            }
+            Ok(reader)
         })
     }
 
@@ -280,13 +302,12 @@ impl Store {
     /// No connection became free in time, or the database failed.
     pub(crate) fn begin_at_tip(&self) -> BoxFuture<'_, Result<(Option<Tip>, Reader), StoreError>> {
         Box::pin(async move {
-            if let Readers::Sqlite(pool) = &self.readers {
-                let tx = ReadTx::Sqlite(pool.acquire().await?);
-                let mut reader = self.reader(tx);
-                return Ok((reader.begin_at_tip().await?, reader));
-            }
-            let mut reader = self.begin().await?;
-            Ok((reader.tip().await?, reader))
+            let mut reader = self.reader().await?;
+            let tip = match self.is_shared() {
+                true => reader.tip().await?,
+                false => reader.begin_at_tip().await?,
+            };
+            Ok((tip, reader))
         })
     }
 
@@ -300,17 +321,39 @@ impl Store {
 }
 
 impl Reader {
+    /// Announces work that returns no rows, such as a pass over the mempool, as the rows that would cost as much. If that
+    /// makes the read long, it waits for a turn.
+    ///
+    /// # Errors
+    /// It has waited too long.
+    pub async fn charge(&mut self, rows: usize) -> Result<(), StoreError> {
+        self.tx.place.charge(rows).await
+    }
+
+    /// Makes the read a long one, and waits for a turn.
+    ///
+    /// # Errors
+    /// It has waited too long.
+    pub async fn take_turn(&mut self) -> Result<(), StoreError> {
+        self.charge(SHORT_WORK).await
+    }
+
+    /// Returns the work of this read so far, in rows.
+    pub fn work(&self) -> usize {
+        self.tx.place.work
+    }
+
     /// Restarts the transaction on the same connection, to see the newest state.
     ///
     /// # Errors
     /// The database failed.
     pub fn restart(&mut self) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async move {
-            let sql = match self.tx {
-                ReadTx::Sqlite(_) => "COMMIT; BEGIN",
-                ReadTx::Postgres(_) => "COMMIT AND CHAIN",
+            let sql = match self.tx.pooled {
+                Pooled::Sqlite(_) => "COMMIT; BEGIN",
+                Pooled::Postgres(_) => "COMMIT AND CHAIN",
             };
-            self.tx.connection().run_script(sql).await
+            self.tx.pooled.connection().run_script(sql).await
         })
     }
 }

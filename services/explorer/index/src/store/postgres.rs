@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use self::hosts::{Access, Hosts};
 use super::StoreError;
-use super::open::{ACQUIRE_TIMEOUT, READERS};
+use super::lanes::{CONNECTIONS, MAX_WAIT};
 
 const BEGIN_READ: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 /// The key of the lock is "synod" in ASCII. All explorers wait for its holder, so the server gives up on a vanished machine
@@ -103,8 +103,8 @@ impl Server {
     async fn start(address: &str, access: Access) -> Result<(Arc<Self>, PgConnection), StoreError> {
         let hosts = Arc::new(Hosts::new(address.parse()?, access)?);
         let pool = PgPoolOptions::new()
-            .max_connections(READERS)
-            .acquire_timeout(ACQUIRE_TIMEOUT)
+            .max_connections(CONNECTIONS)
+            .acquire_timeout(MAX_WAIT)
             .after_connect(|connection, _| {
                 let executed = connection.execute(SETTINGS);
                 Box::pin(async move { executed.await.map(drop) })
@@ -136,15 +136,6 @@ impl Server {
     /// # Errors
     /// No connection became free in time, or the server is unreachable.
     pub(super) async fn begin(&self) -> Result<PoolConnection<Postgres>, StoreError> {
-        // The pool retries a refused connection until its timeout, and then does not report the cause.
-        let outage = async {
-            loop {
-                sleep(PROBE_INTERVAL).await;
-                if let Err(error) = self.probe().await {
-                    return error;
-                }
-            }
-        };
         let begin = async {
             let mut connection = self.pool.acquire().await?;
             connection.execute(BEGIN_READ).await?;
@@ -152,7 +143,8 @@ impl Server {
         };
         let begun = tokio::select! {
             begun = begin => begun,
-            error = outage => return Err(error),
+            // The pool retries a refused connection until its timeout, and then does not report the cause.
+            error = self.outage() => return Err(error),
         };
         if !matches!(begun, Ok(_) | Err(sqlx::Error::PoolClosed)) {
             self.probe().await?;
@@ -165,6 +157,16 @@ impl Server {
                 is_refused: false,
             },
         })
+    }
+
+    /// Returns when the server no longer accepts connections.
+    pub(super) async fn outage(&self) -> StoreError {
+        loop {
+            sleep(PROBE_INTERVAL).await;
+            if let Err(error) = self.probe().await {
+                return error;
+            }
+        }
     }
 
     /// Checks that the server accepts connections, unless it just did.

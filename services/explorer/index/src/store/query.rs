@@ -12,6 +12,7 @@ use sqlx::sqlite::{Sqlite, SqliteArguments, SqliteConnection, SqliteQueryResult}
 use sqlx::{Either, Executor as _, SqlSafeStr, SqlStr};
 
 use super::StoreError;
+use super::lanes::Place;
 use super::value::{Row, Value};
 
 /// A connection to either database.
@@ -29,17 +30,23 @@ pub(super) struct Output {
 }
 
 impl Output {
+    /// A reader gives its place; the writer has none.
     async fn collect<Done, Found>(
         &mut self,
         mut results: BoxStream<'_, Result<Either<Done, Found>, sqlx::Error>>,
         changed: fn(&Done) -> u64,
         row: fn(Found) -> Row,
+        place: Option<&mut Place>,
     ) -> Result<(), StoreError> {
+        let mut add = |result: Either<Done, Found>| match result {
+            Either::Left(done) => self.changed += changed(&done),
+            Either::Right(found) => self.rows.push(row(found)),
+        };
+        if let Some(place) = place {
+            return place.run(results, add).await;
+        }
         while let Some(result) = results.try_next().await? {
-            match result {
-                Either::Left(done) => self.changed += changed(&done),
-                Either::Right(found) => self.rows.push(row(found)),
-            }
+            add(result);
         }
         Ok(())
     }
@@ -50,11 +57,17 @@ impl Output {
         connection: &mut SqliteConnection,
         sql: SqlStr,
         values: &[Value<'_>],
+        place: Option<&mut Place>,
     ) -> Result<(), StoreError> {
         let arguments: SqliteArguments = Value::arguments(values)?;
         let results = connection.fetch_many(sqlx::query_with(sql, arguments));
-        self.collect(results, SqliteQueryResult::rows_affected, Row::Sqlite)
-            .await
+        self.collect(
+            results,
+            SqliteQueryResult::rows_affected,
+            Row::Sqlite,
+            place,
+        )
+        .await
     }
 
     /// Runs a statement on PostgreSQL and adds what it returns.
@@ -63,9 +76,10 @@ impl Output {
         connection: &mut PgConnection,
         sql: SqlStr,
         arguments: PgArguments,
+        place: Option<&mut Place>,
     ) -> Result<(), StoreError> {
         let results = connection.fetch_many(sqlx::query_with(sql, arguments));
-        self.collect(results, PgQueryResult::rows_affected, Row::Postgres)
+        self.collect(results, PgQueryResult::rows_affected, Row::Postgres, place)
             .await
     }
 }
@@ -78,14 +92,19 @@ impl Connection<'_> {
         &'a mut self,
         sql: SqlStr,
         values: &'a [Value<'a>],
+        place: Option<&'a mut Place>,
     ) -> BoxFuture<'a, Result<Output, StoreError>> {
         Box::pin(async move {
             let mut output = Output::default();
             match self {
-                Self::Sqlite(connection) => output.add_sqlite(connection, sql, values).await?,
+                Self::Sqlite(connection) => {
+                    output.add_sqlite(connection, sql, values, place).await?
+                }
                 Self::Postgres(connection) => {
                     let arguments = Value::arguments(values)?;
-                    output.add_postgres(connection, sql, arguments).await?;
+                    output
+                        .add_postgres(connection, sql, arguments, place)
+                        .await?;
                 }
             }
             Ok(output)
@@ -107,12 +126,19 @@ impl Connection<'_> {
 /// Correctness: a read may be dropped at any `await`, so the pool rolls back every connection that it gets back. sqlx's
 /// own transaction relies on a depth counter, which a dropped `COMMIT; BEGIN` leaves wrong for good.
 #[derive(Debug)]
-pub(super) enum ReadTx {
+pub(super) struct ReadTx {
+    pub(super) pooled: Pooled,
+    pub(super) place: Place,
+}
+
+/// A connection from the readers' pool.
+#[derive(Debug)]
+pub(super) enum Pooled {
     Sqlite(PoolConnection<Sqlite>),
     Postgres(PoolConnection<Postgres>),
 }
 
-impl ReadTx {
+impl Pooled {
     pub(super) fn connection(&mut self) -> Connection<'_> {
         match self {
             Self::Sqlite(tx) => Connection::Sqlite(tx),
@@ -147,7 +173,11 @@ impl<'v> Query<'v> {
     /// # Errors
     /// The database failed.
     pub(super) async fn fetch_all(self, tx: &mut ReadTx) -> Result<Vec<Row>, StoreError> {
-        Ok(tx.connection().run(self.sql, &self.values).await?.rows)
+        let mut connection = tx.pooled.connection();
+        let output = connection
+            .run(self.sql, &self.values, Some(&mut tx.place))
+            .await?;
+        Ok(output.rows)
     }
 
     /// Returns the row of a statement that selects at most one.

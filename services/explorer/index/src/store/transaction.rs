@@ -51,7 +51,7 @@ impl<'c> Transaction<'c> {
     fn output(&self, sql: impl SqlSafeStr, values: &[Value<'_>]) -> Result<Output, StoreError> {
         let mut connection = self.connection.borrow_mut();
         self.runtime
-            .block_on(connection.run(sql.into_sql_str(), values))
+            .block_on(connection.run(sql.into_sql_str(), values, None))
     }
 
     /// Runs a statement; returns how many rows it changed.

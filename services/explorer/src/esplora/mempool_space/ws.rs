@@ -21,6 +21,7 @@ use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::response::Response;
 use serde_json::Value;
+use synod_explorer_index::offload;
 use synod_service::Slots;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
@@ -87,7 +88,7 @@ pub(crate) async fn open(
     Ok(upgrade.on_upgrade(async move |mut socket| {
         let stop = explorer.shutdown.clone();
         tokio::select! {
-            () = serve(explorer, &mut socket) => {}
+            () = offload::scope(Box::pin(serve(explorer, &mut socket))) => {}
             () = stop.stopping() => {}
         }
         // Whether it hears it does not matter: the connection ends.

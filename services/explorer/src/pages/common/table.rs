@@ -12,11 +12,13 @@ use csv::{Terminator, WriterBuilder};
 use futures_util::StreamExt as _;
 use futures_util::stream::{iter, try_unfold};
 use synod_explorer_index::explore::ExploreError;
+use synod_explorer_index::offload;
 use synod_explorer_index::snapshot::{Snapshot, Snapshots};
 use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
 use synod_references::spreadsheet::Marking;
 use tokio::sync::Semaphore;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::failure::PageResult;
 use crate::state::Explorer;
@@ -76,8 +78,9 @@ pub(crate) async fn stream<R, C, F>(
     read: impl Fn(Snapshot, C) -> F + Send + Sync + 'static,
 ) -> PageResult
 where
+    R: 'static,
     C: Send + 'static,
-    F: Future<Output = Result<(Vec<R>, Option<C>), ExploreError>> + Send,
+    F: Future<Output = Result<(Vec<R>, Option<C>), ExploreError>> + Send + 'static,
 {
     let tip = snapshot.tip;
     let (rows, next) = read(snapshot, start).await?;
@@ -90,14 +93,17 @@ where
             let Some(cursor) = cursor else {
                 return io::Result::Ok(None);
             };
-            let _permit = READERS.acquire().await;
-            let (rows, next) = read(snapshot_with(&snapshots, tip).await?, cursor)
-                .await
-                .map_err(abort)?;
-            Ok(Some((
-                encode(&rows, columns, false),
-                (snapshots, read, next),
-            )))
+            // Correctness: a task ends its read even if the body is no longer polled, because the client has stalled.
+            let batch = tokio::spawn(offload::scope(async move {
+                let _permit = READERS.acquire().await;
+                let snapshot = snapshot_with(&snapshots, tip).await?;
+                let (rows, next) = read(snapshot, cursor).await.map_err(abort)?;
+                io::Result::Ok(Some((
+                    encode(&rows, columns, false),
+                    (snapshots, read, next),
+                )))
+            }));
+            AbortOnDropHandle::new(batch).await.map_err(abort)?
         },
     );
     // The compression layer polls a body again after its end.
@@ -107,6 +113,7 @@ where
 
 async fn snapshot_with(snapshots: &Snapshots, tip: Tip) -> io::Result<Snapshot> {
     let mut snapshot = snapshots.take().await.map_err(abort)?;
+    snapshot.reader.take_turn().await.map_err(abort)?;
     match snapshot.reader.block_at(tip.height).await.map_err(abort)? {
         Some(block) if block.hash == tip.hash => Ok(snapshot),
         _ => Err(abort("the chain was reorganized")),
