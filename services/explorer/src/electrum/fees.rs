@@ -39,6 +39,6 @@ impl Session {
 
     pub(super) async fn fee_histogram(&mut self) -> RpcResult {
         let pool = self.snapshot().await?.pool;
-        Ok(json!(pool.projection().histogram))
+        Ok(json!(pool.histogram().bins()))
     }
 }

@@ -38,7 +38,7 @@ pub(crate) async fn mempool(State(explorer): State<Explorer>) -> HandlerResult {
         count: pool.len(),
         vsize: pool.vsize(),
         total_fee: pool.fees_sat(),
-        fee_histogram: pool.projection().histogram.clone(),
+        fee_histogram: pool.histogram().bins(),
     };
     Reply::json(&body, CachePolicy::Revalidate)
 }

@@ -156,10 +156,9 @@ struct Histogram {
 
 fn histogram(pool: &PoolView, t: &Texts) -> Html {
     let mut sums = [0u64; STEPS.len()];
-    for entry in pool.entries() {
-        let rate = entry.fee_rate();
+    for (rate, vsize) in pool.histogram().rates() {
         let step = STEPS.iter().rposition(|least| rate >= *least).unwrap_or(0);
-        sums[step] += entry.vsize();
+        sums[step] += vsize;
     }
     let most = sums.iter().copied().max().unwrap_or(0);
     if most == 0 {

@@ -1,6 +1,5 @@
 //! The list of all transactions, filtered by kind, address and date.
 
-use std::cmp::Reverse;
 use std::ops::Range;
 
 use futures_util::future::BoxFuture;
@@ -149,14 +148,12 @@ impl Snapshot {
         before: u64,
         count: usize,
     ) -> Vec<(u64, TxView)> {
-        let mut entries: Vec<_> = match &filter.script {
-            Some(script) => self.pool.of_script(script).collect(),
-            None => self.pool.entries().collect(),
+        let entries: Box<dyn Iterator<Item = _> + '_> = match &filter.script {
+            Some(script) => Box::new(self.pool.of_script(script).rev()),
+            None => Box::new(self.pool.arrived_before(before)),
         };
-        entries.retain(|entry| entry.arrival < before);
-        entries.sort_unstable_by_key(|entry| Reverse(entry.arrival));
         entries
-            .into_iter()
+            .skip_while(|entry| entry.arrival >= before)
             .map(|entry| (entry.arrival, Self::pool_view(entry)))
             .filter(|(_, view)| filter.matches(view))
             .take(count)

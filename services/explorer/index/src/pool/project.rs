@@ -1,24 +1,20 @@
-//! Projects the mempool into future blocks.
-//!
-//! Transactions are selected as in a block template, by ancestor fee rate.
+//! Projects the mempool into future blocks, by filling them from its ranking.
 
-use std::cmp::Ordering;
-use std::collections::{BinaryHeap, HashMap, HashSet};
+use std::ops::Range;
 
 use synod_primitives::Txid;
 
-use super::entry::PoolEntry;
+use super::derived::{Changes, Update};
+use super::ranking::Ranking;
 use super::view::PoolView;
 use crate::statistics::{median, percentiles};
 
 /// The space for transactions in a block, in vbytes: a million less the coinbase's thousand.
 const BLOCK_VSIZE: u64 = 999_000;
 /// Projected blocks; the last one holds all the rest.
-const MAX_BLOCKS: usize = 8;
+const MAX_BLOCKS: u8 = 8;
 /// Packages that are passed over for lack of space before a block counts as full.
 const MAX_DEFERRED: usize = 1000;
-/// Width of a bin of the fee histogram, in vbytes.
-const BIN_VSIZE: u64 = 50_000;
 
 /// A block that the mempool would make.
 #[derive(Clone, PartialEq, Debug)]
@@ -57,16 +53,16 @@ impl ProjectedBlock {
     }
 }
 
-/// Everything that is derived from one view of the mempool.
-#[derive(Clone, Debug)]
+/// The blocks that one view of the mempool would make.
+#[derive(Debug, Default)]
 pub struct Projection {
     /// The next blocks, in their order.
     pub blocks: Vec<ProjectedBlock>,
-    /// Fee rate and virtual size, the highest rate first.
-    pub histogram: Vec<(f64, u64)>,
     /// All transactions as miners take them.
     pub order: Vec<Txid>,
-    places: HashMap<Txid, ProjectedPosition>,
+    ranking: Ranking,
+    /// For each transaction of the ranking, its block and the virtual bytes before it there.
+    places: Vec<Option<(u8, u64)>>,
 }
 
 /// Where a transaction would be mined.
@@ -80,42 +76,82 @@ pub struct ProjectedPosition {
     pub rate: f64,
 }
 
-impl Projection {
-    /// Projects the blocks of a view.
-    pub(super) fn of(view: &PoolView) -> Self {
+impl Update for Projection {
+    fn updated(&self, view: &PoolView, changes: &Changes<'_>) -> Self {
+        let ranking = self.ranking.updated(view, changes);
         let mut projection = Self {
             blocks: Vec::new(),
-            histogram: histogram(view),
             order: Vec::with_capacity(view.len()),
-            places: HashMap::with_capacity(view.len()),
+            places: vec![None; view.len()],
+            ranking,
         };
-        let mut selection = Selection::new(view);
-        while projection.order.len() < view.len() && projection.blocks.len() < MAX_BLOCKS {
-            let is_last = projection.blocks.len() + 1 == MAX_BLOCKS;
-            let capacity = if is_last { u64::MAX } else { BLOCK_VSIZE };
-            projection.push_block(&selection.next_block(capacity));
+        let (mut next, mut deferred) = (0, Vec::new());
+        for number in 0..MAX_BLOCKS {
+            if projection.order.len() < view.len() {
+                deferred = projection.push_block(view, number, deferred, &mut next);
+            }
         }
         projection
     }
+}
 
-    fn push_block(&mut self, transactions: &[(&PoolEntry, f64)]) {
-        let mut block = ProjectedBlock::empty();
-        for &(entry, rate) in transactions {
-            let place = ProjectedPosition {
-                block: self.blocks.len(),
-                vsize_before: block.vsize,
-                rate,
-            };
-            self.places.insert(entry.transaction.txid(), place);
-            self.order.push(entry.transaction.txid());
-            block.tx_count += 1;
-            block.size += entry.transaction.size() as u64;
-            block.vsize += entry.vsize();
-            block.fees_sat += entry.fee_sat;
-            block.rates.push(rate);
+impl Projection {
+    /// Fills a block with packages, which are ranges of the ranking: first those that the last block passed over, then
+    /// those from `next` on. Returns the ones that this block passes over.
+    fn push_block(
+        &mut self,
+        view: &PoolView,
+        number: u8,
+        waiting: Vec<Range<usize>>,
+        next: &mut usize,
+    ) -> Vec<Range<usize>> {
+        let is_last = number + 1 == MAX_BLOCKS;
+        let (mut block, mut deferred) = (ProjectedBlock::empty(), Vec::new());
+        let mut waiting = waiting.into_iter();
+        while deferred.len() < MAX_DEFERRED
+            && let Some(package) = waiting.next().or_else(|| self.next_package(next))
+        {
+            let members = &self.ranking.transactions[package.clone()];
+            let vsize: u64 = members.iter().map(|it| u64::from(it.vsize)).sum();
+            let fits = is_last || block.tx_count == 0 || block.vsize + vsize <= BLOCK_VSIZE;
+            if !fits || (!deferred.is_empty() && self.lacks_parent(view, &package)) {
+                deferred.push(package);
+                continue;
+            }
+            for (index, member) in package.zip(members) {
+                self.places[index] = Some((number, block.vsize));
+                self.order.push(member.txid);
+                block.tx_count += 1;
+                block.size += u64::from(member.size);
+                block.vsize += u64::from(member.vsize);
+                block.fees_sat += member.fee_sat;
+                block.rates.push(member.rate);
+            }
         }
+        // Speed: reversed, the rates are nearly sorted.
+        block.rates.reverse();
         block.rates.sort_by(f64::total_cmp);
         self.blocks.push(block);
+        deferred.extend(waiting);
+        deferred
+    }
+
+    /// Returns the package that begins at `next`, and moves that past it.
+    fn next_package(&self, next: &mut usize) -> Option<Range<usize>> {
+        let start = *next;
+        let others = self.ranking.transactions.get(start + 1..)?.iter();
+        *next += 1 + others.take_while(|it| it.continues_package).count();
+        Some(start..*next)
+    }
+
+    /// Returns whether a package spends from one that was passed over.
+    fn lacks_parent(&self, view: &PoolView, package: &Range<usize>) -> bool {
+        let members = self.ranking.transactions[package.clone()].iter();
+        let entries = members.filter_map(|it| view.get(&it.txid));
+        entries
+            .flat_map(|entry| entry.transaction.inputs())
+            .filter_map(|input| self.ranking.index_of(&input.prevout.txid))
+            .any(|index| index < package.start && self.places[index].is_none())
     }
 
     /// Goes through the transactions of a projected block, from 0, in the order in which miners take them, each with
@@ -125,7 +161,7 @@ impl Projection {
         let first = counts.take(index).sum();
         let count = self.blocks.get(index).map_or(0, |block| block.tx_count);
         let members = self.order.iter().skip(first).take(count);
-        members.map(|txid| (txid, self.places.get(txid).map_or(0.0, |place| place.rate)))
+        members.map(|txid| (txid, self.place_of(txid).map_or(0.0, |place| place.rate)))
     }
 
     /// The projected block that a transaction is in, from 0.
@@ -135,164 +171,13 @@ impl Projection {
 
     /// Where a transaction would be mined.
     pub fn place_of(&self, txid: &Txid) -> Option<ProjectedPosition> {
-        self.places.get(txid).copied()
-    }
-}
-
-fn histogram(view: &PoolView) -> Vec<(f64, u64)> {
-    let mut rates: Vec<(f64, u64)> = view
-        .entries()
-        .map(|entry| (entry.fee_rate(), entry.vsize()))
-        .collect();
-    rates.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let mut histogram = Vec::new();
-    let (mut bin, mut last) = (0, 0.0);
-    for (rate, vsize) in rates {
-        if bin > BIN_VSIZE && rate < last {
-            histogram.push((last, bin));
-            bin = 0;
-        }
-        bin += vsize;
-        last = rate;
-    }
-    if bin > 0 {
-        histogram.push((last, bin));
-    }
-    histogram
-}
-
-/// A transaction waiting for its turn, with the rate of its package when it was put in.
-struct Candidate {
-    rate: f64,
-    arrival: u64,
-    txid: Txid,
-}
-
-impl PartialEq for Candidate {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other) == Ordering::Equal
-    }
-}
-
-impl Eq for Candidate {}
-
-impl PartialOrd for Candidate {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for Candidate {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.rate
-            .total_cmp(&other.rate)
-            .then(other.arrival.cmp(&self.arrival))
-    }
-}
-
-/// Selects the transactions of one block after another.
-struct Selection<'v> {
-    view: &'v PoolView,
-    /// Has every remaining transaction at its current rate, and may have it at earlier rates too.
-    heap: BinaryHeap<Candidate>,
-    chosen: HashSet<Txid>,
-}
-
-/// A transaction with its ancestors that are not chosen yet.
-struct Package<'v> {
-    /// Parents first.
-    members: Vec<&'v PoolEntry>,
-    vsize: u64,
-    rate: f64,
-}
-
-impl<'v> Selection<'v> {
-    fn new(view: &'v PoolView) -> Self {
-        let mut selection = Self {
-            view,
-            heap: BinaryHeap::with_capacity(view.len()),
-            chosen: HashSet::with_capacity(view.len()),
-        };
-        for entry in view.entries() {
-            selection.enqueue(entry);
-        }
-        selection
-    }
-
-    fn enqueue(&mut self, entry: &PoolEntry) {
-        let txid = entry.transaction.txid();
-        let (rate, arrival) = (self.package(txid).rate, entry.arrival);
-        self.heap.push(Candidate {
-            rate,
-            arrival,
-            txid,
-        });
-    }
-
-    /// Takes the best packages that fit into `capacity` vbytes; each transaction comes with the rate of its package.
-    fn next_block(&mut self, mut capacity: u64) -> Vec<(&'v PoolEntry, f64)> {
-        let (mut block, mut deferred) = (Vec::new(), Vec::new());
-        while deferred.len() < MAX_DEFERRED
-            && let Some(candidate) = self.heap.pop()
-        {
-            let Package {
-                members,
-                vsize,
-                rate,
-            } = self.package(candidate.txid);
-            if members.is_empty() || rate.total_cmp(&candidate.rate).is_ne() {
-                continue;
-            }
-            if vsize > capacity && !block.is_empty() {
-                deferred.push(candidate);
-                continue;
-            }
-            capacity = capacity.saturating_sub(vsize);
-            self.choose(&members);
-            block.extend(members.into_iter().map(|entry| (entry, rate)));
-        }
-        self.heap.extend(deferred);
-        block
-    }
-
-    /// Marks a package as chosen, which changes the rates of all its descendants.
-    fn choose(&mut self, members: &[&PoolEntry]) {
-        let txids = members.iter().map(|entry| entry.transaction.txid());
-        self.chosen.extend(txids.clone());
-        let (view, mut seen) = (self.view, HashSet::new());
-        for descendant in txids.flat_map(|txid| view.descendants(txid)) {
-            let txid = descendant.transaction.txid();
-            if !self.chosen.contains(&txid) && seen.insert(txid) {
-                self.enqueue(&descendant);
-            }
-        }
-    }
-
-    fn package(&self, txid: Txid) -> Package<'v> {
-        let mut members: Vec<&'v PoolEntry> = Vec::new();
-        let mut seen = HashSet::new();
-        // In depth-first postorder, because a reorganization returns parents after their children have arrived.
-        let mut stack = vec![(txid, false)];
-        while let Some((txid, is_expanded)) = stack.pop() {
-            let Some(entry) = self.view.get(&txid) else {
-                continue;
-            };
-            if is_expanded {
-                members.push(entry);
-            } else if !self.chosen.contains(&txid) && seen.insert(txid) {
-                stack.push((txid, true));
-                let inputs = entry.transaction.inputs().iter();
-                stack.extend(inputs.map(|input| (input.prevout.txid, false)));
-            }
-        }
-        let fees_sat: i64 = members.iter().map(|entry| entry.fee_sat).sum();
-        let vsize: u64 = members.iter().map(|entry| entry.vsize()).sum();
-        let rate = fees_sat as f64 / vsize.max(1) as f64;
-        Package {
-            members,
-            vsize,
-            rate,
-        }
+        let index = self.ranking.index_of(txid)?;
+        let (block, vsize_before) = self.places[index]?;
+        Some(ProjectedPosition {
+            block: block.into(),
+            vsize_before,
+            rate: self.ranking.transactions[index].rate,
+        })
     }
 }
 

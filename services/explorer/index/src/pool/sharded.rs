@@ -76,6 +76,23 @@ impl<K: Sharded, V: Clone> SharedMap<K, V> {
     }
 }
 
+impl<K: Sharded, V> SharedMap<K, Arc<V>> {
+    /// Lists the values that another map does not share. It visits only the parts that differ.
+    pub(super) fn values_not_in(&self, other: &Self) -> Vec<&Arc<V>> {
+        let mut found = Vec::new();
+        for (own, other) in self.shards.iter().zip(&other.shards) {
+            if !Arc::ptr_eq(own, other) {
+                for (key, value) in own.iter() {
+                    if other.get(key).is_none_or(|it| !Arc::ptr_eq(it, value)) {
+                        found.push(value);
+                    }
+                }
+            }
+        }
+        found
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

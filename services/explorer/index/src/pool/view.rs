@@ -1,12 +1,15 @@
 //! An immutable state of the mempool, with the chain tip that it belongs to.
 
-use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use synod_primitives::{OutPoint, Transaction, Txid};
 
+use super::arrival_order::ArrivalOrder;
+use super::derived::Derived;
 use super::entry::PoolEntry;
+use super::histogram::FeeHistogram;
 use super::project::Projection;
+use super::script_entries::{PoolSums, ScriptEntries};
 use super::sharded::SharedMap;
 use super::writes::PoolWrites;
 use crate::feed::Delta;
@@ -26,8 +29,8 @@ pub struct PoolView {
     pub sequence: u64,
     /// The changes since this view was copied.
     pub(crate) delta: Delta,
-    entries: SharedMap<Txid, Arc<PoolEntry>>,
-    by_script: SharedMap<[u8; 32], Arc<BTreeSet<(u64, Txid)>>>,
+    pub(super) entries: SharedMap<Txid, Arc<PoolEntry>>,
+    by_script: SharedMap<[u8; 32], Arc<ScriptEntries>>,
     spenders: SharedMap<OutPoint, (Txid, u32)>,
     pub(crate) writes: PoolWrites,
     recent: Vec<Txid>,
@@ -38,11 +41,13 @@ pub struct PoolView {
     /// Virtual bytes of all that ever arrived.
     arrived_vsize: u64,
     fees_sat: i64,
-    projection: OnceLock<Arc<Projection>>,
+    projection: Derived<Projection>,
+    histogram: Derived<FeeHistogram>,
+    pub(super) arrival_order: Derived<ArrivalOrder>,
 }
 
 impl Clone for PoolView {
-    /// Copies the state; derived data is recomputed on demand.
+    /// Copies the state; derived data is updated on demand.
     fn clone(&self) -> Self {
         Self {
             tip: self.tip,
@@ -59,7 +64,9 @@ impl Clone for PoolView {
             vsize: self.vsize,
             arrived_vsize: self.arrived_vsize,
             fees_sat: self.fees_sat,
-            projection: OnceLock::new(),
+            projection: self.projection.for_copy(),
+            histogram: self.histogram.for_copy(),
+            arrival_order: self.arrival_order.for_copy(),
         }
     }
 }
@@ -128,10 +135,25 @@ impl PoolView {
 
     /// Goes through the transactions of a script in the order of arrival.
     pub fn of_script(&self, script: &[u8; 32]) -> impl DoubleEndedIterator<Item = &Arc<PoolEntry>> {
-        let ids = self.by_script.get(script).map(AsRef::as_ref);
+        let ids = self.by_script.get(script).map(|it| &it.ids);
         ids.into_iter()
             .flatten()
             .filter_map(|(_, txid)| self.entries.get(txid))
+    }
+
+    /// Sums up the transactions of a script.
+    pub fn sums_of(&self, script: &[u8; 32]) -> PoolSums {
+        self.by_script
+            .get(script)
+            .map(|it| it.sums)
+            .unwrap_or_default()
+    }
+
+    /// Lists the transactions that another view lacks, in no order. It costs little if the views differ little.
+    pub fn entries_not_in(&self, other: &Self) -> Vec<&Arc<PoolEntry>> {
+        let mut entries = self.entries.values_not_in(&other.entries);
+        entries.retain(|entry| other.get(&entry.transaction.txid()).is_none());
+        entries
     }
 
     /// Lists the transactions that arrived last, the newest first.
@@ -149,8 +171,12 @@ impl PoolView {
 
     /// Returns the blocks that the mempool would make, worked out once per view.
     pub fn projection(&self) -> &Arc<Projection> {
-        self.projection
-            .get_or_init(|| Arc::new(Projection::of(self)))
+        self.projection.get(self)
+    }
+
+    /// Returns the virtual bytes at each fee rate, worked out once per view.
+    pub fn histogram(&self) -> &FeeHistogram {
+        self.histogram.get(self)
     }
 
     /// Adds a transaction; one that is there already stays as it is. Transactions that spend the
@@ -166,11 +192,13 @@ impl PoolView {
         for (vin, input) in (0..).zip(entry.transaction.inputs()) {
             self.spenders.insert(input.prevout, (txid, vin));
         }
-        for script in &entry.scripts {
+        for (script, effect) in entry.scripts.iter().zip(self.effects(&entry)) {
             // Speed: taken out of the map, the set is copied once per view and not for each transaction.
-            let mut ids = self.by_script.remove(script).unwrap_or_default();
-            Arc::make_mut(&mut ids).insert((entry.arrival, txid));
-            self.by_script.insert(*script, ids);
+            let mut shared = self.by_script.remove(script).unwrap_or_default();
+            let entries = Arc::make_mut(&mut shared);
+            entries.ids.insert((entry.arrival, txid));
+            entries.sums.apply(effect, 1);
+            self.by_script.insert(*script, shared);
         }
         if let Some(write) = &entry.write {
             self.writes.insert(entry.arrival, write);
@@ -219,8 +247,8 @@ impl PoolView {
                 self.spenders.remove(&input.prevout);
             }
         }
-        for script in &entry.scripts {
-            self.forget_script(script, entry.arrival, *txid);
+        for (script, effect) in entry.scripts.iter().zip(self.effects(&entry)) {
+            self.forget_script(script, (entry.arrival, *txid), effect);
         }
         if let Some(write) = &entry.write {
             self.writes.remove(entry.arrival, write);
@@ -232,13 +260,15 @@ impl PoolView {
         Some(entry)
     }
 
-    fn forget_script(&mut self, script: &[u8; 32], arrival: u64, txid: Txid) {
-        let Some(mut ids) = self.by_script.remove(script) else {
+    fn forget_script(&mut self, script: &[u8; 32], id: (u64, Txid), effect: PoolSums) {
+        let Some(mut shared) = self.by_script.remove(script) else {
             return;
         };
-        Arc::make_mut(&mut ids).remove(&(arrival, txid));
-        if !ids.is_empty() {
-            self.by_script.insert(*script, ids);
+        let entries = Arc::make_mut(&mut shared);
+        entries.ids.remove(&id);
+        entries.sums.apply(effect, -1);
+        if !entries.ids.is_empty() {
+            self.by_script.insert(*script, shared);
         }
     }
 
@@ -274,7 +304,9 @@ impl PoolView {
 
     fn changed(&mut self) {
         self.sequence += 1;
-        self.projection = OnceLock::new();
+        self.projection.reset();
+        self.histogram.reset();
+        self.arrival_order.reset();
     }
 
     /// Sets the height of the last final block.
@@ -287,6 +319,9 @@ impl PoolView {
     pub(crate) fn move_to(&mut self, tip: Tip) {
         self.tip = Some(tip);
         self.changed();
+        self.projection.trim(self);
+        self.histogram.trim(self);
+        self.arrival_order.trim(self);
     }
 }
 

@@ -89,3 +89,33 @@ fn a_copy_is_not_changed_by_later_arrivals() {
     assert_eq!((copy.len(), view.len()), (1, 2));
     assert!(copy.sequence < view.sequence);
 }
+
+#[test]
+fn the_sums_of_a_script_follow_a_parent_and_its_child_in_any_order() {
+    let parent = spend(coin(1), 0);
+    let child = spend(parent.transaction.outpoint(0), 0);
+    let script = parent.scripts[0];
+    let counts = |view: &PoolView| {
+        let PoolSums {
+            stats,
+            unspent_count,
+        } = view.sums_of(&script);
+        (
+            stats.tx_count,
+            stats.funded_sat,
+            stats.spent_sat,
+            unspent_count,
+        )
+    };
+    for arrivals in [[&parent, &child], [&child, &parent]] {
+        for leaving in [&parent, &child] {
+            let mut view = PoolView::default();
+            for entry in arrivals {
+                view.insert(entry.clone());
+            }
+            assert_eq!(counts(&view), (2, 1800, 2000, 1));
+            view.remove(&leaving.transaction.txid());
+            assert_eq!(counts(&view), (1, 900, 1000, 1));
+        }
+    }
+}

@@ -54,12 +54,11 @@ struct Changes<'p> {
 
 impl<'p> Changes<'p> {
     fn between(before: &PoolView, now: &'p PoolView, mined: Vec<Txid>) -> Self {
-        let lacks = |pool: &PoolView, it: &PoolEntry| pool.get(&it.transaction.txid()).is_none();
-        let mut added: Vec<_> = now.entries().filter(|it| lacks(before, it)).collect();
+        let mut added = now.entries_not_in(before);
         added.sort_unstable_by_key(|it| it.arrival);
         let in_blocks: HashSet<&Txid> = mined.iter().collect();
         let (mut removed, mut replaced) = (Vec::new(), Vec::new());
-        for entry in before.entries().filter(|it| lacks(now, it)) {
+        for entry in before.entries_not_in(now) {
             let txid = entry.transaction.txid();
             if in_blocks.contains(&txid) {
                 continue;
