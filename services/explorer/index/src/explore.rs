@@ -35,7 +35,7 @@ pub(crate) use channels::{Funding, ShortChannelId};
 pub use chart::{Adjustment, HashRate};
 pub use conflicts::Conflict;
 pub use dropped_status::DroppedTxStatus;
-pub use history::HistoryEntry;
+pub use history::{HistoryEntry, hash_history};
 pub(crate) use kv::PendingStore;
 pub use kv::{OpenStore, ReadPoint, WatchPosition};
 pub use listing::{TxFilter, TxKind, TxPage};

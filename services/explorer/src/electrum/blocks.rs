@@ -10,7 +10,7 @@ use super::version::Version;
 
 /// Headers in one response.
 const MAX_HEADERS: u32 = 2016;
-/// The highest checkpoint; a proof reads all headers up to it.
+/// The highest checkpoint; the first proof reads the hashes of all blocks up to it.
 const MAX_CHECKPOINT: u32 = 100_000;
 
 impl Session {
@@ -66,13 +66,9 @@ async fn checkpoint_proof(snapshot: &mut Snapshot, height: u32, checkpoint: u32)
             format!("cp_height {checkpoint} out of range (expected {height} to {highest})");
         return Err(RpcError::bad(message));
     }
-    let headers = snapshot.reader.headers_from(0, checkpoint + 1).await?;
-    let leaves: Vec<_> = headers
-        .iter()
-        .map(|it| it.block_hash().to_bytes())
-        .collect();
-    let root = format_hash(merkle::root(leaves.clone()).hash);
-    Ok(json!({ "root": root, "branch": format_branch(leaves, height as usize) }))
+    let (root, branch) = snapshot.reader.header_proof(height, checkpoint).await?;
+    let branch: Value = branch.into_iter().map(format_hash).collect();
+    Ok(json!({ "root": format_hash(root), "branch": branch }))
 }
 
 /// Returns the Merkle branch of a leaf, from the leaf up.

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use bitcoin::hashes::{Hash as _, HashEngine as _, sha256};
 use serde_json::{Value, json};
-use synod_explorer_index::explore::HistoryEntry;
+use synod_explorer_index::explore::{HistoryEntry, hash_history};
 use synod_explorer_index::pool::PoolView;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Tip;
@@ -32,14 +32,8 @@ struct Watched {
 impl Watched {
     fn status_with(&self, unconfirmed: &[HistoryEntry]) -> Status {
         let mut engine = self.confirmed.clone();
-        append(&mut engine, unconfirmed);
+        hash_history(&mut engine, unconfirmed);
         (engine.n_bytes_hashed() > 0).then(|| sha256::Hash::from_engine(engine).to_byte_array())
-    }
-}
-
-fn append(engine: &mut sha256::HashEngine, history: &[HistoryEntry]) {
-    for entry in history {
-        engine.input(format!("{}:{}:", entry.txid, entry.height).as_bytes());
     }
 }
 
@@ -86,9 +80,11 @@ impl Subscriptions {
         if self.scripts.len() >= limit {
             return Err(RpcError::limit("subscriptions", limit));
         }
-        let mut watched = Watched::default();
-        let confirmed = self.confirmed(snapshot, &[script], 0).await?;
-        append(&mut watched.confirmed, &confirmed.concat());
+        let confirmed = snapshot.hashed_history(&script, self.max_history).await?;
+        let mut watched = Watched {
+            confirmed: confirmed.ok_or_else(|| self.too_long())?,
+            status: None,
+        };
         let status = watched.status_with(&snapshot.pool.history(&script));
         watched.status = status;
         self.scripts.insert(script, watched);
@@ -122,8 +118,11 @@ impl Subscriptions {
         height: u32,
     ) -> RpcResult<Vec<Vec<HistoryEntry>>> {
         let histories = snapshot.confirmed_histories(scripts, height, self.max_history);
-        let too_long = || RpcError::limit("transactions in the history", self.max_history);
-        histories.await?.ok_or_else(too_long)
+        histories.await?.ok_or_else(|| self.too_long())
+    }
+
+    fn too_long(&self) -> RpcError {
+        RpcError::limit("transactions in the history", self.max_history)
     }
 
     /// Updates everything to a snapshot.
@@ -163,7 +162,7 @@ impl Subscriptions {
                 } else if history.is_empty() {
                     continue;
                 }
-                append(&mut watched.confirmed, &history);
+                hash_history(&mut watched.confirmed, &history);
                 self.unsettled.insert(*script);
             }
         }

@@ -13,6 +13,7 @@ mod finality;
 mod following;
 mod fresh;
 mod load;
+mod long_reads;
 mod mempool;
 mod openapi;
 mod pages;

@@ -95,6 +95,9 @@ async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
         found.push(format!("{page:?}"));
         next = page.1;
     }
+    let ranges = snapshot.block_ranges(0).await.expect("read");
+    let rewards = snapshot.rewards(u32::MAX).await.expect("read");
+    found.push(format!("{ranges:?} {rewards:?}"));
     let reader = &mut snapshot.reader;
     for tag in 0..=SCRIPTS {
         let script = sha256(p2wpkh(tag).as_bytes());

@@ -30,6 +30,8 @@ pub struct BlockRange {
     pub payment_count: u64,
     /// Fee rates from the lowest to the highest, in sat/vB.
     pub rates: [f64; 7],
+    /// The total that its coinbases paid or credited.
+    coinbase_sat: i64,
 }
 
 impl Snapshot {
@@ -37,15 +39,16 @@ impl Snapshot {
     pub async fn block_ranges(&mut self, from: u32) -> Result<Vec<BlockRange>, ExploreError> {
         let from = from.min(self.tip.height);
         let width = (self.tip.height - from + 1).div_ceil(RANGES);
-        let ends: Vec<u32> = (from..=self.tip.height)
+        let mut ends: Vec<u32> = (from..=self.tip.height)
             .rev()
             .step_by(width as usize)
             .collect();
+        ends.reverse();
+        let sums = self.reader.block_sums(from, &ends).await?;
         // Block 0 is years older than block 1, so intervals begin at block 1.
         let mut before = self.reader.block_at(from.saturating_sub(1).max(1)).await?;
         let (mut ranges, mut first) = (Vec::with_capacity(ends.len()), from);
-        for last in self.reader.blocks_at(&ends).await? {
-            let sums = self.reader.block_sums(first, last.height).await?;
+        for (last, sums) in self.reader.blocks_at(&ends).await?.into_iter().zip(sums) {
             ranges.push(summarize(before.as_ref(), first, &last, sums));
             first = last.height + 1;
             if last.height > 0 {
@@ -55,11 +58,27 @@ impl Snapshot {
         Ok(ranges)
     }
 
-    /// Returns the mean subsidy and fees of the blocks of a range. It reads each coinbase, so it is slower than the rest.
-    pub async fn mean_reward_sat(&mut self, range: &BlockRange) -> Result<f64, ExploreError> {
-        let (first, last) = range.bounds;
-        let sums = self.reader.rewards_between(first, last).await?;
-        Ok(sums.reward_sat as f64 / f64::from(last - first + 1))
+    /// Returns the mean subsidy and fees of the blocks of each of some consecutive ranges.
+    pub async fn mean_rewards_sat(
+        &mut self,
+        ranges: &[BlockRange],
+    ) -> Result<Vec<f64>, ExploreError> {
+        let Some((oldest, newest)) = ranges.first().zip(ranges.last()) else {
+            return Ok(Vec::new());
+        };
+        let mut sums = Vec::from_iter(ranges.iter().map(|range| range.coinbase_sat));
+        for output in self
+            .reader
+            .allocated(oldest.bounds.0..newest.bounds.1 + 1)
+            .await?
+        {
+            sums[ranges.partition_point(|range| range.bounds.1 < output.height)] -=
+                output.value_sat;
+        }
+        let mean = |(range, sat): (&BlockRange, i64)| {
+            sat as f64 / f64::from(range.bounds.1 - range.bounds.0 + 1)
+        };
+        Ok(ranges.iter().zip(sums).map(mean).collect())
     }
 }
 
@@ -85,9 +104,10 @@ fn summarize(
         size: sums.size as f64 / count,
         weight: sums.weight as f64 / count,
         fees_sat: sums.fees_sat as f64 / count,
-        payment_count: sums.payment_count,
+        payment_count: sums.payment_count.unsigned_abs(),
+        coinbase_sat: sums.coinbase_sat,
         rates: sums
             .rates
-            .map(|sum| sum / sums.nonempty_count.max(1) as f64),
+            .map(|sum| sum as f64 / 1000.0 / sums.nonempty_count.max(1) as f64),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use miniscript::bitcoin::hashes::{HashEngine as _, sha256};
 use synod_primitives::Txid;
 
 use super::ExploreError;
@@ -11,6 +12,8 @@ use crate::store::{HashPrefix, TxNumber};
 
 /// Scripts in one statement.
 const STRIDE: usize = 256;
+/// The hash of a longer history is cached.
+const MAX_UNCACHED: usize = 100;
 
 /// A transaction of a script.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -23,8 +26,47 @@ pub struct HistoryEntry {
     pub fee_sat: Option<i64>,
 }
 
+/// Adds transactions to the hash that is a script's status.
+pub fn hash_history(engine: &mut sha256::HashEngine, history: &[HistoryEntry]) {
+    for entry in history {
+        engine.input(format!("{}:{}:", entry.txid, entry.height).as_bytes());
+    }
+}
+
 impl Snapshot {
-    /// Lists the confirmed transactions of each script from a height on, in the order of the chain. Returns `None` if
+    /// Returns the hash state after a script's confirmed transactions; `None` if there are more than `limit`.
+    pub async fn hashed_history(
+        &mut self,
+        script: &[u8; 32],
+        limit: usize,
+    ) -> Result<Option<sha256::HashEngine>, ExploreError> {
+        let (mut height, mut length, mut engine) = (0, 0, sha256::HashEngine::default());
+        if let Some((tip, known, state)) = self.reader.caches.histories.get(script)
+            && known <= limit
+            && self
+                .highest_common(vec![(tip.height, tip.hash)])
+                .await?
+                .is_some()
+        {
+            (height, length, engine) = (tip.height + 1, known, state);
+        }
+        let scripts = [*script];
+        let found = self.confirmed_histories(&scripts, height, limit - length);
+        let Some(histories) = found.await? else {
+            return Ok(None);
+        };
+        for history in &histories {
+            hash_history(&mut engine, history);
+            length += history.len();
+        }
+        if length > MAX_UNCACHED {
+            let entry = (self.tip, length, engine.clone());
+            self.reader.caches.histories.insert(*script, entry);
+        }
+        Ok(Some(engine))
+    }
+
+    /// Lists the confirmed transactions of each of some distinct scripts from a height on, in the order of the chain. Returns `None` if
     /// there are more than `limit` in total.
     pub async fn confirmed_histories(
         &mut self,
@@ -32,6 +74,18 @@ impl Snapshot {
         height: u32,
         limit: usize,
     ) -> Result<Option<Vec<Vec<HistoryEntry>>>, ExploreError> {
+        if height == 0 {
+            let sums = self.reader.stats_of_scripts(scripts).await?;
+            match sums
+                .values()
+                .map(|it| it.tx_count.unsigned_abs())
+                .sum::<u64>()
+            {
+                0 => return Ok(Some(vec![Vec::new(); scripts.len()])),
+                count if count > limit as u64 => return Ok(None),
+                _ => {}
+            }
+        }
         let mut prefixes: Vec<HashPrefix> = scripts.iter().map(HashPrefix::of).collect();
         prefixes.sort_unstable();
         prefixes.dedup();

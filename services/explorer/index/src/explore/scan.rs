@@ -4,16 +4,18 @@
 //! keys are derived off the async threads.
 
 use std::collections::HashSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use serde::Serialize;
-use synod_primitives::Script;
+use synod_primitives::{Script, sha256};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
-use super::wallet::Branch;
+use super::wallet::{Branch, DerivedKeys};
 use super::{ExploreError, ScriptUse, WalletAddress, read_wallet};
+use crate::cache::Cache;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
 use crate::store::HashPrefix;
@@ -27,12 +29,33 @@ const MIN_BATCH: u32 = 100;
 /// The most keys that are derived for one query, and so after a client has disconnected.
 const MAX_BATCH_KEYS: usize = 1000;
 
+/// What earlier scans have derived. It depends on no block, so it is never out of date.
+#[derive(Debug, Default)]
+struct Derivations {
+    keys: DerivedKeys,
+    /// Batches of scripts by the hash of their branch and their indexes: enough for 16 small wallets, and about 20 MB at most.
+    scripts: Cache<([u8; 32], Range<u32>), Vec<Script>, 256>,
+}
+
+impl Derivations {
+    fn scripts(&self, branch: &Branch, indexes: Range<u32>) -> Result<Vec<Script>, String> {
+        let key = (sha256(branch.name().as_bytes()), indexes.clone());
+        if let Some(scripts) = self.scripts.get(&key) {
+            return Ok(scripts);
+        }
+        let scripts = branch.scripts(indexes, &self.keys)?;
+        self.scripts.insert(key, scripts.clone());
+        Ok(scripts)
+    }
+}
+
 /// Admits scans.
 #[derive(Clone, Debug)]
 pub struct Scanner {
     admitted: Arc<Semaphore>,
     running: Arc<Semaphore>,
     max_keys: usize,
+    derivations: Arc<Derivations>,
 }
 
 /// The right to scan one wallet, and to read its history.
@@ -40,6 +63,7 @@ pub struct Scanner {
 pub struct ScanTurn {
     permits: Arc<[OwnedSemaphorePermit; 2]>,
     keys_left: usize,
+    derivations: Arc<Derivations>,
 }
 
 /// The result of a scan.
@@ -81,6 +105,7 @@ impl Scanner {
             admitted: Arc::new(Semaphore::new(MAX_RUNNING + MAX_WAITING)),
             running: Arc::new(Semaphore::new(MAX_RUNNING)),
             max_keys,
+            derivations: Arc::default(),
         }
     }
 
@@ -96,6 +121,7 @@ impl Scanner {
         Ok(ScanTurn {
             permits: Arc::new([admitted, running]),
             keys_left: self.max_keys,
+            derivations: Arc::clone(&self.derivations),
         })
     }
 }
@@ -158,7 +184,8 @@ impl ScanTurn {
             let count = walk.wanted().min(affordable as u32);
             self.keys_left -= count as usize * keys;
             let (start, branch) = (walk.report.address_count, branch.clone());
-            let derived = self.compute(move || branch.scripts(start..start + count));
+            let derivations = Arc::clone(&self.derivations);
+            let derived = self.compute(move || derivations.scripts(&branch, start..start + count));
             let scripts = match derived.await? {
                 Ok(scripts) => scripts,
                 Err(reason) => return Ok(Err(reason)),

@@ -70,7 +70,7 @@ impl Snapshot {
     ) -> Result<Vec<Unspent>, ExploreError> {
         let (mut coins, before) = match place {
             CoinCursor::Unconfirmed(seen) => {
-                let coins = self.pool_unspent(script).into_iter().rev();
+                let coins = self.pool_unspent(script).rev();
                 (coins.skip(seen).take(limit).collect(), None)
             }
             CoinCursor::Confirmed(number, vout) => (Vec::new(), Some((number, vout))),
@@ -99,15 +99,7 @@ impl Snapshot {
 
     /// Adds a script's sums over the mempool to those over the chain.
     pub(super) fn with_mempool(&self, script: &[u8; 32], chain: ScriptStats) -> ScriptUse {
-        let mut mempool = ScriptStats::default();
-        for entry in self.pool.of_script(script) {
-            let (funded, spent) = entry.effect_on(script);
-            mempool.tx_count += 1;
-            mempool.funded_count += funded.count;
-            mempool.funded_sat += funded.sat;
-            mempool.spent_count += spent.count;
-            mempool.spent_sat += spent.sat;
-        }
+        let mempool = self.pool.sums_of(script).stats;
         ScriptUse { chain, mempool }
     }
 
@@ -230,19 +222,20 @@ impl Snapshot {
     /// # Errors
     /// More of them than one response may have.
     pub async fn unspent(&mut self, script: &[u8; 32]) -> Result<Vec<Unspent>, ExploreError> {
-        // Outputs that the mempool spends are read and then left out; they must not hide that there are more.
-        let spent: i64 = self
-            .pool
-            .of_script(script)
-            .map(|entry| entry.effect_on(script).1.count)
-            .sum();
-        let limit =
-            u32::try_from(MAX_UNSPENT as u64 + 1 + spent.unsigned_abs()).unwrap_or(u32::MAX);
-        let mut unspent = self.oldest_unspent(script, limit).await?;
-        unspent.extend(self.pool_unspent(script));
-        if unspent.len() > MAX_UNSPENT {
+        let ScriptUse { chain, mempool } = self.script_use(script).await?;
+        let confirmed = chain.funded_count - chain.spent_count;
+        let count = confirmed + mempool.funded_count - mempool.spent_count;
+        if count.unsigned_abs() > MAX_UNSPENT as u64 {
             return Err(ExploreError::TooMany { limit: MAX_UNSPENT });
         }
+        let mut unspent = match u32::try_from(confirmed).unwrap_or(u32::MAX) {
+            0 => Vec::new(),
+            limit => self.oldest_unspent(script, limit).await?,
+        };
+        self.reader
+            .charge(mempool.tx_count.unsigned_abs() as usize)
+            .await?;
+        unspent.extend(self.pool_unspent(script));
         Ok(unspent)
     }
 
@@ -274,26 +267,24 @@ impl Snapshot {
         Ok(unspent)
     }
 
-    /// Lists a script's outputs of the mempool that nothing spends, in the order of arrival.
-    pub fn pool_unspent(&self, script: &[u8; 32]) -> Vec<Unspent> {
-        let mut unspent = Vec::new();
-        for entry in self.pool.of_script(script) {
+    /// Goes through a script's outputs of the mempool that nothing spends, in the order of arrival.
+    pub fn pool_unspent(&self, script: &[u8; 32]) -> impl DoubleEndedIterator<Item = Unspent> {
+        self.pool.of_script(script).flat_map(move |entry| {
+            let mut unspent = Vec::new();
             for (vout, output) in (0..).zip(entry.transaction.outputs()) {
                 let outpoint = entry.transaction.outpoint(vout);
                 let is_own = crate::pool::script_key(&output.script_pubkey) == *script;
                 if is_own && self.pool.spender(&outpoint).is_none() {
-                    let status = TxStatus::Mempool {
-                        seen_at: entry.seen_at,
-                    };
-                    let value_sat = output.value.sat();
                     unspent.push(Unspent {
                         outpoint,
-                        value_sat,
-                        status,
+                        value_sat: output.value.sat(),
+                        status: TxStatus::Mempool {
+                            seen_at: entry.seen_at,
+                        },
                     });
                 }
             }
-        }
-        unspent
+            unspent
+        })
     }
 }

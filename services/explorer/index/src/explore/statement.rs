@@ -149,8 +149,7 @@ impl Snapshot {
         let scripts = &account.earning;
         let before = self.reader.turnover_before(scripts, range.start).await?;
         let after = self.reader.turnover_before(scripts, range.end).await?;
-        let paid_sat = self.reader.paid_sat(scripts, range).await?;
-        let mut sum_sat = after.funded_sat - before.funded_sat - paid_sat;
+        let mut sum_sat = after.mined_sat - before.mined_sat;
         let heights = range.start.height()..range.end.height().saturating_add(1);
         for output in self.reader.allocated(heights).await? {
             if range.contains(&TxNumber::new(output.height, 0))

@@ -6,19 +6,20 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
-use miniscript::bitcoin::base58;
 use miniscript::bitcoin::bip32::{self, DerivationPath};
 use miniscript::bitcoin::secp256k1::{Secp256k1, VerifyOnly};
-use miniscript::descriptor::Wildcard;
+use miniscript::bitcoin::{PublicKey, base58};
+use miniscript::descriptor::{ConversionError, Wildcard};
 use miniscript::{
-    Descriptor, DescriptorPublicKey, ForEachKey as _, TranslatePk as _, Translator,
-    translate_hash_clone,
+    DefiniteDescriptorKey, Descriptor, DescriptorPublicKey, ForEachKey as _, TranslatePk as _,
+    Translator, translate_hash_clone,
 };
 use synod_primitives::Script;
 use synod_script::Address;
 
 use super::{ExploreError, ScriptUse, TxView};
 use crate::ADDRESSES;
+use crate::cache::Cache;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
 
@@ -40,6 +41,10 @@ const VERSIONS: [([u8; 4], &[&str]); 6] = [
 const INVALID_KEY: &str = "This is not a valid extended public key.";
 const HARDENED: &str = "A public key cannot derive a hardened step, such as /0h. Use the extended public key of the account.";
 const ALL_KINDS: &[&str] = &["wpkh(KEY)", "tr(KEY)", "sh(wpkh(KEY))", "pkh(KEY)"];
+const UNDERIVABLE: &str = "The keys of this descriptor cannot be derived.";
+
+/// Keys that were derived lately. The kinds of address of one extended key share them.
+pub(super) type DerivedKeys = Cache<DefiniteDescriptorKey, PublicKey, 8192>;
 
 /// A branch of a wallet: receiving addresses, or those for change.
 #[derive(Clone, Debug)]
@@ -65,8 +70,12 @@ impl NamedWallet {
         for descriptor in descriptors {
             branches.extend(read_wallet(descriptor)?);
         }
+        let keys = DerivedKeys::default();
         for branch in &branches {
-            for script in branch.with_short_paths()?.scripts(0..NAMED_ADDRESSES)? {
+            for script in branch
+                .with_short_paths()?
+                .scripts(0..NAMED_ADDRESSES, &keys)?
+            {
                 let address = Address::from_script(script.as_bytes());
                 addresses.extend(address.map(|address| address.format(ADDRESSES)));
             }
@@ -241,21 +250,40 @@ impl Branch {
     pub(super) fn with_short_paths(&self) -> Result<Self, String> {
         let mut paths = ShortPaths(Secp256k1::verification_only());
         let derived = self.0.translate_pk(&mut paths);
-        derived
-            .map(Self)
-            .map_err(|_| "The keys of this descriptor cannot be derived.".to_owned())
+        derived.map(Self).map_err(|_| UNDERIVABLE.to_owned())
     }
 
     /// Derives output scripts, which is too slow for an async task.
-    pub(super) fn scripts(&self, indexes: Range<u32>) -> Result<Vec<Script>, String> {
-        let secp = Secp256k1::verification_only();
+    pub(super) fn scripts(
+        &self,
+        indexes: Range<u32>,
+        keys: &DerivedKeys,
+    ) -> Result<Vec<Script>, String> {
+        let mut deriver = Deriver(Secp256k1::verification_only(), keys);
         let script = |index| {
-            let derived = self.0.derived_descriptor(&secp, index);
-            let derived = derived.map_err(|error| error.to_string())?;
+            let definite = self.0.at_derivation_index(index);
+            let definite = definite.map_err(|error| error.to_string())?;
+            let derived = definite.translate_pk(&mut deriver);
+            let derived = derived.map_err(|_| UNDERIVABLE.to_owned())?;
             Ok(Script::new(derived.script_pubkey().to_bytes()))
         };
         indexes.map(script).collect()
     }
+}
+
+struct Deriver<'k>(Secp256k1<VerifyOnly>, &'k DerivedKeys);
+
+impl Translator<DefiniteDescriptorKey, PublicKey, ConversionError> for Deriver<'_> {
+    fn pk(&mut self, key: &DefiniteDescriptorKey) -> Result<PublicKey, ConversionError> {
+        if let Some(derived) = self.1.get(key) {
+            return Ok(derived);
+        }
+        let derived = key.derive_public_key(&self.0)?;
+        self.1.insert(key.clone(), derived);
+        Ok(derived)
+    }
+
+    translate_hash_clone!(DefiniteDescriptorKey, PublicKey, ConversionError);
 }
 
 struct ShortPaths(Secp256k1<VerifyOnly>);
@@ -309,7 +337,9 @@ mod tests {
     fn first_address(text: &str) -> String {
         let branches = read_wallet(text).expect("a wallet");
         let branch = branches[0].with_short_paths().expect("derived");
-        let script = &branch.scripts(0..1).expect("derived")[0];
+        let script = &branch
+            .scripts(0..1, &DerivedKeys::default())
+            .expect("derived")[0];
         let address = Address::from_script(script.as_bytes()).expect("an address");
         address.format(ADDRESSES)
     }

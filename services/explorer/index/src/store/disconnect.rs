@@ -62,6 +62,7 @@ impl WriteTx<'_> {
         self.insert_dropped(reorg, &dropped)?;
         self.undo_payloads(fork.height)?;
         self.undo_stake(fork.height + 1)?;
+        self.undo_totals(fork.height + 1)?;
         for part in &mut self.parts {
             part.last_height = part.last_height.min(fork.height);
         }

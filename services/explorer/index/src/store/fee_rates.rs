@@ -73,6 +73,7 @@ impl WriteTx<'_> {
         let Some((last, _)) = rated.last() else {
             let sql = "INSERT INTO meta (key, value) VALUES ($1, $2)";
             self.tx.run(sql, &[DONE.into(), "1".into()])?;
+            self.complete_totals()?;
             return Ok(None);
         };
         let next = last + 1;

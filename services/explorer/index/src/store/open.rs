@@ -10,9 +10,9 @@ use sqlx::{ConnectOptions as _, Executor as _};
 use synod_schema::Schema;
 use synod_service::atomic_file::private;
 
+use super::caches::Caches;
 use super::lanes::{CONNECTIONS, Lane, Lanes, MAX_WAIT, Place, SHORT_WORK};
 use super::query::{Pooled, ReadTx};
-use super::segments::Totals;
 use super::writer::Database;
 use super::{StoreError, Tip, Writer, postgres};
 
@@ -89,6 +89,11 @@ static SCHEMA: Schema = Schema::new(
             "node changes",
             include_str!("../../../../../migrations/explorer/0014_node_changes.sql"),
         ),
+        (
+            15,
+            "running totals",
+            include_str!("../../../../../migrations/explorer/0015_running_totals.sql"),
+        ),
     ],
 );
 
@@ -114,7 +119,7 @@ const PART_TRANSACTIONS: u32 = 1 << 17;
 #[derive(Clone, Debug)]
 pub struct Store {
     readers: Readers,
-    totals: Arc<Totals>,
+    caches: Arc<Caches>,
     lanes: Arc<Lanes>,
     /// Where its reads begin.
     lane: Lane,
@@ -130,7 +135,7 @@ enum Readers {
 #[derive(Debug)]
 pub struct Reader {
     pub(super) tx: ReadTx,
-    pub(super) totals: Arc<Totals>,
+    pub(crate) caches: Arc<Caches>,
 }
 
 /// Where the index is.
@@ -159,7 +164,7 @@ impl Store {
     fn new(readers: Readers) -> Self {
         Self {
             readers,
-            totals: Arc::default(),
+            caches: Arc::default(),
             lanes: Arc::default(),
             lane: Lane::Short,
         }
@@ -188,7 +193,7 @@ impl Store {
         };
         Ok(Reader {
             tx: ReadTx { pooled, place },
-            totals: Arc::clone(&self.totals),
+            caches: Arc::clone(&self.caches),
         })
     }
 

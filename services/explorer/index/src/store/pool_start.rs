@@ -32,6 +32,8 @@ impl WriteTx<'_> {
         let sql = "INSERT INTO meta (key, value) VALUES ('reward_pool_height', $1)
                    ON CONFLICT (key) DO UPDATE SET value = excluded.value";
         self.tx.run(sql, &[height.to_string().as_str().into()])?;
-        self.rewrite_payouts(changed_from)
+        self.rewrite_payouts(changed_from)?;
+        self.undo_totals(changed_from)?;
+        self.complete_totals()
     }
 }

@@ -6,13 +6,13 @@ use super::query::query;
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 use crate::explore::TxKind;
 
-/// Selects all transactions but coinbases. `id + 0` keeps the database to the range of each block.
+/// Selects all transactions but coinbases. With one upper bound, the database keeps to the range of each block.
 macro_rules! select_spending {
     ($condition:literal) => {
         concat!(
             "SELECT id FROM blocks CROSS JOIN transactions
              WHERE tx_count > 1 AND height >= CAST($1 AS BIGINT) >> 20 AND height <= CAST($2 AS BIGINT) >> 20
-                 AND id > height << 20 AND id < (height + 1) << 20 AND id + 0 < $2 ",
+                 AND id > height << 20 AND id < CASE WHEN (height + 1) << 20 < $2 THEN (height + 1) << 20 ELSE $2 END ",
             $condition,
             " ORDER BY height DESC, id DESC LIMIT $3"
         )

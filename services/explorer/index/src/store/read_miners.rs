@@ -13,8 +13,8 @@ use super::value::number_column;
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 use crate::pool::script_key;
 
-/// The blocks whose miners are cached together.
-const SEGMENT_BLOCKS: u32 = 4096;
+/// The numbers of blocks whose miners are cached together.
+const SEGMENT_BLOCKS: &[u32] = &[4096, 256, 16];
 /// A segment with more miners is not cached, so that a new address in each block cannot fill the memory.
 const MAX_CACHED_MINERS: usize = 256;
 
@@ -58,8 +58,12 @@ impl Reader {
     pub async fn miners(&mut self, first: u32, last: u32) -> Result<Vec<MinerShare>, StoreError> {
         let mut by_script: HashMap<Vec<u8>, MinerShare> = HashMap::new();
         let allocation = self.allocation().await?.unwrap_or_default();
+        let pool_start = self.pool_start().await?.0;
         for segment in self.segments(first, last, SEGMENT_BLOCKS).await? {
-            for share in self.segment_miners(&segment, allocation).await? {
+            for share in self
+                .segment_miners(&segment, allocation, pool_start)
+                .await?
+            {
                 if let Some(total) = by_script.get_mut(share.script.as_bytes()) {
                     total.blocks += share.blocks;
                     total.empty += share.empty;
@@ -79,13 +83,16 @@ impl Reader {
         &mut self,
         segment: &Segment,
         allocation: Allocation,
+        pool_start: u32,
     ) -> Result<Vec<MinerShare>, StoreError> {
+        let key = segment.key.map(|key| (key, pool_start));
         // The first blocks may have been cached before the allocation was known.
         if allocation.vouts(segment.first.max(1)).is_empty()
-            && let Some(miners) = self.totals.miners.get(segment)
+            && let Some(miners) = key.and_then(|key| self.caches.miners.get(&key))
         {
             return Ok(miners);
         }
+        self.charge((segment.last - segment.first) as usize).await?;
         // `MATERIALIZED` looks the payee up once, not for each use.
         let payee = payee(allocation);
         let sql = format!(
@@ -113,8 +120,8 @@ impl Reader {
                 })
             })
             .collect::<Result<Vec<_>, StoreError>>()?;
-        if miners.len() <= MAX_CACHED_MINERS {
-            self.totals.miners.insert(segment, &miners);
+        if let Some(key) = key.filter(|_| miners.len() <= MAX_CACHED_MINERS) {
+            self.caches.miners.insert(key, miners.clone());
         }
         Ok(miners)
     }
@@ -137,6 +144,9 @@ impl Reader {
         let sql = "SELECT history.tx_id >> 20 AS height FROM parts CROSS JOIN history
                    WHERE history.part = parts.id AND history.script = $1 AND history.tx_id < $2
                        AND history.tx_id % (1 << 20) = 0
+                       AND history.tx_id >= coalesce((SELECT last.tx_id FROM history AS last
+                           WHERE last.part = parts.id AND last.script = $1 AND last.tx_id < $2 AND last.tx_id % (1 << 20) = 0
+                           ORDER BY last.tx_id DESC LIMIT 1 OFFSET $3), 0)
                    ORDER BY parts.id DESC, history.tx_id DESC LIMIT $3";
         let rows = query(sql)
             .bind(HashPrefix::of(script_hash))
@@ -164,6 +174,7 @@ impl Reader {
         height: u32,
         script: &Script,
     ) -> Result<Vec<u32>, StoreError> {
+        self.take_turn().await?;
         let payee = payee(self.allocation().await?.unwrap_or_default());
         let sql = format!(
             "SELECT height FROM blocks WHERE height >= $1 AND {payee} = $2 ORDER BY height"

@@ -1,4 +1,7 @@
 //! Reads the totals, history and unspent outputs of a locking script.
+//!
+//! Speed: to order a join, PostgreSQL reads all of a part's rows for the script, whatever the limit. So a subquery bounds the
+//! rows of each part.
 
 use synod_primitives::{Script, Txid, sha256};
 
@@ -103,9 +106,8 @@ impl Reader {
         // What touched it first has paid to it.
         let rows = query(
             "SELECT outputs.script FROM outputs WHERE tx_id =
-                 (SELECT history.tx_id FROM parts CROSS JOIN history
-                   WHERE history.part = parts.id AND history.script = $1
-                  ORDER BY parts.id, history.tx_id LIMIT 1)",
+                 (SELECT min(first_id) FROM (
+                      SELECT (SELECT min(tx_id) FROM history WHERE part = parts.id AND script = $1) AS first_id FROM parts) AS firsts)",
         )
         .bind(HashPrefix::of(hash))
         .fetch_all(&mut self.tx)
@@ -138,6 +140,9 @@ impl Reader {
             "SELECT parts.id AS part, history.tx_id, funded_sat, spent_sat
              FROM parts CROSS JOIN history
              WHERE history.part = parts.id AND history.script = $1 AND history.tx_id < $2
+                 AND history.tx_id >= coalesce((SELECT last.tx_id FROM history AS last
+                     WHERE last.part = parts.id AND last.script = $1 AND last.tx_id < $2
+                     ORDER BY last.tx_id DESC LIMIT 1 OFFSET $3), 0)
              ORDER BY parts.id DESC, history.tx_id DESC LIMIT $3",
         )
         .bind(HashPrefix::of(hash))
@@ -170,13 +175,12 @@ impl Reader {
         &mut self,
         hash: &[u8; 32],
     ) -> Result<Option<TxNumber>, StoreError> {
-        let sql = "SELECT history.tx_id FROM parts CROSS JOIN history
-                   WHERE history.part = parts.id AND history.script = $1
-                   ORDER BY parts.id, history.tx_id LIMIT 1";
+        let sql = "SELECT min(first_id) FROM (
+                       SELECT (SELECT min(tx_id) FROM history WHERE part = parts.id AND script = $1) AS first_id FROM parts) AS firsts";
         let row = query(sql).bind(HashPrefix::of(hash));
         let row = row.fetch_optional(&mut self.tx).await?;
-        row.map(|row| row.try_get("tx_id").map(TxNumber::from_column))
-            .transpose()
+        let first = row.map(|row| row.get::<Option<i64>>(0)).transpose()?;
+        Ok(first.flatten().map(TxNumber::from_column))
     }
 
     /// Returns whether a transaction is in a script's history.
@@ -217,6 +221,9 @@ impl Reader {
             "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
              FROM parts CROSS JOIN unspent CROSS JOIN transactions
              WHERE unspent.part = parts.id AND unspent.script = $1 AND (unspent.tx_id, unspent.vout) >= ($3, $4)
+                 AND unspent.tx_id <= coalesce((SELECT last.tx_id FROM unspent AS last
+                     WHERE last.part = parts.id AND last.script = $1 AND (last.tx_id, last.vout) >= ($3, $4)
+                     ORDER BY last.tx_id, last.vout LIMIT 1 OFFSET $2), 9223372036854775807)
                  AND transactions.id = unspent.tx_id
              ORDER BY parts.id, unspent.tx_id, unspent.vout LIMIT $2",
         )
@@ -238,6 +245,9 @@ impl Reader {
             "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
              FROM parts CROSS JOIN unspent CROSS JOIN transactions
              WHERE unspent.part = parts.id AND unspent.script = $1 AND (unspent.tx_id, unspent.vout) < ($2, $3)
+                 AND unspent.tx_id >= coalesce((SELECT last.tx_id FROM unspent AS last
+                     WHERE last.part = parts.id AND last.script = $1 AND (last.tx_id, last.vout) < ($2, $3)
+                     ORDER BY last.tx_id DESC, last.vout DESC LIMIT 1 OFFSET $4), 0)
                  AND transactions.id = unspent.tx_id
              ORDER BY parts.id DESC, unspent.tx_id DESC, unspent.vout DESC LIMIT $4",
         )

@@ -22,6 +22,8 @@ const SCRIPTS_PER_QUERY: usize = 256;
 pub(crate) struct Turnover {
     pub(crate) funded_sat: i64,
     pub(crate) spent_sat: i64,
+    /// The part of `funded_sat` that coinbases paid.
+    pub(crate) mined_sat: i64,
 }
 
 impl Turnover {
@@ -29,6 +31,7 @@ impl Turnover {
         Ok(Self {
             funded_sat: row.try_get("funded_sat")?,
             spent_sat: row.try_get("spent_sat")?,
+            mined_sat: row.try_get("mined_sat")?,
         })
     }
 
@@ -65,7 +68,8 @@ impl Reader {
         const SUMS: Bulk = Bulk {
             head: "WITH asked (script, end_id) AS (",
             tail: ") SELECT CAST(coalesce(sum(funded_sat), 0) AS BIGINT) AS funded_sat,
-                       CAST(coalesce(sum(spent_sat), 0) AS BIGINT) AS spent_sat
+                       CAST(coalesce(sum(spent_sat), 0) AS BIGINT) AS spent_sat,
+                       CAST(coalesce(sum(mined_sat), 0) AS BIGINT) AS mined_sat
                    FROM asked CROSS JOIN parts CROSS JOIN history
                    WHERE history.part = parts.id AND history.script = asked.script
                        AND history.tx_id = (SELECT max(last.tx_id) FROM history AS last
@@ -77,35 +81,9 @@ impl Reader {
             let batch = Turnover::of(&row)?;
             sums.funded_sat += batch.funded_sat;
             sums.spent_sat += batch.spent_sat;
+            sums.mined_sat += batch.mined_sat;
         }
         Ok(sums)
-    }
-
-    /// Sums up what distinct scripts received in a range from transactions other than coinbases.
-    pub(crate) async fn paid_sat(
-        &mut self,
-        scripts: &[[u8; 32]],
-        range: &Range<TxNumber>,
-    ) -> Result<i64, StoreError> {
-        // Speed: given a join instead of the subquery, PostgreSQL may compare every script with every row of a part.
-        const PAID: Bulk = Bulk {
-            head: "WITH asked (script, start_id, end_id) AS (",
-            tail: ") SELECT CAST(coalesce(sum((
-                       SELECT sum(history.funded_sat - coalesce((
-                           SELECT last.funded_sat FROM history AS last
-                           WHERE last.part = history.part AND last.script = history.script AND last.tx_id < history.tx_id
-                           ORDER BY last.tx_id DESC LIMIT 1), 0))
-                       FROM history
-                       WHERE history.part = parts.id AND history.script = asked.script AND history.tx_id >= asked.start_id
-                           AND history.tx_id < asked.end_id AND (history.tx_id & 1048575) > 0)), 0) AS BIGINT)
-                   FROM asked CROSS JOIN parts",
-        };
-        let bind = |script| {
-            let script = HashPrefix::of(script);
-            [script.into(), range.start.into(), range.end.into()]
-        };
-        let rows = PAID.fetch(&mut self.tx, scripts, bind).await?;
-        rows.iter().map(|row| row.get::<i64>(0)).sum()
     }
 
     /// Reads the first `limit` transactions in a range that touch any of some distinct scripts.
@@ -127,6 +105,7 @@ impl Reader {
                         let turnover = found.entry(number).or_default();
                         turnover.funded_sat += sums.funded_sat - before.funded_sat;
                         turnover.spent_sat += sums.spent_sat - before.spent_sat;
+                        turnover.mined_sat += sums.mined_sat - before.mined_sat;
                     }
                 }
                 if let Some(&excess) = found.keys().nth(limit as usize) {
@@ -152,7 +131,7 @@ impl Reader {
     ) -> Result<Vec<Row>, StoreError> {
         const ROWS: Bulk = Bulk {
             head: "WITH asked (part, script, start_id, end_id, most) AS (",
-            tail: ") SELECT history.tx_id, history.script, funded_sat, spent_sat FROM asked CROSS JOIN history
+            tail: ") SELECT history.tx_id, history.script, funded_sat, spent_sat, mined_sat FROM asked CROSS JOIN history
                    WHERE history.part = asked.part AND history.script = asked.script
                        AND history.tx_id >= coalesce((SELECT max(last.tx_id) FROM history AS last
                            WHERE last.part = asked.part AND last.script = asked.script AND last.tx_id < asked.start_id), 0)

@@ -92,13 +92,13 @@ impl Reader {
     ) -> Result<(Vec<TaprootOutput>, Option<UnspentCursor>), StoreError> {
         let rows = query(
             "SELECT page.part, page.script AS script_hash, page.tx_id, page.vout, page.value_sat,
-                 outputs.script, transactions.txid
+                 outputs.script,
+                 CASE WHEN substr(outputs.script, 1, 2) = $7 THEN (SELECT txid FROM transactions WHERE id = page.tx_id) END AS txid
              FROM (SELECT part, script, tx_id, vout, value_sat FROM unspent
                    WHERE (part, script, tx_id, vout) > ($1, $2, $3, $4) AND value_sat >= $5
                    ORDER BY part, script, tx_id, vout LIMIT $6) AS page
-                 CROSS JOIN outputs CROSS JOIN transactions
+                 CROSS JOIN outputs
              WHERE outputs.tx_id = page.tx_id AND outputs.vout = page.vout
-                 AND transactions.id = page.tx_id
              ORDER BY page.part, page.script, page.tx_id, page.vout",
         )
         .bind(after.part)
@@ -107,6 +107,7 @@ impl Reader {
         .bind(after.vout)
         .bind(min_sat)
         .bind(limit)
+ .bind(TAPROOT_PREFIX.to_vec())
         .fetch_all(&mut self.tx)
         .await?;
         let last = rows.last().filter(|_| rows.len() == limit as usize);

@@ -127,8 +127,8 @@ impl Reader {
             .await?;
         let mut found: Vec<StoredTransaction> =
             rows.iter().map(stored).collect::<Result<_, _>>()?;
-        let order = |number: TxNumber| numbers.iter().position(|asked| *asked == number);
-        found.sort_by_key(|row| order(row.number));
+        let order: HashMap<TxNumber, usize> = numbers.iter().copied().zip(0..).collect();
+        found.sort_by_cached_key(|row| order.get(&row.number).copied());
         Ok(found)
     }
 

@@ -1,64 +1,41 @@
-//! Caches totals per segment of the chain, so that charts and rankings count every block without reading each again.
-//!
-//! Correctness: an entry's key is the hash of the segment's last block, which commits to the others. So a reorganization
-//! invalidates nothing, and readers of different snapshots can share the entries.
-
-use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
+//! Divides the chain into aligned segments, whose results can be cached.
 
 use synod_primitives::BlockHash;
 
-use super::{BlockSums, MinerShare, Reader, RewardSums, StoreError};
+use super::{Reader, StoreError};
+
+/// The hash of a segment's last block, and its first height.
+pub(super) type SegmentKey = (BlockHash, u32);
 
 /// Consecutive blocks of the active chain.
 pub(super) struct Segment {
     pub(super) first: u32,
     pub(super) last: u32,
     /// `None` for a partial segment, which is not cached.
-    key: Option<BlockHash>,
-}
-
-/// One value for each whole segment of one length.
-#[derive(Debug, Default)]
-pub(super) struct SegmentCache<T>(Mutex<HashMap<BlockHash, T>>);
-
-impl<T: Clone> SegmentCache<T> {
-    pub(super) fn get(&self, segment: &Segment) -> Option<T> {
-        let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.get(&segment.key?).cloned()
-    }
-
-    pub(super) fn insert(&self, segment: &Segment, value: &T) {
-        if let Some(key) = segment.key {
-            let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            entries.insert(key, value.clone());
-        }
-    }
-}
-
-/// The caches that all readers of an index share.
-#[derive(Debug, Default)]
-pub(super) struct Totals {
-    pub(super) blocks: SegmentCache<BlockSums>,
-    pub(super) rewards: SegmentCache<RewardSums>,
-    pub(super) miners: SegmentCache<Vec<MinerShare>>,
+    pub(super) key: Option<SegmentKey>,
 }
 
 impl Reader {
-    /// Splits the blocks from `first` to `last` at the multiples of `length`.
+    /// Splits the blocks from `first` to `last` into the longest segments that begin at a multiple of their length. Each of
+    /// the `lengths` is a multiple of the next.
     pub(super) async fn segments(
         &mut self,
         first: u32,
         last: u32,
-        length: u32,
+        lengths: &[u32],
     ) -> Result<Vec<Segment>, StoreError> {
+        let shortest = lengths.last().copied().unwrap_or(1);
         let (mut segments, mut whole_ends) = (Vec::new(), Vec::new());
         let mut start = first;
         while start <= last {
-            let end = last.min(start - start % length + length - 1);
-            if end - start + 1 == length {
-                whole_ends.push(end);
-            }
+            let fits = |length: &u32| start.is_multiple_of(*length) && last - start >= length - 1;
+            let whole_end = lengths
+                .iter()
+                .copied()
+                .find(fits)
+                .map(|length| start + length - 1);
+            let end = whole_end.unwrap_or(last.min(start - start % shortest + shortest - 1));
+            whole_ends.extend(whole_end);
             segments.push(Segment {
                 first: start,
                 last: end,
@@ -66,11 +43,11 @@ impl Reader {
             });
             start = end + 1;
         }
-        if !whole_ends.is_empty() {
-            let stamps = self.stamps(&whole_ends).await?;
-            for segment in &mut segments {
-                segment.key = stamps.get(&segment.last).map(|(hash, _)| *hash);
-            }
+        let stamps = self.stamps(&whole_ends).await?;
+        for segment in &mut segments {
+            segment.key = stamps
+                .get(&segment.last)
+                .map(|(hash, _)| (*hash, segment.first));
         }
         Ok(segments)
     }

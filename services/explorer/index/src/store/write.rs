@@ -7,9 +7,10 @@ use std::collections::HashMap;
 
 use synod_primitives::OutPoint;
 
+use super::block_totals::STRIDE;
 use super::bulk::Bulk;
 use super::read_scripts::stats;
-use super::value::bytes_column;
+use super::value::{Row, bytes_column};
 use super::writer::Part;
 use super::{HashPrefix, ScriptStats, StoreError, TxNumber, UnspentOutput, WriteTx};
 use crate::index::{Batch, HistoryRow};
@@ -35,6 +36,13 @@ impl WriteTx<'_> {
         self.write_history(part, &batch.take_history())?;
         self.note_recent(part, &batch);
         self.write_stake(&batch.stake)?;
+        if batch
+            .blocks
+            .iter()
+            .any(|it| it.height.is_multiple_of(STRIDE))
+        {
+            self.complete_totals()?;
+        }
         self.apply_payloads(batch.payloads)
     }
 
@@ -178,15 +186,15 @@ impl WriteTx<'_> {
         self.add_unspent(unspent)
     }
 
-    /// Reads the totals that a part has so far for the scripts of some sorted rows.
+    /// Reads the totals that a part has so far for the scripts of some sorted rows, and what coinbases paid of them.
     fn last_sums(
         &self,
         part: i64,
         history: &[HistoryRow],
-    ) -> Result<HashMap<HashPrefix, ScriptStats>, StoreError> {
+    ) -> Result<HashMap<HashPrefix, (ScriptStats, i64)>, StoreError> {
         const LAST: Bulk = Bulk {
             head: "WITH asked (part, script) AS (",
-            tail: ") SELECT history.script, tx_count, funded_count, funded_sat, spent_count, spent_sat
+            tail: ") SELECT history.script, tx_count, funded_count, funded_sat, spent_count, spent_sat, mined_sat
                    FROM asked CROSS JOIN history
                    WHERE history.part = asked.part AND history.script = asked.script
                        AND history.tx_id = (SELECT max(last.tx_id) FROM history AS last
@@ -195,20 +203,26 @@ impl WriteTx<'_> {
         let scripts = history.chunk_by(|a, b| a.script == b.script);
         let scripts = scripts.map(|rows| [part.into(), rows[0].script.column().into()]);
         let rows = self.tx.run_bulk(&LAST, scripts)?.rows;
-        let sums = |row| Ok((bytes_column(row, "history", "script")?.into(), stats(row)?));
+        let sums = |row: &Row| {
+            let sums = (stats(row)?, row.try_get::<i64>("mined_sat")?);
+            Ok((bytes_column(row, "history", "script")?.into(), sums))
+        };
         rows.iter().map(sums).collect()
     }
 
     fn write_history(&self, part: i64, history: &[HistoryRow]) -> Result<(), StoreError> {
         let last = self.last_sums(part, history)?;
-        let mut sums: Option<(HashPrefix, ScriptStats)> = None;
+        let mut sums: Option<(HashPrefix, (ScriptStats, i64))> = None;
         let rows = history.iter().map(|row| {
-            let before = match sums {
+            let (before, mut mined_sat) = match sums {
                 Some((script, sums)) if script == row.script => sums,
                 _ => last.get(&row.script).copied().unwrap_or_default(),
             };
             let now = before.plus(row.sums);
-            sums = Some((row.script, now));
+            if row.number.position() == 0 {
+                mined_sat += row.sums.funded_sat;
+            }
+            sums = Some((row.script, (now, mined_sat)));
             [
                 part.into(),
                 row.script.column().into(),
@@ -218,10 +232,11 @@ impl WriteTx<'_> {
                 now.funded_sat.into(),
                 now.spent_count.into(),
                 now.spent_sat.into(),
+                mined_sat.into(),
             ]
         });
         let sql = "INSERT INTO history (part, script, tx_id, tx_count, funded_count, funded_sat,
-             spent_count, spent_sat)";
+             spent_count, spent_sat, mined_sat)";
         self.tx.run_bulk(&Bulk::insert(sql), rows)?;
         Ok(())
     }

@@ -164,6 +164,7 @@ impl Writer {
         }
         tx.drop_legacy_tables()?;
         tx.clear_stake()?;
+        tx.undo_totals(0)?;
         tx.tx.run_script(
             "DELETE FROM meta WHERE key <> 'last_revert';
              DELETE FROM parts; DELETE FROM blocks; DELETE FROM transactions;
@@ -266,14 +267,15 @@ impl WriteTx<'_> {
         })
     }
 
-    /// Derives some records or stake from blocks that an earlier release indexed; false when nothing is left.
+    /// Derives some records, stake or totals from blocks that an earlier release indexed; false when nothing is left.
     ///
     /// # Errors
     /// The database failed.
     pub(crate) fn apply_backlog(&self) -> Result<bool, StoreError> {
         Ok(self.apply_payload_backlog()?
             || self.apply_stake_backlog()?
-            || self.apply_stale_backlog()?)
+            || self.apply_stale_backlog()?
+            || self.extend_totals()?)
     }
 
     /// Finds the part that has the rows of a block.

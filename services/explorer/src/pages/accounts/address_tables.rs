@@ -115,7 +115,6 @@ async fn unspent(explorer: &Explorer, key: [u8; 32], marking: Option<Marking>) -
             rows.extend(
                 snapshot
                     .pool_unspent(&key)
-                    .iter()
                     .map(|coin| Coin::new(coin.outpoint, coin.value_sat, None)),
             );
         }

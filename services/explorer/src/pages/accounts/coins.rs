@@ -76,7 +76,7 @@ impl Coins {
             (_, place) => place,
         });
         let confirmed = u64::try_from(sums.chain.funded_count - sums.chain.spent_count);
-        let unconfirmed = snapshot.pool_unspent(script).len() as u64;
+        let unconfirmed = snapshot.pool.sums_of(script).unspent_count.unsigned_abs();
         let outputs = coins.iter().map(|coin| match coin.status {
             TxStatus::Confirmed { number, .. } => (coin.outpoint, Some(number)),
             _ => (coin.outpoint, None),

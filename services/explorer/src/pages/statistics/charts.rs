@@ -178,10 +178,9 @@ impl Row {
 async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of_last(period.seconds).await?;
-    let mut rows = Vec::new();
-    for range in snapshot.block_ranges(from).await? {
-        rows.push((snapshot.mean_reward_sat(&range).await?, range));
-    }
+    let ranges = snapshot.block_ranges(from).await?;
+    let rewards = snapshot.mean_rewards_sat(&ranges).await?;
+    let rows: Vec<(f64, BlockRange)> = rewards.into_iter().zip(ranges).collect();
     let rounded = |value: f64| format!("{value:.1}");
     Ok(download(
         "charts",

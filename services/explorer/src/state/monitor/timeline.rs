@@ -156,7 +156,9 @@ impl Timeline {
     fn new_tie(&mut self, now: &Sample) -> Option<Event> {
         let mut chains = now.nodes.iter().filter_map(|node| node.chain.as_ref());
         let first = chains.next().filter(|chain| chain.is_mined())?;
-        let has_rival = chains.clone().any(|chain| chain.best_block_hash != first.best_block_hash);
+        let has_rival = chains
+            .clone()
+            .any(|chain| chain.best_block_hash != first.best_block_hash);
         let is_level = chains.all(|chain| chain.chainwork == first.chainwork);
         let is_tied = self.awaits_convergence && has_rival && is_level;
         (is_tied && self.tie.replace(first.height) != Some(first.height))

@@ -168,11 +168,12 @@ pub(crate) async fn rewards(
     let mut snapshot = explorer.snapshot().await?;
     let from = snapshot.begin_of(&path.interval).await?;
     let mut bodies = Vec::new();
-    for range in snapshot.block_ranges(from).await? {
+    let ranges = snapshot.block_ranges(from).await?;
+    for (range, reward_sat) in ranges.iter().zip(snapshot.mean_rewards_sat(&ranges).await?) {
         bodies.push(RewardsBody {
             avg_height: range.height,
             timestamp: range.time,
-            avg_rewards: whole(snapshot.mean_reward_sat(&range).await?.round()),
+            avg_rewards: whole(reward_sat.round()),
         });
     }
     Reply::json(&bodies, CachePolicy::Revalidate)
