@@ -10,11 +10,11 @@ use sqlx::SqliteConnection;
 use sqlx::sqlite::SqliteRow;
 use synod_primitives::{BlockHash, Header, Height};
 
-use crate::chain;
 use crate::checksum::row_sum;
 use crate::error::StoreError;
 use crate::row::{Columns, values};
 use crate::statement::{BulkStatement, chunks, value_rows};
+use crate::{chain, lookups};
 
 pub(crate) const TABLE: &str = "block_parts";
 
@@ -196,6 +196,24 @@ pub(crate) async fn load(
     .fetch(connection);
     while let Some(row) = rows.try_next().await? {
         assembly.push(&row, 0)?;
+    }
+    assembly.finish()
+}
+
+/// Like [`load`], but also `None` for a block that is too large for a lookup.
+pub(crate) fn load_small(
+    connection: &rusqlite::Connection,
+    hash: BlockHash,
+    room: usize,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut statement = connection.prepare_cached(
+        "SELECT p.id, p.block_size, p.bytes, p.checksum FROM headers h \
+         CROSS JOIN block_parts p ON p.id = h.id * 1024 WHERE h.hash = ? AND p.block_size <= ?",
+    )?;
+    let mut rows = statement.query((hash.as_bytes().as_slice(), lookups::MAX_BYTES))?;
+    let mut assembly = BlockAssembler::after(hash, room);
+    if let Some(row) = rows.next()? {
+        assembly.push_columns(Columns::from_values(&values(row)?, TABLE), 0)?;
     }
     assembly.finish()
 }

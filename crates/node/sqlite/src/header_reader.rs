@@ -6,8 +6,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use rusqlite::{Connection, Row};
-use synod_primitives::{BlockHash, Height, Work};
+use synod_primitives::{BlockHash, Header, Height, Work};
 use synod_storage::HeaderRecord;
 
 use crate::coin_reader::connect;
@@ -52,6 +53,28 @@ impl HeaderReader {
     /// Reads a header of any branch.
     pub(crate) fn find(&self, hash: BlockHash) -> Result<Option<HeaderRecord>, StoreError> {
         Ok(self.find_with_id(hash)?.map(|(_, record)| record))
+    }
+
+    /// Reads headers with their proofs, all of which must exist.
+    pub(crate) fn with_proofs(
+        &self,
+        hashes: &[BlockHash],
+    ) -> Result<Vec<(Header, Bytes)>, StoreError> {
+        let snapshot = self.connection.unchecked_transaction()?;
+        let mut statement = snapshot.prepare_cached(BY_HASH)?;
+        let mut found = Vec::with_capacity(hashes.len());
+        for hash in hashes {
+            let mut rows = statement.query([hash.as_bytes().as_slice()])?;
+            let row = rows.next()?.ok_or_else(|| headers::unknown(*hash))?;
+            let (record, proof) = decode_then(row, |_, record, proof| {
+                (record, Bytes::copy_from_slice(proof))
+            })?;
+            if record.hash != *hash {
+                return Err(headers::unknown(*hash));
+            }
+            found.push((record.header, proof));
+        }
+        Ok(found)
     }
 
     /// Reads the header with an id.
@@ -152,9 +175,17 @@ impl HeaderReader {
 }
 
 fn decode(row: &Row<'_>) -> Result<(i64, HeaderRecord), StoreError> {
+    decode_then(row, |id, record, _| (id, record))
+}
+
+/// Passes the id, the header and the proof of a row to `select`.
+fn decode_then<T>(
+    row: &Row<'_>,
+    select: impl FnOnce(i64, HeaderRecord, &[u8]) -> T,
+) -> Result<T, StoreError> {
     let values = (0..HEADER_COLUMNS).map(|column| row.get_ref(column));
     let values = values.collect::<Result<Vec<_>, _>>()?;
     let columns = Columns::from_values(&values, header_row::TABLE);
-    let (id, record, _) = header_row::decode_columns(columns)?;
-    Ok((id, record))
+    let (id, record, proof) = header_row::decode_columns(columns)?;
+    Ok(select(id, record, proof))
 }

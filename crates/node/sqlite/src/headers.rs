@@ -44,16 +44,6 @@ static FIND_IDS: LazyLock<BulkStatement> = LazyLock::new(|| {
     })
 });
 
-static FIND_ALL: LazyLock<BulkStatement> = LazyLock::new(|| {
-    BulkStatement::new(|rows| {
-        format!(
-            "SELECT id, {} FROM headers WHERE hash IN ({})",
-            columns!(),
-            placeholders(rows)
-        )
-    })
-});
-
 /// Inserts headers with their proofs, or updates their status, and returns their ids.
 ///
 /// Ids are assigned without gaps, so the largest is the number of headers.
@@ -157,35 +147,6 @@ pub(crate) async fn find_optional(
         .map(decode)
         .transpose()?
         .map(|(_, record, _)| record))
-}
-
-/// Reads headers in the requested order; `select` maps each header and its proof to the result.
-///
-/// # Errors
-/// A header is not there.
-pub(crate) async fn find_all<T>(
-    connection: &mut SqliteConnection,
-    hashes: &[BlockHash],
-    select: impl Fn(HeaderRecord, &[u8]) -> T,
-) -> Result<Vec<T>, StoreError> {
-    let mut found = HashMap::with_capacity(hashes.len());
-    for (chunk, size) in padded_chunks(hashes) {
-        let mut query = sqlx::query(FIND_ALL.of(size));
-        for hash in chunk
-            .iter()
-            .chain(std::iter::repeat_n(&chunk[0], size - chunk.len()))
-        {
-            query = query.bind(hash.as_bytes().to_vec());
-        }
-        for row in query.fetch_all(&mut *connection).await? {
-            let (_, record, proof) = decode(&row)?;
-            found.insert(record.hash, select(record, proof));
-        }
-    }
-    hashes
-        .iter()
-        .map(|hash| found.remove(hash).ok_or_else(|| unknown(*hash)))
-        .collect()
 }
 
 /// Reads the header with an id.

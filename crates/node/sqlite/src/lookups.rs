@@ -15,6 +15,9 @@ const MAX_IDLE: usize = 16;
 /// Each connection's page cache, in bytes: the upper pages of the indexes.
 const CACHE_BYTES: u64 = 512 << 10;
 
+/// The most bytes of a block or of undo data that a lookup reads.
+pub(crate) const MAX_BYTES: i64 = 16 << 10;
+
 #[derive(Debug)]
 pub(crate) struct Lookups {
     /// `None` once they are closed. A lookup holds the outer lock, so that closing waits for it.

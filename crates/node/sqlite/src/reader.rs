@@ -26,6 +26,9 @@ use crate::state::ChainState;
 use crate::sync_stats::SyncStats;
 use crate::{chain, headers, meta, undo};
 
+/// The most headers with proofs that are read before other tasks may run.
+const PROOFS_PER_LOOKUP: usize = 32;
+
 /// The state of the database after its last commit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct DatabaseStatus {
@@ -73,7 +76,7 @@ pub struct ActiveHeaders {
 
 /// Reads what is committed; clones share the connections.
 ///
-/// Reads of single rows run on the calling thread, and never wait for a connection.
+/// Reads of a few small rows run on the calling thread, and never wait for a connection.
 ///
 /// Every result is checked against a hash or its row's checksum. Methods that take a block hash
 /// fail if the header is missing: a node knows its headers, so that means corruption.
@@ -221,11 +224,14 @@ impl Reader {
         &self,
         hashes: &[BlockHash],
     ) -> Result<Vec<(Header, Bytes)>, StoreError> {
-        let mut connection = self.pool.acquire().await?;
-        let found = headers::find_all(&mut connection, hashes, |record, proof| {
-            (record.header, Bytes::copy_from_slice(proof))
-        });
-        self.damage.observe(found.await)
+        let mut found = Vec::with_capacity(hashes.len());
+        for (index, chunk) in hashes.chunks(PROOFS_PER_LOOKUP).enumerate() {
+            if index > 0 {
+                tokio::task::yield_now().await;
+            }
+            found.extend(self.look_up(|it| it.with_proofs(chunk)).await?);
+        }
+        Ok(found)
     }
 
     /// Reads a header.
@@ -302,6 +308,10 @@ impl Reader {
         hash: BlockHash,
         room: usize,
     ) -> Result<Option<Vec<u8>>, StoreError> {
+        let small = self.look_up(|it| blocks::load_small(&it.connection, hash, room));
+        if let Some(raw) = small.await? {
+            return Ok(Some(raw));
+        }
         let mut connection = self.pool.acquire().await?;
         let found = self
             .damage
@@ -410,6 +420,10 @@ impl Reader {
     /// # Errors
     /// The database failed, undo data is damaged or missing, or there is no such header.
     pub async fn undo(&self, hash: BlockHash) -> Result<Option<Bytes>, StoreError> {
+        let small = self.look_up(|it| undo::load_small(&it.connection, hash));
+        if let Some(undo) = small.await? {
+            return Ok(Some(undo));
+        }
         let mut connection = self.pool.acquire().await?;
         let found = self
             .damage

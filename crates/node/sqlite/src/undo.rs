@@ -9,7 +9,8 @@ use synod_primitives::BlockHash;
 
 use crate::checksum::row_sum;
 use crate::error::StoreError;
-use crate::row::Columns;
+use crate::lookups;
+use crate::row::{Columns, values};
 use crate::statement::{BulkStatement, chunks, value_rows};
 
 const TABLE: &str = "undo";
@@ -53,13 +54,31 @@ pub(crate) async fn load(
     .bind(hash.as_bytes().to_vec())
     .fetch_optional(connection)
     .await?;
-    let Some(row) = row else {
+    row.map(|row| decode(Columns::new(&row, TABLE), hash))
+        .transpose()
+}
+
+/// Like [`load`], but also `None` for undo data that is too large for a lookup.
+pub(crate) fn load_small(
+    connection: &rusqlite::Connection,
+    hash: BlockHash,
+) -> Result<Option<Bytes>, StoreError> {
+    let mut statement = connection.prepare_cached(
+        "SELECT u.bytes, u.checksum FROM headers h \
+         CROSS JOIN undo u ON u.header_id = h.id WHERE h.hash = ? AND length(u.bytes) <= ?",
+    )?;
+    let mut rows = statement.query((hash.as_bytes().as_slice(), lookups::MAX_BYTES))?;
+    let Some(row) = rows.next()? else {
         return Ok(None);
     };
-    let row = Columns::new(&row, TABLE);
+    let values = values(row)?;
+    decode(Columns::from_values(&values, TABLE), hash).map(Some)
+}
+
+fn decode(row: Columns<'_>, hash: BlockHash) -> Result<Bytes, StoreError> {
     let bytes = row.blob(0)?;
     if row_sum(&[hash.as_bytes(), bytes]) != row.int(1)? {
         return Err(StoreError::corrupt(TABLE, hash, "checksum differs"));
     }
-    Ok(Some(Bytes::copy_from_slice(bytes)))
+    Ok(Bytes::copy_from_slice(bytes))
 }

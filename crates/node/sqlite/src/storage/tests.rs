@@ -204,7 +204,8 @@ fn clients_that_hold_every_connection_do_not_stop_the_storage() {
     let hold = |_| fixture.runtime.block_on(fixture.reader.snapshot());
     let held: Result<Vec<_>, _> = (0..Options::default().read_connections).map(hold).collect();
     let held = held.expect("free connections");
-    let (hash, batch) = batch(1, 100);
+    // Too large for a lookup, which needs no pool.
+    let (hash, batch) = batch(1, 20_000);
     fixture.storage.load().expect("loads");
     fixture.storage.commit(batch).expect("commits");
     fixture.storage.retry().expect("written");
@@ -234,6 +235,7 @@ fn lookups_do_not_wait_for_the_connections_of_long_reads() {
         assert_eq!(reader.header(hash).await.expect("reads").hash, hash);
         let range = reader.block_range(hash, 4..80).await.expect("reads");
         assert_eq!(range, Some(raw.slice(4..80)));
+        assert_eq!(reader.block(hash).await.expect("reads"), Some(raw));
         let location = reader.transaction_location(outpoint(1).txid).await;
         assert_eq!(location.expect("reads"), None);
         reader.active_hash(Height(0)).await.expect("reads");
