@@ -40,8 +40,21 @@ struct Curve {
 struct Flow {
     height: String,
     label: &'static str,
+    left_width: usize,
+    right_width: usize,
     left: Vec<Curve>,
     right: Vec<Curve>,
+}
+
+/// The width of the longest label of a side, in the width of a digit.
+fn label_width(curves: &[Curve]) -> usize {
+    let width = |text: &str| -> usize {
+        text.chars()
+            .map(|it| if it >= '\u{2e80}' { 2 } else { 1 })
+            .sum()
+    };
+    let labels = curves.iter().map(|it| width(&it.label) + width(&it.amount));
+    labels.max().unwrap_or(0) + 2
 }
 
 /// Draws a transaction; nothing where it has no value to show.
@@ -66,11 +79,17 @@ pub(crate) fn draw(view: &TxView, t: &Texts) -> Html {
         return Html::default();
     }
     let height = extent(&left, total).max(extent(&right, total)).ceil();
+    let (left, right) = (
+        side(&left, total, height, true),
+        side(&right, total, height, false),
+    );
     Html::of(&Flow {
         height: format!("{height:.0}"),
         label: t.flow,
-        left: side(&left, total, height, true),
-        right: side(&right, total, height, false),
+        left_width: label_width(&left),
+        right_width: label_width(&right),
+        left,
+        right,
     })
 }
 
