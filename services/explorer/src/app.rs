@@ -311,7 +311,7 @@ impl ServerContext {
             .layer(axum::middleware::from_fn(
                 proxy::prefix_redirects_and_reference,
             ));
-        synod_service::compress_json(router)
+        synod_service::compress_json(visitors::conceal_secrets(router))
     }
 
     fn main_app(&self, explorer: &Explorer) -> App {
@@ -354,7 +354,8 @@ impl ServerContext {
     /// The Esplora API, and the chain id, records and validators, because wallets that are given this port read them too.
     fn root(self: Arc<Self>, explorer: Explorer) -> Router {
         let router = App::deferred(move || self.root_app(&explorer));
-        synod_service::compress_json(router.layer(axum::middleware::from_fn(offload_long_reads)))
+        let router = router.layer(axum::middleware::from_fn(offload_long_reads));
+        synod_service::compress_json(visitors::conceal_secrets(router))
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {

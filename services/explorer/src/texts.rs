@@ -33,6 +33,7 @@ mod general;
 mod lists;
 mod network;
 mod records;
+mod search;
 mod stake;
 
 pub(crate) use general::Texts;

@@ -2,17 +2,21 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn_with_state};
-use axum::response::Response;
+use axum::http::Uri;
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
 use synod_api::payment_text::Ticker;
-use synod_service::{Limits, RouteClass};
+use synod_service::{ApiError, Limits, RouteClass};
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::esplora::mempool_space;
 use crate::state::Explorer;
+use crate::state::refusal::Refusal;
 use crate::v1;
+use crate::views::secrets::{SecretRemoved, is_secret_target};
 
 /// Pages that are rendered at once; further ones wait. All open pages reload after a block, and API requests must not
 /// queue for the index behind all of them.
@@ -36,6 +40,40 @@ pub(crate) fn pages(explorer: &Explorer) -> OpenApiRouter<Explorer> {
 /// The event stream and the WebSocket.
 pub(crate) fn streams() -> OpenApiRouter<Explorer> {
     v1::streams().nest("/api/v1", mempool_space::streams())
+}
+
+/// Keeps seed words and private keys in a URL from the router, so that no log, link, redirect or message repeats them.
+pub(crate) fn conceal_secrets(router: Router) -> Router {
+    Router::new()
+        .fallback_service(router)
+        .layer(from_fn(conceal))
+}
+
+async fn conceal(mut request: Request, next: Next) -> Response {
+    const REFUSAL: &str = "The URL contains a private key or seed words.";
+    /// These repeat no query, and a record may have any key.
+    const SAFE_QUERIES: [&str; 3] = ["/v1/search", "/v1/wallet", "/v1/stores/"];
+    let (path, query) = (
+        request.uri().path(),
+        request.uri().query().unwrap_or_default(),
+    );
+    let is_safe_query = SAFE_QUERIES.iter().any(|it| path.starts_with(it));
+    if is_secret_target(path) || (!is_safe_query && is_secret_target(query)) {
+        if path.starts_with("/v1/") {
+            return ApiError::bad_request(REFUSAL).into_response();
+        }
+        if path.starts_with("/api/") {
+            return Refusal::bad(REFUSAL).into_response();
+        }
+        let search = match query.split('&').find(|it| it.starts_with("lang=")) {
+            Some("lang=zh") => "/search?lang=zh",
+            Some("lang=en") => "/search?lang=en",
+            _ => "/search",
+        };
+        *request.uri_mut() = Uri::from_static(search);
+        request.extensions_mut().insert(SecretRemoved);
+    }
+    next.run(request).await
 }
 
 /// Makes a page show and accept the name of this network's coin.

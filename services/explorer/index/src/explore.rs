@@ -13,6 +13,7 @@ mod conflicts;
 mod cpfp;
 mod dropped_status;
 mod history;
+mod immature;
 mod interval;
 mod kv;
 mod listing;
@@ -21,6 +22,7 @@ mod replacements;
 mod scan;
 mod scripts;
 mod seals;
+mod search;
 mod settlement;
 mod statement;
 mod sync;
@@ -36,6 +38,7 @@ pub use chart::{Adjustment, HashRate};
 pub use conflicts::Conflict;
 pub use dropped_status::DroppedTxStatus;
 pub use history::{HistoryEntry, hash_history};
+pub use immature::ImmatureCoin;
 pub(crate) use kv::PendingStore;
 pub use kv::{OpenStore, ReadPoint, WatchPosition};
 pub use listing::{TxFilter, TxKind, TxPage};
@@ -45,7 +48,7 @@ pub use scripts::{CoinCursor, ScriptUse, Unspent};
 pub use settlement::{OutputSettlement, Settlement, SettlementStatus};
 pub use statement::{Account, StatementEntry, StatementPage, StatementTotals};
 pub use transactions::{Outspend, TxStatus, TxView};
-pub use wallet::{NamedWallet, WalletAddress, read_wallet};
+pub use wallet::{NamedWallet, WalletAddress, WalletError, read_wallet};
 
 use crate::snapshot::SnapshotError;
 use crate::store::StoreError;
@@ -65,6 +68,9 @@ pub enum ExploreError {
     /// A task that derives addresses has panicked, or was cancelled by a shutdown.
     #[error("cannot derive addresses: {0}")]
     Derivation(#[from] tokio::task::JoinError),
+    /// A page was to continue after a transaction that is no longer where it was.
+    #[error("after_txid not found")]
+    AfterTxidGone,
     /// More rows than one response may have.
     #[error("more than {limit} unspent outputs; request the history instead")]
     TooMany {

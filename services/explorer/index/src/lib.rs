@@ -24,6 +24,7 @@ pub mod snapshot;
 pub mod stake;
 pub mod statistics;
 pub mod store;
+mod terms;
 pub mod text;
 
 /// The network whose addresses are read and written: all our networks use regtest's prefixes.

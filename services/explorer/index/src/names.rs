@@ -173,19 +173,21 @@ impl Names {
 
     /// Lists all names in the order of what they are for.
     pub fn list(&self) -> Vec<NamedRef> {
-        let given = self.given.load();
-        let all = self.file.iter().chain(given.iter());
-        let all: BTreeMap<_, _> = all.map(|(key, name)| ((&name.kind, key), name)).collect();
-        all.into_values().cloned().collect()
+        self.matching(|_| true)
     }
 
-    /// Finds what has a name that contains a text, whatever the letters' case.
-    pub fn search(&self, text: &str, limit: usize) -> Vec<NamedRef> {
-        let text = text.to_lowercase();
-        let mut found = self.list();
-        found.retain(|it| it.name.to_lowercase().contains(&text));
-        found.truncate(limit);
-        found
+    /// Lists some names in the same order.
+    pub fn matching(&self, is_wanted: impl Fn(&NamedRef) -> bool) -> Vec<NamedRef> {
+        let given = self.given.load();
+        let of_file = self
+            .file
+            .iter()
+            .filter(|(key, _)| !given.contains_key(*key));
+        let all = of_file
+            .chain(given.iter())
+            .filter(|(_, name)| is_wanted(name));
+        let all: BTreeMap<_, _> = all.map(|(key, name)| ((&name.kind, key), name)).collect();
+        all.into_values().cloned().collect()
     }
 }
 
@@ -288,7 +290,7 @@ mod tests {
         assert_eq!(names.of("bcrt1qx").as_deref(), Some("Shop"));
         assert_eq!(names.of("00ff").as_deref(), Some("Rent"));
         assert_eq!(parse(&format(&names.list())).expect("labels"), names.list());
-        assert_eq!(names.search("sho", 9).len(), 1);
+        assert_eq!(names.matching(|it| it.kind == "addr").len(), 1);
         assert_eq!(named("output", "00ff:1", "x"), None);
     }
 }

@@ -4,6 +4,7 @@ mod arrival_order;
 mod derived;
 mod entry;
 mod histogram;
+mod lookup;
 mod project;
 mod ranking;
 mod relatives;

@@ -119,6 +119,18 @@ impl IntoResponses for NotFound {
     }
 }
 
+/// 422 as text, for the routes that continue after a transaction.
+pub(crate) struct AfterTxidGone;
+
+impl IntoResponses for AfterTxidGone {
+    fn responses() -> BTreeMap<String, RefOr<OpenApiResponse>> {
+        let response = text_response(
+            "The transaction to continue after was replaced or reorganized, or is not in this history. Start again from the first page.",
+        );
+        BTreeMap::from([("422".to_owned(), response.into())])
+    }
+}
+
 /// Describes an error for the OpenAPI document.
 pub(crate) fn text_response(description: &str) -> OpenApiResponse {
     let text = Object::with_type(Type::String);

@@ -5,7 +5,7 @@ use serde::Serialize;
 use synod_explorer_index::explore::TxStatus;
 use utoipa::ToSchema;
 
-use super::reply::{CachePolicy, HandlerResult, Reply};
+use super::reply::{AfterTxidGone, CachePolicy, HandlerResult, Reply};
 use crate::state::Explorer;
 use crate::views::parse::Subject;
 
@@ -48,7 +48,7 @@ pub(crate) async fn address_summary(
 
 /// List older changes of an address's balance
 ///
-/// Those before `last`; none when `last` is not confirmed.
+/// Those before `last`; none when `last` is still unconfirmed.
 #[utoipa::path(
     get,
     path = "/address/{address}/txs/summary/{last}",
@@ -58,7 +58,7 @@ pub(crate) async fn address_summary(
         ("address" = String, Path, description = "The address."),
         ("last" = String, Path, description = "The id of the last transaction seen."),
     ),
-    responses((status = 200, description = "The changes of the balance.", body = Vec<SummaryBody>)),
+    responses((status = 200, description = "The changes of the balance.", body = Vec<SummaryBody>), AfterTxidGone),
 )]
 pub(crate) async fn address_summary_after(
     State(explorer): State<Explorer>,
@@ -87,7 +87,7 @@ pub(crate) async fn scripthash_summary(
 
 /// List older changes of a script's balance
 ///
-/// Those before `last`; none when `last` is not confirmed.
+/// Those before `last`; none when `last` is still unconfirmed.
 #[utoipa::path(
     get,
     path = "/scripthash/{hash}/txs/summary/{last}",
@@ -97,7 +97,7 @@ pub(crate) async fn scripthash_summary(
         ("hash" = String, Path, description = "SHA-256 of the locking script, in hex, not byte-reversed."),
         ("last" = String, Path, description = "The id of the last transaction seen."),
     ),
-    responses((status = 200, description = "The changes of the balance.", body = Vec<SummaryBody>)),
+    responses((status = 200, description = "The changes of the balance.", body = Vec<SummaryBody>), AfterTxidGone),
 )]
 pub(crate) async fn scripthash_summary_after(
     State(explorer): State<Explorer>,

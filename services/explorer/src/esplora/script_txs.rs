@@ -5,7 +5,7 @@ use serde::Deserialize;
 use synod_primitives::Txid;
 use utoipa::IntoParams;
 
-use super::reply::{CachePolicy, HandlerResult, Reply};
+use super::reply::{AfterTxidGone, CachePolicy, HandlerResult, Reply};
 use super::{CHAIN_PAGE, MEMPOOL_PAGE};
 use crate::state::Explorer;
 use crate::views::bodies::TxBody;
@@ -34,6 +34,7 @@ pub(crate) struct AfterQuery {
     ),
     responses(
         (status = 200, description = "The transactions.", body = Vec<TxBody>),
+        AfterTxidGone,
     ),
 )]
 pub(crate) async fn address_txs(
@@ -59,6 +60,7 @@ pub(crate) async fn address_txs(
     ),
     responses(
         (status = 200, description = "The transactions.", body = Vec<TxBody>),
+        AfterTxidGone,
     ),
 )]
 pub(crate) async fn scripthash_txs(

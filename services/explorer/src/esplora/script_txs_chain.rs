@@ -3,7 +3,7 @@
 use axum::extract::{Path, State};
 
 use super::CHAIN_PAGE;
-use super::reply::{CachePolicy, HandlerResult, Reply};
+use super::reply::{AfterTxidGone, CachePolicy, HandlerResult, Reply};
 use crate::state::Explorer;
 use crate::views::bodies::TxBody;
 use crate::views::parse::Subject;
@@ -32,7 +32,7 @@ pub(crate) async fn address_txs_chain(
 
 /// List older confirmed transactions of an address
 ///
-/// The 25 before `last`; none when `last` is not confirmed.
+/// The 25 before `last`; none when `last` is still unconfirmed.
 #[utoipa::path(
     get,
     path = "/address/{address}/txs/chain/{last}",
@@ -44,6 +44,7 @@ pub(crate) async fn address_txs_chain(
     ),
     responses(
         (status = 200, description = "The transactions.", body = Vec<TxBody>),
+        AfterTxidGone,
     ),
 )]
 pub(crate) async fn address_txs_chain_after(
@@ -77,7 +78,7 @@ pub(crate) async fn scripthash_txs_chain(
 
 /// List older confirmed transactions of a script
 ///
-/// The 25 before `last`; none when `last` is not confirmed.
+/// The 25 before `last`; none when `last` is still unconfirmed.
 #[utoipa::path(
     get,
     path = "/scripthash/{hash}/txs/chain/{last}",
@@ -89,6 +90,7 @@ pub(crate) async fn scripthash_txs_chain(
     ),
     responses(
         (status = 200, description = "The transactions.", body = Vec<TxBody>),
+        AfterTxidGone,
     ),
 )]
 pub(crate) async fn scripthash_txs_chain_after(

@@ -64,11 +64,14 @@ struct StorePage {
     facts: Vec<Fact>,
     prefix: String,
     rows: Vec<KeyRow>,
+    /// Links to the histories of keys that were deleted last.
+    deleted: Vec<Html>,
     has_more_pending: bool,
     later: Option<String>,
 }
 
 struct VersionCard {
+    title: &'static str,
     state: Html,
     facts: Vec<Fact>,
     /// `None` for a deletion.
@@ -148,6 +151,8 @@ async fn show_store(
     let (prefix, after) = (selection.prefix, key_of_cursor(&selection.cursor));
     let after = after.as_deref().filter(|key| !key.is_empty());
     let found = snapshot.kv_records(&store, &prefix, after, ROWS).await?;
+    let mut deleted = snapshot.kv_deleted_keys(&store, ROWS).await?;
+    deleted.retain(|key| key.starts_with(&prefix));
     let row = |record: &Record| KeyRow {
         key: parts::key_link(&name, &record.key),
         value: parts::preview(record.value.as_deref().unwrap_or_default()),
@@ -171,6 +176,10 @@ async fn show_store(
             ),
         ],
         rows: found.items.iter().map(row).collect(),
+        deleted: deleted
+            .iter()
+            .map(|key| parts::key_link(&name, key))
+            .collect(),
         has_more_pending: store.has_more_pending(),
         later: found
             .next_cursor
@@ -220,7 +229,8 @@ async fn show_record(
         versions: found
             .items
             .iter()
-            .map(|it| version_card(explorer, it, t))
+            .enumerate()
+            .map(|(index, it)| version_card(explorer, it, index == 0 && before.is_none(), t))
             .collect(),
         has_more_pending: store.has_more_pending(),
         later: found
@@ -230,7 +240,7 @@ async fn show_record(
     Ok(respond(StatusCode::OK, &page))
 }
 
-fn version_card(explorer: &Explorer, record: &Record, t: &Texts) -> VersionCard {
+fn version_card(explorer: &Explorer, record: &Record, is_current: bool, t: &Texts) -> VersionCard {
     let mut facts = vec![
         rich(t.version, html::link("tx", &record.version.to_string())),
         rich(t.records.writer, parts::writer(explorer, &record.writer)),
@@ -241,6 +251,12 @@ fn version_card(explorer: &Explorer, record: &Record, t: &Texts) -> VersionCard 
     let size = |value: &String| synod_explorer_index::text::bytes(value.len() as u64);
     facts.extend(record.value.as_ref().map(|it| fact(t.size, size(it))));
     VersionCard {
+        title: match (record.value.is_some(), is_current) {
+            (true, true) => t.records.current_value,
+            (true, false) => t.records.earlier_value,
+            (false, true) => t.records.currently_deleted,
+            (false, false) => t.records.deleted,
+        },
         state: parts::state(record.state, t),
         facts,
         value: record.value.as_deref().map(parts::printable),

@@ -1,17 +1,21 @@
 //! `GET /search?q=`.
 
 use askama::Template;
+use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 
 use super::common::failure::{PageQuery, error_page};
+use super::common::html::{self, Html};
 use super::common::page::{Page, Visit, respond};
 use crate::state::Explorer;
+use crate::texts::Texts;
 use crate::views::paths::encode;
-use crate::views::search::search_by_prefix::Hit;
-use crate::views::search::{Outcome, name_of, resolve, search_input};
+use crate::views::search::input::unquoted;
+use crate::views::search::{Hit, HitKind, Outcome, PaymentState, resolve};
+use crate::views::secrets::{SecretRemoved, contains_secret};
 
 /// What is looked for.
 #[derive(Deserialize)]
@@ -19,63 +23,119 @@ pub(crate) struct SearchParameters {
     q: Option<String>,
 }
 
+/// An output with the reference.
+struct PaymentRow {
+    link: Html,
+    payee: Html,
+    amount: Html,
+    state: Html,
+}
+
+impl PaymentRow {
+    fn of(hit: &Hit, t: &Texts) -> Option<Self> {
+        let payment = hit.payment.as_ref()?;
+        let (class, words) = match payment.state {
+            PaymentState::Unconfirmed => ("pending", t.unconfirmed),
+            PaymentState::Confirmed => ("ok", t.confirmed),
+            PaymentState::Final => ("ok", t.is_final),
+            PaymentState::Replaced => ("stale", t.replaced),
+            PaymentState::Dropped => ("stale", t.dropped_gone),
+        };
+        Some(Self {
+            link: html::linked(&hit.page, html::short(&hit.id)),
+            payee: match &payment.address {
+                Some(address) => html::named_link("address", address, payment.name.as_deref()),
+                None => html::text(t.script),
+            },
+            amount: html::amount(payment.amount_sat),
+            state: html::badge(class, words),
+        })
+    }
+}
+
 /// Says why there is no page, or which ones there are.
 #[derive(Template)]
 #[template(path = "search.html")]
 struct SearchPage {
     page: Page,
-    query: String,
-    reason: Option<&'static str>,
-    /// Each match with its name, if it has one.
-    hits: Vec<(Hit, Option<String>)>,
+    warning: Option<&'static str>,
+    hits: Vec<Hit>,
+    payments: Vec<PaymentRow>,
+    all_payments: String,
 }
 
-/// Leads to the page of what is looked for.
+impl SearchPage {
+    fn label(&self, hit: &Hit) -> &'static str {
+        let t = self.page.t;
+        match hit.kind {
+            HitKind::Block => t.block,
+            HitKind::Transaction | HitKind::Payment => t.transaction,
+            HitKind::Address => t.address,
+            HitKind::ScriptHash => t.script_hash,
+            HitKind::Validator => t.validator,
+            HitKind::Owner => t.staking.owner,
+            HitKind::Member => t.members,
+            HitKind::Wallet => t.wallet,
+            HitKind::Store => t.records.store,
+            HitKind::Record => t.lists.record,
+            HitKind::Name => t.names,
+        }
+    }
+}
+
+/// Leads to the page of what is looked for. It also responds to every page whose URL had a secret.
 pub(crate) async fn search(
     State(explorer): State<Explorer>,
-    visit: Visit,
+    mut visit: Visit,
+    removed: Option<Extension<SecretRemoved>>,
     PageQuery(query): PageQuery<SearchParameters>,
 ) -> Response {
-    let mut query = search_input::clean(&query.q.unwrap_or_default());
+    let (t, typed) = (visit.language.texts(), query.q.unwrap_or_default());
+    if removed.is_some() || contains_secret(&typed) {
+        "/".clone_into(&mut visit.path);
+        return show(&explorer, &visit, "", Outcome::of_secret(t));
+    }
+    let query = unquoted(&typed);
     if query.is_empty() {
         return redirect("/");
     }
-    let t = visit.language.texts();
-    let (reason, hits) = match resolve(&explorer, &query, t).await {
-        Ok(Outcome::Page(path)) => return redirect(&path),
-        Ok(Outcome::List { reason, hits }) => (reason, hits),
+    let outcome = match resolve(&explorer, &typed, t).await {
+        Ok(outcome) => outcome,
         Err(error) => return error_page(&explorer, &visit, error),
     };
-    let (title, status) = match hits.is_empty() {
-        true => (t.search_none, StatusCode::NOT_FOUND),
-        false => (t.search_several, StatusCode::OK),
-    };
-    let mut visit = visit;
-    if search_input::is_secret(&query) {
-        // Security: a secret is not repeated, so that no picture or saved page has it.
-        query.clear();
-        "/".clone_into(&mut visit.path);
+    if let Some(path) = outcome.destination() {
+        return redirect(path);
     }
-    let mut page = Page::new(&explorer, &visit, title);
-    page.query.clone_from(&query);
-    page.api = (!query.is_empty()).then(|| format!("/v1/search?q={}", encode(&query)));
-    let with_name = |hit: Hit| {
-        let name = name_of(&explorer, hit.kind, &hit.name);
-        (hit, name)
+    show(&explorer, &visit, &query, outcome)
+}
+
+fn show(explorer: &Explorer, visit: &Visit, query: &str, outcome: Outcome) -> Response {
+    let t = visit.language.texts();
+    let (title, status) = match outcome.hits.len() {
+        0 => (t.search_none, StatusCode::NOT_FOUND),
+        1 => (t.search_page.one_result, StatusCode::OK),
+        _ => (t.search_several, StatusCode::OK),
     };
+    let mut page = Page::new(explorer, visit, title);
+    query.clone_into(&mut page.query);
+    page.api = (!query.is_empty()).then(|| format!("/v1/search?q={}", encode(query)));
+    let mut hits = outcome.hits;
+    let payments = Vec::from_iter(hits.iter().filter_map(|hit| PaymentRow::of(hit, t)));
+    hits.retain(|hit| hit.payment.is_none());
     let page = SearchPage {
         page,
-        query,
-        reason,
-        hits: hits.into_iter().map(with_name).collect(),
+        warning: outcome.warning,
+        hits,
+        payments,
+        all_payments: format!("/payments?reference={}", encode(query)),
     };
     respond(status, &page)
 }
 
-fn redirect(status: &str) -> Response {
+fn redirect(path: &str) -> Response {
     let mut response = StatusCode::SEE_OTHER.into_response();
-    if let Ok(status) = HeaderValue::from_str(status) {
-        response.headers_mut().insert(header::LOCATION, status);
+    if let Ok(path) = HeaderValue::from_str(path) {
+        response.headers_mut().insert(header::LOCATION, path);
     }
     response
 }

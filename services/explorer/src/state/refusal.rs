@@ -101,6 +101,10 @@ impl From<ExploreError> for Refusal {
             ExploreError::Store(error) => error.into(),
             ExploreError::ScansBusy => Self::unavailable(error.to_string()),
             ExploreError::Derivation(_) => Self::internal(error),
+            ExploreError::AfterTxidGone => Self {
+                status: StatusCode::UNPROCESSABLE_ENTITY,
+                text: error.to_string(),
+            },
             ExploreError::TooMany { .. } => Self::bad(error.to_string()),
         }
     }

@@ -4,16 +4,17 @@ use super::explain::ExplainTexts;
 use super::lists::ListTexts;
 use super::network::NetworkTexts;
 use super::records::RecordTexts;
+use super::search::SearchTexts;
 use super::stake::StakeTexts;
 
 catalogue! {
-    Texts { explain: ExplainTexts, lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, staking: StakeTexts }
+    Texts { explain: ExplainTexts, lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, search_page: SearchTexts, staking: StakeTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";
     skip: "Skip to content", "跳到正文";
     search: "Search", "搜索";
-    search_hint: "Block height or hash, transaction, output or address", "区块高度、哈希、交易、输出或地址";
+    search_hint: "Height, hash, address, name or payment reference", "高度、哈希、地址、名称或付款附言";
     blocks: "Blocks", "区块";
     mempool: "Mempool", "内存池";
     reorgs: "Reorganizations", "链重组";
@@ -210,7 +211,7 @@ catalogue! {
     not_found: "Not found", "未找到";
     not_found_text: "This page does not exist.", "没有这个页面。";
     search_none: "No results", "未找到结果";
-    search_tried: "Searched for a block height or hash, a transaction, an output (txid:vout), an address, a public key, a script hash and the name of a store. A prefix of a hash or address is enough.", "已查找：区块高度或哈希、交易、输出 (txid:vout)、地址、公钥、脚本哈希、存储名称。输入哈希或地址的前缀即可。";
+    search_tried: "Searched for a height, a block, a transaction, an output (txid:vout), an address, a script hash, a key, a name, a store, the key of a record and a payment reference. The first six characters of a hash or address are enough; a reference must be complete.", "已查找：高度、区块、交易、输出 (txid:vout)、地址、脚本哈希、公钥、名称、存储、记录的键和付款附言。输入哈希或地址的前六个字符即可；附言须完整输入。";
     search_several: "Several results", "多个结果";
     search_mistyped: "This address is mistyped or incomplete: its checksum does not match. Copy it again from where you got it.", "该地址有误或不完整：校验和不符。请重新复制。";
     search_secret: "This is a secret: a private key or seed phrase. Anyone who has it can spend your coins, and it is now in your browser history. Move the coins to a new wallet if they have value.", "这是私钥或助记词。任何得到它的人都能花费你的币，而且浏览器已记住它。如果这些币有价值，请转移到新的钱包。";

@@ -49,6 +49,14 @@ catalogue! {
     transfers: "Received less sent", "净转入";
     received: "Received", "转入";
     sent: "Sent", "转出";
+    sent_with_fees: "Sent, with fees", "转出（含手续费）";
+    too_many_to_sum: "This period has too many transactions to show what was received and sent. Choose a shorter one, or add up the CSV file.", "该期间的交易过多，无法分别显示转入和转出。请选择较短的期间，或对 CSV 文件求和。";
+    and_more: "and {count} more", "另有 {count} 条";
+    immature: "Of that, not spendable yet", "其中尚不可花费";
+    immature_coins: "Coins that cannot be spent yet", "尚不可花费的币";
+    immature_text: "The outputs of a block's first transaction must mature before they can be spent.", "区块首笔交易的输出须成熟后才能花费。";
+    spendable_from: "Spendable from block", "可花费的起始区块";
+    unconfirmed_bonded: "Unconfirmed change of stake", "未确认的质押变动";
     oldest: "Oldest", "最早";
     validator_balance: "The balance is the bonded and unbonding stake that names this validator. Rewards go to its payout address and its delegators, and do not change it.", "余额是指向该验证者的质押（含正在解除的部分）。奖励支付给其收款地址和委托人，不改变此余额。";
     payments: "Payments", "支付笔数";

@@ -20,6 +20,10 @@ catalogue! {
     no_keys: "No keys.", "没有键。";
     no_versions: "This key has never been written.", "该键从未被写入。";
     deleted: "Deleted", "已删除";
+    current_value: "Current value", "当前值";
+    earlier_value: "Earlier value", "较早的值";
+    currently_deleted: "Deleted; no current value", "已删除，当前没有值";
+    deleted_keys: "Recently deleted keys", "最近删除的键";
     pending: "Pending", "待确认";
     write: "Record write", "记录写入";
     summary_create: "Creation of store {store}", "创建存储 {store}";

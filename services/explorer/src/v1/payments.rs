@@ -10,7 +10,7 @@ use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::views::filter::{Dates, Renamed};
 use crate::views::paths::ROWS;
-use crate::views::transactions::filters::Filters;
+use crate::views::transactions::filters::{Filters, ReferenceFilter};
 use crate::views::transactions::payments::{OutputPayment, Position, read};
 
 /// A page of payments.
@@ -25,19 +25,20 @@ pub(crate) struct OutputPaymentPage {
 /// One item for each spendable output, the newest transaction first; 50 by default. Repeat the filters with each cursor.
 #[utoipa::path(
     get, path = "/v1/payments", operation_id = "listOutputPayments", tag = "synod",
-    params(Renamed<Filters>, Renamed<Dates>, page::PageQuery),
+    params(Renamed<Filters>, ReferenceFilter, Renamed<Dates>, page::PageQuery),
     responses((status = 200, description = "A page of payments.", body = OutputPaymentPage)),
 )]
 pub(crate) async fn list(
     State(explorer): State<Explorer>,
     Query(filters): Query<Filters>,
+    Query(reference): Query<ReferenceFilter>,
     Query(dates): Query<Dates>,
     Query(query): Query<page::PageQuery>,
 ) -> Result<Json<Paged<OutputPaymentPage>>, ApiError> {
     let start = query.parse_cursor()?.unwrap_or(Position::NEWEST);
     let snapshot = explorer.snapshot().await.map_err(read_error)?;
     let (filter, limit) = (
-        filters.resolve(&dates, &explorer),
+        reference.restrict(filters.resolve(&dates, &explorer)),
         query.limit.unwrap_or(ROWS),
     );
     let (items, next) = read(snapshot, &filter, &explorer.names, start, limit)

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
-use synod_explorer_index::explore::{ScanReport, WalletAddress};
+use synod_explorer_index::explore::{ImmatureCoin, ScanReport, WalletAddress};
 use synod_service::{ApiError, Json, Query};
 use utoipa::{IntoParams, ToSchema};
 
@@ -13,9 +13,7 @@ use crate::views::filter::unless_empty;
 use crate::views::scripts::address_of;
 use crate::views::transactions::TransactionSummary;
 use crate::views::wallet_scan::{GapLimit, scan};
-
-/// The transactions that are listed.
-const LATEST: u32 = 20;
+use crate::views::wallets::WalletSummary;
 
 /// Which wallet.
 #[derive(Deserialize, IntoParams)]
@@ -35,7 +33,11 @@ pub(crate) struct WalletQuery {
 pub(crate) struct ScannedWallet {
     /// The confirmed balance, without stake.
     confirmed_sat: i64,
-    /// What the mempool adds to it; may be negative.
+    /// The part of it that cannot be spent yet; null until the explorer has reached its node.
+    immature_sat: Option<i64>,
+    /// The coins of that part, the oldest first.
+    immature_coins: Option<Vec<ImmatureCoin>>,
+    /// What the mempool adds to the confirmed balance; may be negative.
     unconfirmed_sat: i64,
     /// All that it has received, including change.
     received_sat: i64,
@@ -99,31 +101,32 @@ pub(crate) async fn show(
     State(explorer): State<Explorer>,
     Query(query): Query<WalletQuery>,
 ) -> Result<Json<ScannedWallet>, ApiError> {
-    let scanned = scan(&explorer, &query.q, query.gap_limit, &ENGLISH)
+    let mut scanned = scan(&explorer, &query.q, query.gap_limit, &ENGLISH)
         .await
         .map_err(read_error)?
         .map_err(invalid)?;
-    let (mut snapshot, found) = (scanned.snapshot, scanned.wallet.addresses);
-    let mut latest = snapshot
-        .wallet_txs(&found, LATEST + 1)
+    let sums = WalletSummary::read(&explorer, &mut scanned)
         .await
         .map_err(read_error)?;
-    let has_more_transactions = latest.len() > LATEST as usize;
-    latest.truncate(LATEST as usize);
-    let transactions = TransactionSummary::list(&explorer, &mut snapshot, &latest).await?;
+    let mut transactions =
+        TransactionSummary::list(&explorer, &mut scanned.snapshot, &sums.latest).await?;
+    for (transaction, sat) in transactions.iter_mut().zip(&sums.net_sat) {
+        transaction.net_sat = Some(*sat);
+    }
     Ok(Json(ScannedWallet {
-        confirmed_sat: found
+        confirmed_sat: sums.confirmed_sat,
+        immature_sat: sums.immature_sat(),
+        immature_coins: sums.immature,
+        unconfirmed_sat: sums.unconfirmed_sat,
+        received_sat: sums.received_sat,
+        addresses: scanned
+            .wallet
+            .addresses
             .iter()
-            .map(|address| address.sums.confirmed_sat())
-            .sum(),
-        unconfirmed_sat: found.iter().map(|address| address.sums.pending_sat()).sum(),
-        received_sat: found
-            .iter()
-            .map(|address| address.sums.chain.funded_sat)
-            .sum(),
-        addresses: found.iter().map(ScannedAddress::new).collect(),
+            .map(ScannedAddress::new)
+            .collect(),
         transactions,
-        has_more_transactions,
+        has_more_transactions: sums.has_more,
         scan: scanned.wallet.report,
     }))
 }

@@ -70,6 +70,8 @@ pub(crate) struct ValidatorReport {
     pub(crate) total_active_sat: u64,
     /// Its next slots.
     pub(crate) turns: Vec<Turn>,
+    /// What the mempool adds to its bonded stake; may be negative.
+    pub(crate) unconfirmed_bonded_sat: i64,
 }
 
 /// An owner of stake.
@@ -156,9 +158,12 @@ impl History {
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
         let mut histories = opened.snapshot.validator_histories(&[delegate]).await?;
-        let (reader, staker) = (&mut opened.snapshot.reader, Staker::Validator(delegate));
+        let staker = Staker::Validator(delegate);
+        let is_announced = opened.snapshot.has_staked_outside_chain(staker).await?;
+        let unconfirmed_bonded_sat = opened.snapshot.unconfirmed_bonded_sat(staker);
+        let reader = &mut opened.snapshot.reader;
         let current = page.validators.pop();
-        if current.is_none() && !reader.has_staked(staker).await? {
+        if current.is_none() && !is_announced && !reader.has_staked(staker).await? {
             return Err(HistoryError::UnknownValidator);
         }
         let observation = Observation::new(explorer, &page, reader.sealed_range().await?.slot);
@@ -177,6 +182,7 @@ impl History {
                 .as_ref()
                 .and_then(|pool| Some(pool.accounts.first()?.due_height)),
             accrued_sat: pool.map(|pool| pool.accrued_sat.to_sat()),
+            unconfirmed_bonded_sat,
             slashed_sat: reader.slashed_sat(staker).await?,
             unattributed_slots: reader.unattributed_slots().await?,
             total_active_sat: page.totals.active_sat.to_sat(),

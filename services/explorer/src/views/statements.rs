@@ -45,6 +45,11 @@ pub(crate) struct AccountStatement {
     last_height: Option<u32>,
     /// The sums of the whole period, not only of this page.
     pub(crate) totals: StatementTotals,
+    /// The positive part of `transfers_sat`. Null like `sent_sat`.
+    pub(crate) received_sat: Option<i64>,
+    /// What the period's transactions took, with their fees and without their change. Null if the account has spent in the
+    /// period, and its addresses have more than 5,000 transactions in it; add up the entries then.
+    pub(crate) sent_sat: Option<i64>,
     /// The transactions, the oldest first.
     pub(crate) items: Vec<StatementEntry>,
     /// Where the scan of a wallet stopped; absent for other subjects.
@@ -115,10 +120,16 @@ impl OpenStatement {
             .snapshot
             .statement_entries(&self.account, from..end, limit)
             .await?;
+        let sent_sat = self
+            .snapshot
+            .sent_sat(&self.account, &self.blocks, &self.totals)
+            .await?;
         let body = AccountStatement {
             first_height: (start < end).then(|| start.height()),
             last_height: (start < end).then(|| end.height() - 1),
             totals: self.totals,
+            received_sat: sent_sat.map(|sent_sat| self.totals.transfers_sat + sent_sat),
+            sent_sat,
             items,
             scan: self.scan,
         };

@@ -81,6 +81,10 @@ pub(crate) struct TransactionSummary {
     fee_rate_sat_vb: f64,
     /// Virtual bytes.
     vsize: u64,
+    /// Only in `/v1/wallet`: what it adds to that wallet; negative for what it takes, including the fee.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) net_sat: Option<i64>,
     /// The number of scripts that it spends from.
     sender_count: usize,
     /// In a list up to 20 of them, otherwise all; the largest amount first.
@@ -221,6 +225,7 @@ impl TransactionSummary {
             fee_sat: view.fee_sat,
             fee_rate_sat_vb: view.fee_rate(),
             vsize: view.transaction.weight().vsize(),
+            net_sat: None,
             sender_count: senders.len(),
             senders: Counterparty::list(&senders, &explorer.names),
             recipient_count: recipients.len(),

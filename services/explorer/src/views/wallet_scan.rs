@@ -1,10 +1,11 @@
 //! The scan behind a wallet's page and statement.
 
 use serde::Deserialize;
-use synod_explorer_index::explore::{ExploreError, ScanTurn, WalletScan};
+use synod_explorer_index::explore::{ExploreError, ScanTurn, WalletError, WalletScan};
 use synod_explorer_index::snapshot::Snapshot;
 
-use super::search::search_input;
+use super::search::input::descriptors_in_file;
+use super::secrets::contains_secret;
 use crate::state::Explorer;
 use crate::texts::Texts;
 
@@ -46,16 +47,16 @@ pub(crate) async fn scan(
     gap_limit: Option<GapLimit>,
     t: &Texts,
 ) -> Result<Result<Scanned, String>, ExploreError> {
-    // Security: a parser's message could repeat a private key.
-    if search_input::is_secret(query) {
+    if contains_secret(query) {
         return Ok(Err(t.search_secret.to_owned()));
     }
+    let exported = descriptors_in_file(query);
     let mut turn = explorer.scanner.turn().await?;
     let branches = match explorer.names.wallet(query) {
         Some(wallet) => wallet.branches.clone(),
-        None => match turn.read(query).await? {
+        None => match turn.read(exported.as_deref().unwrap_or(query)).await? {
             Ok(branches) => branches,
-            Err(reason) => return Ok(Err(reason)),
+            Err(error) => return Ok(Err(explain(error, t).to_owned())),
         },
     };
     let mut snapshot = explorer.snapshot().await?;
@@ -66,4 +67,16 @@ pub(crate) async fn scan(
         wallet,
         turn,
     }))
+}
+
+fn explain(error: WalletError, t: &Texts) -> &'static str {
+    let t = &t.search_page;
+    match error {
+        WalletError::Key => t.invalid_key,
+        WalletError::CutOff => t.cut_off,
+        WalletError::Descriptor => t.invalid_descriptor,
+        WalletError::Hardened => t.hardened,
+        WalletError::Branches => t.too_many_branches,
+        WalletError::Depth => t.too_deep,
+    }
 }

@@ -309,12 +309,11 @@ async fn a_scripts_history_comes_in_pages_of_25() {
     seen.dedup();
     assert_eq!(seen.len(), 60);
     for last in ["11".repeat(32), chain.coinbase(0).txid().to_string()] {
-        let path = format!("/api/scripthash/{hash}/txs/chain/{last}");
-        assert_eq!(
-            explorer.json(&path).await,
-            json!([]),
-            "a stranger's id ends the paging"
-        );
+        for route in ["txs?after_txid=", "txs/chain/", "txs/summary/"] {
+            let path = format!("/api/scripthash/{hash}/{route}{last}");
+            let expected = (422, "after_txid not found".to_owned());
+            assert_eq!(explorer.refusal(&path).await, expected, "{path}");
+        }
     }
     let path = format!("/api/scripthash/{hash}/txs/chain");
     assert_eq!(ids(&explorer.json(&path).await), first);

@@ -169,3 +169,34 @@ async fn cursors_lead_through_each_reorganization_name_and_webhook_once() {
     }
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn paging_after_a_transaction_that_returned_to_the_mempool_fails_and_can_start_again() {
+    let mut base = Chain::genesis();
+    base.mine_many(60, &p2wpkh(1));
+    base.mine_many(1, &p2wpkh(9));
+    let payments = (1..=60).map(|height| pay(&[base.coin(height)], &[(p2wpkh(9), 1_000)]));
+    let payments: Vec<_> = payments.collect();
+    let mut first = base.clone();
+    first.mine(p2wpkh(1), payments.clone());
+    let node = FakeNode::serve(first).await;
+    let explorer = start(&node).await;
+    let hash = hex::encode(sha256(p2wpkh(9).as_bytes()));
+    let history = format!("/api/scripthash/{hash}/txs");
+    let page = explorer.json(&history).await;
+    let last = page[24]["txid"].as_str().expect("an id");
+    base.mine_many(2, &p2wpkh(2));
+    node.set_chain_silently(base.clone());
+    for payment in &payments {
+        node.insert(payment);
+    }
+    node.set_chain(base.clone());
+    explorer.wait_tip(&base.tip().hash().to_string()).await;
+    for route in ["?after_txid=", "/chain/", "/summary/"] {
+        let path = format!("{history}{route}{last}");
+        assert_eq!(explorer.refusal(&path).await.0, 422, "{path}");
+    }
+    let next = |items: &[Value]| Some(format!("?after_txid={}", items.last()?["txid"].as_str()?));
+    assert_pages(&explorer, &history, 61, next).await;
+    explorer.stop().await.expect("a clean stop");
+}

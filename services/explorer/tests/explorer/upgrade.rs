@@ -170,3 +170,68 @@ async fn transactions_of_an_index_with_the_earlier_keys_are_found_after_its_next
     assert_eq!(explorer.refusal(&lost).await.0, 404);
     explorer.stop().await.expect("a clean stop");
 }
+
+#[tokio::test]
+async fn references_and_lost_transactions_of_an_earlier_release_are_found() {
+    const DROP: &str =
+        "DROP TABLE payment_references; DROP TABLE lost_terms; DROP TABLE reference_backlog;
+        DROP TABLE left_backlog; DROP INDEX kv_versions_created; DROP INDEX kv_versions_deleted;";
+    let mut base = Chain::genesis();
+    base.mine_many(3, &p2wpkh(1));
+    let invoice = |height, amount_sat| {
+        let hash = synod_references::ScriptHash::of(p2wpkh(2).as_bytes());
+        let references = [(hash, "INV-1".parse().expect("a reference"))].into();
+        let data = synod_primitives::Script::new(synod_references::encode(&references));
+        pay(&[base.coin(height)], &[(p2wpkh(2), amount_sat), (data, 0)])
+    };
+    let (paid, stale, replaced) = (invoice(1, 100), invoice(2, 200), invoice(3, 300));
+    let rivals = [2, 3].map(|height| pay(&[base.coin(height)], &[(p2wpkh(3), 50)]));
+    base.mine(p2wpkh(1), vec![paid]);
+    let mut old = base.clone();
+    let stale_block = old.mine(p2wpkh(4), vec![stale.clone()]).to_string();
+    let node = FakeNode::serve(old).await;
+    node.insert(&replaced);
+    let data = tempfile::tempdir().expect("a folder");
+    let mut explorer = start_in(&node, data.path()).await;
+    base.mine(p2wpkh(1), rivals.to_vec());
+    base.mine_many(1, &p2wpkh(1));
+    node.set_chain(base.clone());
+    explorer.wait_tip(&base.tip().hash().to_string()).await;
+    node.remove_from_mempool(replaced.txid());
+    for is_upgraded in [false, true] {
+        if is_upgraded {
+            explorer.stop().await.expect("a clean stop");
+            let sqlite =
+                format!("{DROP} DELETE FROM _sqlx_migrations WHERE description = 'search'");
+            let postgres = format!("{DROP} DELETE FROM schema_steps WHERE step >= 12");
+            support::execute(data.path(), [&sqlite, &postgres]).await;
+            explorer = start_in(&node, data.path()).await;
+        }
+        let found = explorer.json("/v1/search?q=INV-1").await;
+        let payments = found["items"].as_array().expect("a list").iter();
+        let mut states = Vec::from_iter(
+            payments
+                .map(|it| format!("{} {}", it["payment"]["amount_sat"], it["payment"]["state"])),
+        );
+        states.sort();
+        assert_eq!(
+            states,
+            [
+                r#"100 "confirmed""#,
+                r#"200 "replaced""#,
+                r#"300 "replaced""#
+            ]
+        );
+        let listed = explorer.json("/v1/payments?reference=INV-1").await;
+        assert_eq!(listed["items"].as_array().map(Vec::len), Some(1));
+        for id in [
+            stale.txid().to_string(),
+            replaced.txid().to_string(),
+            stale_block.clone(),
+        ] {
+            let found = explorer.json(&format!("/v1/search?q={}", &id[..12])).await;
+            assert_eq!(found["items"][0]["id"], id);
+        }
+    }
+    explorer.stop().await.expect("a clean stop");
+}

@@ -10,15 +10,25 @@ use super::ExploreError;
 use crate::ADDRESSES;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
+use crate::store::HashPrefix;
 
 /// Scripts that are looked at in each range.
 const CANDIDATES: u32 = 100;
+/// Scripts whose use is checked in one statement.
+const STRIDE: usize = 32;
 /// How witness addresses begin.
 const WITNESS: &str = "bcrt1";
 const BECH32: &[u8; 32] = b"qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 const BASE58: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
-/// The standard witness programs: version, opcode and length.
-const PROGRAMS: [(u8, u8, usize); 3] = [(0, 0, 20), (0, 0, 32), (1, 0x51, 32)];
+/// The standard witness programs, with anchors and stake: version, opcode and length.
+const PROGRAMS: [(u8, u8, usize); 6] = [
+    (0, 0, 20),
+    (0, 0, 32),
+    (1, 0x51, 32),
+    (1, 0x51, 2),
+    (2, 0x52, 40),
+    (3, 0x53, 40),
+];
 /// Addresses in base 58: their first byte, their length as text, and how their scripts begin.
 const HASHES: [(u16, usize, &[u8]); 2] = [(0x6f, 34, &[0x76, 0xa9, 20]), (0xc4, 35, &[0xa9, 20])];
 
@@ -36,23 +46,20 @@ impl Snapshot {
         for range in script_ranges(prefix) {
             let scripts = self.reader.scripts_between(&range, CANDIDATES + 1).await?;
             is_truncated |= scripts.len() > CANDIDATES as usize;
-            for script in scripts {
-                let address = Address::from_script(script.as_bytes());
-                let address = address.map(|it| it.format(ADDRESSES));
-                let Some(address) = address.filter(|it| it.starts_with(prefix)) else {
-                    continue;
-                };
-                if self
-                    .reader
-                    .script_stats(&script_key(&script))
-                    .await?
-                    .tx_count
-                    > 0
-                {
-                    if found.len() == limit {
-                        return Ok((found.into_iter().collect(), true));
+            for scripts in scripts.chunks(STRIDE) {
+                let keys: Vec<[u8; 32]> = scripts.iter().map(script_key).collect();
+                let used = self.reader.stats_of_scripts(&keys).await?;
+                for (script, key) in scripts.iter().zip(&keys) {
+                    let address = Address::from_script(script.as_bytes());
+                    let address = address.map(|it| it.format(ADDRESSES));
+                    if let Some(address) = address.filter(|it| it.starts_with(prefix))
+                        && used.contains_key(&HashPrefix::of(key))
+                    {
+                        if found.len() == limit {
+                            return Ok((found.into_iter().collect(), true));
+                        }
+                        found.insert(address);
                     }
-                    found.insert(address);
                 }
             }
         }

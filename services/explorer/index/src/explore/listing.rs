@@ -5,6 +5,7 @@ use std::ops::Range;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use synod_primitives::TxOut;
+use synod_references::Reference;
 use synod_seal::StakeProgram;
 use utoipa::ToSchema;
 
@@ -80,6 +81,8 @@ pub struct TxFilter {
     pub period: Range<i64>,
     /// The hash of a script that they pay or spend from.
     pub script: Option<[u8; 32]>,
+    /// A reference that one of their outputs has. With it, the caller compares `script` with that output.
+    pub reference: Option<Reference>,
     /// Lists the mempool in place of the chain.
     pub is_unconfirmed: bool,
     /// Whether the network has stake.
@@ -148,9 +151,13 @@ impl Snapshot {
         before: u64,
         count: usize,
     ) -> Vec<(u64, TxView)> {
-        let entries: Box<dyn Iterator<Item = _> + '_> = match &filter.script {
-            Some(script) => Box::new(self.pool.of_script(script).rev()),
-            None => Box::new(self.pool.arrived_before(before)),
+        let entries: Box<dyn Iterator<Item = _> + '_> = match (&filter.reference, &filter.script) {
+            (Some(reference), _) => {
+                let txids = self.pool.lookup.with_reference(reference.as_str());
+                Box::new(txids.filter_map(|txid| self.pool.get(txid)))
+            }
+            (None, Some(script)) => Box::new(self.pool.of_script(script).rev()),
+            (None, None) => Box::new(self.pool.arrived_before(before)),
         };
         entries
             .skip_while(|entry| entry.arrival >= before)
@@ -173,13 +180,18 @@ impl Snapshot {
         let mut found = Vec::new();
         while found.len() < count {
             let (reader, are_coinbases) = (&mut self.reader, filter.kind == Some(TxKind::Coinbase));
-            let numbers = match &filter.script {
-                Some(script) => {
+            let numbers = match (&filter.reference, &filter.script) {
+                (Some(reference), _) => {
+                    reader
+                        .with_reference(reference, range.clone(), batch)
+                        .await?
+                }
+                (None, Some(script)) => {
                     reader
                         .script_candidates(script, are_coinbases, range.clone(), batch)
                         .await?
                 }
-                None => reader.candidates(filter.kind, range.clone(), batch).await?,
+                (None, None) => reader.candidates(filter.kind, range.clone(), batch).await?,
             };
             let Some(last) = numbers.last() else { break };
             range.end = *last;

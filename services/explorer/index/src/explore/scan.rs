@@ -14,7 +14,7 @@ use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
 use super::wallet::{Branch, DerivedKeys};
-use super::{ExploreError, ScriptUse, WalletAddress, read_wallet};
+use super::{ExploreError, ScriptUse, WalletAddress, WalletError, read_wallet};
 use crate::cache::Cache;
 use crate::pool::script_key;
 use crate::snapshot::Snapshot;
@@ -130,7 +130,7 @@ impl Scanner {
 /// The outer error is a failure of the explorer. The inner one says what is wrong with the wallet.
 impl ScanTurn {
     /// Parses a descriptor or an extended public key.
-    pub async fn read(&self, text: &str) -> Result<Result<Vec<Branch>, String>, ExploreError> {
+    pub async fn read(&self, text: &str) -> Result<Result<Vec<Branch>, WalletError>, ExploreError> {
         let text = text.to_owned();
         self.compute(move || read_wallet(&text)).await
     }

@@ -116,6 +116,9 @@ impl Snapshot {
     /// confirmed ones from the newest, and then the other unconfirmed ones.
     ///
     /// Wallets rely on the first page having the newest confirmed transactions, however many are unconfirmed.
+    ///
+    /// # Errors
+    /// [`ExploreError::AfterTxidGone`] if `after` is not in the history, or a reorganization has moved it to the mempool.
     pub async fn script_txs(
         &mut self,
         script: &[u8; 32],
@@ -135,6 +138,18 @@ impl Snapshot {
             position.map(|position| position + 1)
         });
         if let Some(start) = start {
+            if let Some(txid) = after
+                && self.reader.last_drop(txid).await?.is_some()
+            {
+                // Correctness: if no page ends here, the client saw it in a block, and has not seen all that precedes it now.
+                let is_page_end = (start.is_multiple_of(pool_limit)
+                    || pool.of_script(script).nth(start).is_none())
+                    && (start > pool_limit
+                        || self.reader.script_stats(script).await?.tx_count == 0);
+                if !is_page_end {
+                    return Err(ExploreError::AfterTxidGone);
+                }
+            }
             let mut views = unconfirmed(start);
             if start <= pool_limit {
                 views.extend(self.script_chain_txs(script, None, chain_limit).await?);
@@ -142,7 +157,7 @@ impl Snapshot {
             return Ok(views);
         }
         let mut views = self.script_chain_txs(script, after, chain_limit).await?;
-        if views.len() < chain_limit as usize && self.place_before(script, after).await?.is_some() {
+        if views.len() < chain_limit as usize {
             views.extend(unconfirmed(pool_limit));
         }
         Ok(views)
@@ -150,8 +165,8 @@ impl Snapshot {
 
     /// Lists a script's confirmed transactions after one of them, the newest first.
     ///
-    /// Nothing when `after` is not one of them: clients hand in ids of the mempool or of blocks
-    /// that are gone, and read an empty page as the end.
+    /// # Errors
+    /// [`ExploreError::AfterTxidGone`] if `after` is not in the history any more.
     pub async fn script_chain_txs(
         &mut self,
         script: &[u8; 32],
@@ -166,7 +181,10 @@ impl Snapshot {
         self.txs_at(&numbers).await
     }
 
-    /// Finds where to go on in a script's history after one of its transactions; `None` when it is not one of them.
+    /// Finds where to go on in a script's confirmed history after one of its transactions; `None` after an unconfirmed one,
+    /// which BDK sends for a script that has no others.
+    ///
+    /// Correctness: clients read an empty page as the end, so an id that a reorganization has removed is an error.
     async fn place_before(
         &mut self,
         script: &[u8; 32],
@@ -175,10 +193,19 @@ impl Snapshot {
         let Some(txid) = after else {
             return Ok(Some(None));
         };
-        Ok(match self.reader.number_of(txid).await? {
-            Some(number) if self.reader.is_in_history(script, number).await? => Some(Some(number)),
-            _ => None,
-        })
+        if let Some(number) = self.reader.number_of(txid).await?
+            && self.reader.is_in_history(script, number).await?
+        {
+            return Ok(Some(Some(number)));
+        }
+        let is_unconfirmed = (self.pool.get(&txid)).is_some_and(|it| it.scripts.contains(script));
+        if is_unconfirmed
+            && (self.reader.last_drop(txid).await?.is_none()
+                || self.reader.script_stats(script).await?.tx_count == 0)
+        {
+            return Ok(None);
+        }
+        Err(ExploreError::AfterTxidGone)
     }
 
     /// Lists how a script's confirmed transactions changed its balance, the newest first.

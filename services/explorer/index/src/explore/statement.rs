@@ -1,5 +1,7 @@
 //! Statements. An address, a wallet, an owner of stake and a validator are all sets of scripts (ADR 37).
 
+mod details;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -73,6 +75,10 @@ pub struct StatementEntry {
     pub slashed_sat: i64,
     /// The balance after it.
     pub balance_sat: i64,
+    /// The payers' references, which are untrusted text: of payments to the account, or all if the account pays. Absent if
+    /// there is none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub references: Vec<String>,
     /// Its stake operation.
     #[serde(skip)]
     pub operation: Option<StakeEventKind>,
@@ -239,6 +245,7 @@ impl Snapshot {
                     ..entry
                 });
             }
+            self.add_references(account, &numbers, &mut entries).await?;
             Ok((entries, next))
         })
     }

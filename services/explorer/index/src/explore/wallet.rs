@@ -38,13 +38,34 @@ const VERSIONS: [([u8; 4], &[&str]); 6] = [
     ([0x04, 0x5f, 0x1c, 0xf6], &["wpkh(KEY)"]),
     ([0x04, 0xb2, 0x47, 0x46], &["wpkh(KEY)"]),
 ];
-const INVALID_KEY: &str = "This is not a valid extended public key.";
-const HARDENED: &str = "A public key cannot derive a hardened step, such as /0h. Use the extended public key of the account.";
 const ALL_KINDS: &[&str] = &["wpkh(KEY)", "tr(KEY)", "sh(wpkh(KEY))", "pkh(KEY)"];
 const UNDERIVABLE: &str = "The keys of this descriptor cannot be derived.";
 
 /// Keys that were derived lately. The kinds of address of one extended key share them.
 pub(super) type DerivedKeys = Cache<DefiniteDescriptorKey, PublicKey, 8192>;
+
+/// Why a text is not a wallet. No variant repeats the text, which may be a secret.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum WalletError {
+    /// It has no parentheses, and is no key either.
+    #[error("invalid extended public key")]
+    Key,
+    /// Its parentheses do not close, or its checksum is too short.
+    #[error("incomplete descriptor")]
+    CutOff,
+    /// The parser refuses it.
+    #[error("invalid descriptor")]
+    Descriptor,
+    /// It needs a private key.
+    #[error("a public key cannot derive a hardened step")]
+    Hardened,
+    /// It has too many branches.
+    #[error("more than {MAX_BRANCHES} branches")]
+    Branches,
+    /// A path is too long.
+    #[error("a derivation path is deeper than 255 levels")]
+    Depth,
+}
 
 /// A branch of a wallet: receiving addresses, or those for change.
 #[derive(Clone, Debug)]
@@ -68,7 +89,7 @@ impl NamedWallet {
     pub fn derive(name: &str, descriptors: &[String]) -> Result<Self, String> {
         let (mut branches, mut addresses) = (Vec::new(), HashSet::new());
         for descriptor in descriptors {
-            branches.extend(read_wallet(descriptor)?);
+            branches.extend(read_wallet(descriptor).map_err(|error| error.to_string())?);
         }
         let keys = DerivedKeys::default();
         for branch in &branches {
@@ -121,8 +142,8 @@ impl WalletAddress {
 /// address, all common ones are meant.
 ///
 /// # Errors
-/// It is neither; the text says what is wrong.
-pub fn read_wallet(text: &str) -> Result<Vec<Branch>, String> {
+/// It is neither.
+pub fn read_wallet(text: &str) -> Result<Vec<Branch>, WalletError> {
     let text = text.trim();
     let descriptors = match text.contains('(') {
         true => split_descriptors(text),
@@ -131,20 +152,21 @@ pub fn read_wallet(text: &str) -> Result<Vec<Branch>, String> {
     let mut branches = Vec::new();
     for descriptor in descriptors {
         let whole: Result<Descriptor<DescriptorPublicKey>, _> = descriptor.parse();
-        let whole = whole.map_err(|error| error.to_string())?;
+        let whole = whole.map_err(|_| match descriptor_length(&descriptor) {
+            Some(length) if length <= descriptor.len() => WalletError::Descriptor,
+            _ => WalletError::CutOff,
+        })?;
         let left = MAX_BRANCHES - branches.len();
         if left == 0 || whole.for_any_key(|key| key.full_derivation_paths().len() > left) {
-            return Err(format!(
-                "A wallet can have at most {MAX_BRANCHES} branches."
-            ));
+            return Err(WalletError::Branches);
         }
         if whole.for_any_key(is_hardened) {
-            return Err(HARDENED.to_owned());
+            return Err(WalletError::Hardened);
         }
         let single = whole.into_single_descriptors();
         branches.extend(
             single
-                .map_err(|error| error.to_string())?
+                .map_err(|_| WalletError::Descriptor)?
                 .into_iter()
                 .map(Branch),
         );
@@ -153,9 +175,7 @@ pub fn read_wallet(text: &str) -> Result<Vec<Branch>, String> {
         .iter()
         .any(|it: &Branch| it.0.for_any_key(is_too_deep))
     {
-        return Err(
-            "A derivation path is deeper than the 255 levels that BIP32 allows.".to_owned(),
-        );
+        return Err(WalletError::Depth);
     }
     Ok(branches)
 }
@@ -204,7 +224,7 @@ fn is_too_deep(key: &DescriptorPublicKey) -> bool {
     usize::from(key.xkey.depth) + steps > usize::from(u8::MAX)
 }
 
-fn of_key(text: &str) -> Result<Vec<String>, String> {
+fn of_key(text: &str) -> Result<Vec<String>, WalletError> {
     let (origin, key) = text.rsplit_once(']').unwrap_or(("", text));
     let origin = if origin.is_empty() {
         String::new()
@@ -212,11 +232,11 @@ fn of_key(text: &str) -> Result<Vec<String>, String> {
         format!("{origin}]")
     };
     let key = key.split('/').next().unwrap_or_default();
-    let mut bytes = base58::decode_check(key).map_err(|_| INVALID_KEY)?;
+    let mut bytes = base58::decode_check(key).map_err(|_| WalletError::Key)?;
     let known = VERSIONS
         .iter()
         .find(|(version, _)| bytes.starts_with(version));
-    let (_, kinds) = known.ok_or(INVALID_KEY)?;
+    let (_, kinds) = known.ok_or(WalletError::Key)?;
     bytes[..4].copy_from_slice(&TPUB);
     let key = format!("{origin}{}/<0;1>/*", base58::encode_check(&bytes));
     Ok(kinds.iter().map(|kind| kind.replace("KEY", &key)).collect())
@@ -351,7 +371,7 @@ mod tests {
         assert!(first_address(&descriptor(251)).starts_with("bcrt1q"));
         let multipath = descriptor(251).replace("/*", "/<0;1>/*");
         for text in [descriptor(252), multipath] {
-            assert!(read_wallet(&text).is_err_and(|error| error.contains("255")));
+            assert_eq!(read_wallet(&text).err(), Some(WalletError::Depth));
         }
     }
 
@@ -359,14 +379,14 @@ mod tests {
     fn hardened_steps_and_too_many_branches_are_refused() {
         let read = |path: &str| read_wallet(&format!("wpkh({TPUB_TEXT}/{path})"));
         for path in ["0h/*", "0/*h", "<0;1>/*h", "<0;1h>/*"] {
-            assert_eq!(read(path).err().as_deref(), Some(HARDENED), "{path}");
+            assert_eq!(read(path).err(), Some(WalletError::Hardened), "{path}");
         }
         let branches = |count: u32| {
             let paths = Vec::from_iter((0..count).map(|it| it.to_string()));
             read(&format!("<{}>/*", paths.join(";")))
         };
         assert_eq!(branches(16).expect("at the limit").len(), 16);
-        assert!(branches(17).is_err_and(|error| error.contains("16 branches")));
+        assert_eq!(branches(17).err(), Some(WalletError::Branches));
     }
 
     #[test]
@@ -385,7 +405,10 @@ mod tests {
             assert!(read_wallet(&format!("{}{end}", plain[0])).is_err(), "{end}");
         }
         assert!(read_wallet(&plain[0].repeat(16)).is_ok());
-        assert!(read_wallet(&plain[0].repeat(17)).is_err_and(|it| it.contains("16 branches")));
+        assert_eq!(
+            read_wallet(&plain[0].repeat(17)).err(),
+            Some(WalletError::Branches)
+        );
     }
 
     #[test]

@@ -12,8 +12,8 @@ use synod_primitives::{
 
 use crate::stake::events::stake_transactions;
 use crate::store::{
-    BlockPayload, FeeRates, HashPrefix, ScriptStats, SpentOutput, StoreError, TxNumber,
-    UnspentOutput,
+    BlockPayload, FeeRates, HashPrefix, ReferenceRow, ScriptStats, SpentOutput, StoreError,
+    TxNumber, UnspentOutput,
 };
 
 /// What is known of a block beside its bytes.
@@ -108,6 +108,7 @@ pub(crate) struct Batch {
     pub spent: Vec<SpentOutput>,
     /// What its transactions write to key-value stores, in chain order.
     pub payloads: Vec<BlockPayload>,
+    pub references: Vec<ReferenceRow>,
     /// The transactions that concern stake, in chain order.
     pub stake: Vec<(TxNumber, Transaction)>,
     output_index: HashMap<OutPoint, usize>,
@@ -123,6 +124,8 @@ impl Batch {
         for (position, transaction) in (0..).zip(block.transactions()) {
             let number = TxNumber::new(stamp.height, position);
             output_sat += self.push_transaction(transaction, number);
+            self.references
+                .extend(ReferenceRow::of(transaction, number));
             self.payloads.extend(BlockPayload::of(transaction, number));
         }
         self.stake.extend(stake_transactions(block, stamp.height));

@@ -20,8 +20,9 @@ impl Sharded for [u8; 32] {
 }
 
 impl Sharded for synod_primitives::Txid {
+    /// The byte that is displayed first, so that a prefix is searched in one shard.
     fn shard(&self) -> u8 {
-        self.as_bytes()[0]
+        self.as_bytes()[31]
     }
 }
 
@@ -69,6 +70,12 @@ impl<K: Sharded, V: Clone> SharedMap<K, V> {
         let removed = Arc::make_mut(&mut self.shards[usize::from(key.shard())]).remove(key);
         self.len -= usize::from(removed.is_some());
         removed
+    }
+
+    /// Goes through the keys in the shard of the first of some bytes.
+    pub(super) fn keys_in_shard_of(&self, head: &[u8]) -> impl Iterator<Item = &K> {
+        let shard = head.first().map(|byte| &self.shards[usize::from(*byte)]);
+        shard.into_iter().flat_map(|shard| shard.keys())
     }
 
     pub(super) fn values(&self) -> impl Iterator<Item = &V> {

@@ -8,6 +8,7 @@ use super::arrival_order::ArrivalOrder;
 use super::derived::Derived;
 use super::entry::PoolEntry;
 use super::histogram::FeeHistogram;
+use super::lookup::PoolLookup;
 use super::project::Projection;
 use super::script_entries::{PoolSums, ScriptEntries};
 use super::sharded::SharedMap;
@@ -33,6 +34,7 @@ pub struct PoolView {
     by_script: SharedMap<[u8; 32], Arc<ScriptEntries>>,
     spenders: SharedMap<OutPoint, (Txid, u32)>,
     pub(crate) writes: PoolWrites,
+    pub(crate) lookup: PoolLookup,
     recent: Vec<Txid>,
     /// Those that left without a block since tracking was requested, the newest last.
     left: Vec<Arc<PoolEntry>>,
@@ -58,6 +60,7 @@ impl Clone for PoolView {
             by_script: self.by_script.clone(),
             spenders: self.spenders.clone(),
             writes: self.writes.clone(),
+            lookup: self.lookup.clone(),
             recent: self.recent.clone(),
             left: self.left.clone(),
             arrivals: self.arrivals,
@@ -156,6 +159,20 @@ impl PoolView {
         entries
     }
 
+    /// Lists the ids that are displayed with some bytes first.
+    pub(crate) fn txids_beginning_with(&self, head: &[u8]) -> Vec<Txid> {
+        let txids = self.entries.keys_in_shard_of(head).copied();
+        txids
+            .filter(|txid| crate::terms::reversed(txid.to_bytes()).starts_with(head))
+            .collect()
+    }
+
+    /// Lists the hashes of scripts that begin with some bytes.
+    pub(crate) fn scripts_beginning_with(&self, head: &[u8]) -> Vec<[u8; 32]> {
+        let hashes = self.by_script.keys_in_shard_of(head).copied();
+        hashes.filter(|hash| hash.starts_with(head)).collect()
+    }
+
     /// Lists the transactions that arrived last, the newest first.
     pub fn recent(&self) -> impl Iterator<Item = &Arc<PoolEntry>> {
         self.recent
@@ -200,6 +217,7 @@ impl PoolView {
             entries.sums.apply(effect, 1);
             self.by_script.insert(*script, shared);
         }
+        self.lookup.set(&entry, true);
         if let Some(write) = &entry.write {
             self.writes.insert(entry.arrival, write);
         }
@@ -250,6 +268,7 @@ impl PoolView {
         for (script, effect) in entry.scripts.iter().zip(self.effects(&entry)) {
             self.forget_script(script, (entry.arrival, *txid), effect);
         }
+        self.lookup.set(&entry, false);
         if let Some(write) = &entry.write {
             self.writes.remove(entry.arrival, write);
         }

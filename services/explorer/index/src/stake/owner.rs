@@ -3,7 +3,8 @@
 use serde::Serialize;
 use synod_api::node::StakeTerms;
 use synod_api::{HashHex, KeyHashHex};
-use synod_seal::{OwnerHash, StakeProgram};
+use synod_primitives::TxOut;
+use synod_seal::{OwnerHash, StakeKind, StakeProgram};
 use utoipa::ToSchema;
 
 use super::Staker;
@@ -66,6 +67,8 @@ pub struct OwnerTotals {
     pub unbonding_sat: u64,
     /// Such stake that can be withdrawn now.
     pub released_sat: u64,
+    /// What the mempool adds to its bonded stake; may be negative. No other sum includes it.
+    pub unconfirmed_bonded_sat: i64,
     /// What it lost to slashing.
     pub slashed_sat: u64,
     /// All its rewards as a delegator. A validator's own share goes to its payout address instead.
@@ -119,7 +122,30 @@ impl Snapshot {
         }
         totals.released_rewards_sat = unspent_sat.saturating_sub(totals.locked_rewards_sat);
         totals.withdrawn_rewards_sat = totals.rewards_sat.saturating_sub(unspent_sat);
+        totals.unconfirmed_bonded_sat = self.unconfirmed_bonded_sat(Staker::Owner(owner));
         totals.slashed_sat = self.reader.slashed_sat(Staker::Owner(owner)).await?;
         Ok(totals)
+    }
+
+    /// Returns what the mempool adds to the bonded stake of an owner or a validator.
+    pub fn unconfirmed_bonded_sat(&self, staker: Staker) -> i64 {
+        let sum = |outputs: &[TxOut]| -> i64 {
+            let is_own = |program: StakeProgram| {
+                program.kind == StakeKind::Bonded
+                    && match staker {
+                        Staker::Owner(owner) => program.owner.0 == owner.to_bytes(),
+                        Staker::Validator(delegate) => program.delegate.0 == delegate.to_bytes(),
+                    }
+            };
+            let own = outputs.iter().filter(|it| {
+                StakeProgram::of_script(it.script_pubkey.as_bytes()).is_some_and(is_own)
+            });
+            own.map(|output| output.value.sat()).sum()
+        };
+        let entries = self.pool.lookup.with_staker(staker);
+        entries
+            .filter_map(|txid| self.pool.get(txid))
+            .map(|entry| sum(entry.transaction.outputs()) - sum(&entry.prevouts))
+            .sum()
     }
 }

@@ -61,6 +61,7 @@ impl WriteTx<'_> {
         }
         self.insert_dropped(reorg, &dropped)?;
         self.undo_payloads(fork.height)?;
+        self.undo_references(fork.height + 1)?;
         self.undo_stake(fork.height + 1)?;
         self.undo_totals(fork.height + 1)?;
         for part in &mut self.parts {
@@ -143,6 +144,7 @@ impl WriteTx<'_> {
                 height.into(),
             ],
         )?;
+        self.insert_stale_terms(block)?;
         self.insert_stale_inputs(block)
     }
 

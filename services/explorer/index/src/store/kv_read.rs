@@ -88,6 +88,12 @@ fn version(row: &Row) -> Result<VersionRow, StoreError> {
     })
 }
 
+/// Reads the first column of a row of `kv_versions`.
+fn first_text(row: &Row, column: &'static str) -> Result<String, StoreError> {
+    String::from_utf8(row.get(0)?)
+        .map_err(|error| StoreError::bad_row("kv_versions", column, error))
+}
+
 fn count(limit: usize) -> i64 {
     i64::try_from(limit).unwrap_or(i64::MAX)
 }
@@ -240,5 +246,34 @@ impl Reader {
         let row = query.fetch_optional(&mut self.tx).await?;
         let missing = || StoreError::bad_row("kv_versions", "value", version.number.column());
         kv_rows::text(&row.ok_or_else(missing)?, "value").map(Some)
+    }
+
+    /// Lists the stores in which a key was ever set.
+    pub(crate) async fn kv_stores_with_key(
+        &mut self,
+        key: &str,
+        limit: u32,
+    ) -> Result<Vec<String>, StoreError> {
+        let sql = "SELECT DISTINCT store FROM kv_versions
+                   WHERE key = $1 AND previous IS NULL AND is_deleted = 0 ORDER BY store LIMIT $2";
+        let statement = query(sql).bind(key.as_bytes()).bind(limit);
+        let rows = statement.fetch_all(&mut self.tx).await?;
+        rows.iter().map(|row| first_text(row, "store")).collect()
+    }
+
+    /// Lists the keys of a store's last `limit` deletions that have no value again, the newest first.
+    pub(crate) async fn kv_deleted_keys(
+        &mut self,
+        store: &str,
+        limit: usize,
+    ) -> Result<Vec<String>, StoreError> {
+        let sql = "SELECT key FROM (
+                       SELECT key, tx_id FROM kv_versions WHERE store = $1 AND is_deleted = 1
+                       ORDER BY tx_id DESC LIMIT $2) AS deleted
+                   WHERE NOT EXISTS (SELECT 1 FROM kv_keys WHERE store = $1 AND kv_keys.key = deleted.key)
+                   ORDER BY tx_id DESC";
+        let statement = query(sql).bind(store.as_bytes()).bind(count(limit));
+        let rows = statement.fetch_all(&mut self.tx).await?;
+        rows.iter().map(|row| first_text(row, "key")).collect()
     }
 }

@@ -62,6 +62,8 @@ impl WriteTx<'_> {
         )?;
         if let Some(last) = last.flatten() {
             let last = [last.into()];
+            let sql = "DELETE FROM lost_terms WHERE left_id BETWEEN 1 AND $1";
+            self.tx.run(sql, &last)?;
             self.tx
                 .run("DELETE FROM left_inputs WHERE left_id <= $1", &last)?;
             self.tx
@@ -101,7 +103,7 @@ impl WriteTx<'_> {
             spent.map(move |OutPoint { txid, vout }| [txid.into(), vout.into(), spender.into()])
         });
         self.tx.run_bulk(&INPUTS, rows)?;
-        Ok(())
+        self.insert_left_terms(&Vec::from_iter(entries.iter().map(|it| &it.transaction)))
     }
 
     /// Deletes the records of transactions that left before and came back.
@@ -110,11 +112,15 @@ impl WriteTx<'_> {
             head: "DELETE FROM left_inputs WHERE left_id IN (SELECT id FROM left_transactions WHERE txid IN (",
             tail: "))",
         };
+        const TERMS: Bulk = Bulk {
+            head: "DELETE FROM lost_terms WHERE left_id IN (SELECT id FROM left_transactions WHERE txid IN (",
+            tail: "))",
+        };
         const TRANSACTIONS: Bulk = Bulk {
             head: "DELETE FROM left_transactions WHERE txid IN (",
             tail: ")",
         };
-        for statement in [&INPUTS, &TRANSACTIONS] {
+        for statement in [&INPUTS, &TERMS, &TRANSACTIONS] {
             let txids = entries
                 .iter()
                 .map(|entry| [entry.transaction.txid().into()]);

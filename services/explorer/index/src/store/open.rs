@@ -94,6 +94,11 @@ static SCHEMA: Schema = Schema::new(
             "running totals",
             include_str!("../../../../../migrations/explorer/0015_running_totals.sql"),
         ),
+        (
+            16,
+            "search",
+            include_str!("../../../../../migrations/explorer/0016_search.sql"),
+        ),
     ],
 );
 

@@ -25,7 +25,7 @@ impl WriteTx<'_> {
         Ok(())
     }
 
-    /// Stores the inputs of one block that an earlier release disconnected; false if none is left.
+    /// Stores the inputs and terms of one block that an earlier release disconnected; false if none is left.
     pub(super) fn apply_stale_backlog(&self) -> Result<bool, StoreError> {
         let sql = "SELECT raw FROM stale_backlog JOIN stale_blocks USING (hash) LIMIT 1";
         let Some(raw) = self.tx.first(sql, &[], |row| row.get::<Vec<u8>>(0))? else {
@@ -34,6 +34,7 @@ impl WriteTx<'_> {
         let block = Block::decode(&raw.into());
         let block = block.map_err(|_| StoreError::bad_row("stale_blocks", "raw", ""))?;
         self.insert_stale_inputs(&block)?;
+        self.insert_stale_terms(&block)?;
         let sql = "DELETE FROM stale_backlog WHERE hash = $1";
         self.tx.run(sql, &[block.hash().as_bytes()[..].into()])?;
         Ok(true)

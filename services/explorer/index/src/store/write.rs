@@ -35,6 +35,7 @@ impl WriteTx<'_> {
         self.write_unspent(part, &batch)?;
         self.write_history(part, &batch.take_history())?;
         self.note_recent(part, &batch);
+        self.write_references(&batch.references)?;
         self.write_stake(&batch.stake)?;
         if batch
             .blocks

@@ -174,6 +174,8 @@ impl Writer {
              DELETE FROM left_inputs; DELETE FROM addresses; DELETE FROM audits;
              DELETE FROM mempool_history; DELETE FROM kv_writes; DELETE FROM kv_stores;
              DELETE FROM kv_versions; DELETE FROM kv_keys; DELETE FROM kv_backlog;
+             DELETE FROM payment_references; DELETE FROM reference_backlog;
+             DELETE FROM lost_terms; DELETE FROM left_backlog;
              DELETE FROM stale_inputs; DELETE FROM stale_backlog;",
         )?;
         tx.commit()
@@ -273,6 +275,8 @@ impl WriteTx<'_> {
     /// The database failed.
     pub(crate) fn apply_backlog(&self) -> Result<bool, StoreError> {
         Ok(self.apply_payload_backlog()?
+            || self.apply_reference_backlog()?
+            || self.apply_left_backlog()?
             || self.apply_stake_backlog()?
             || self.apply_stale_backlog()?
             || self.extend_totals()?)

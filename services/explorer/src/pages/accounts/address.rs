@@ -27,7 +27,7 @@ use crate::state::access::WithRole;
 use crate::texts::Texts;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;
-use crate::views::search::search_input;
+use crate::views::search::input::refusal;
 
 /// Rows of history on one page.
 const PAGE: u32 = ROWS as u32;
@@ -130,7 +130,7 @@ pub(crate) async fn address(
 ) -> Response {
     let t = visit.language.texts();
     let Ok(address) = Address::parse(&text, ADDRESSES) else {
-        let reason = search_input::refusal(&text, t).unwrap_or(t.search_none);
+        let reason = refusal(&text, t).unwrap_or(t.search_none);
         return not_found_page(&explorer, &visit, t.not_found, reason);
     };
     let script = address.script_pubkey();
@@ -276,14 +276,17 @@ async fn history(
     // What is confirmed follows when all that is not was shown.
     let seen = cursor.pending.saturating_add(rows.len());
     let older = if before.is_none() && snapshot.pool.of_script(key).nth(seen).is_some() {
-        Some(format!("{}?pending={seen}{coins_part}", subject.path))
+        Some(format!(
+            "{}?pending={seen}{coins_part}#history",
+            subject.path
+        ))
     } else {
         let history = snapshot.script_history(key, before, PAGE).await?;
         rows.extend(change_rows(explorer, snapshot, &history, t).await?);
         let last = history.last().filter(|_| history.len() == PAGE as usize);
         last.map(|row| {
             let last = cursor_of(row.number);
-            format!("{}?before={last}{coins_part}", subject.path)
+            format!("{}?before={last}{coins_part}#history", subject.path)
         })
     };
     Ok(History {

@@ -13,12 +13,14 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::Staker;
 use synod_explorer_index::store::TxNumber;
 use synod_explorer_index::text;
+use synod_references::spreadsheet::Marking;
 use synod_service::page::Paged;
 
 use super::{scan, wallet};
 use crate::pages::common::failure::{PageQuery, PageResult, page_or_error, refusal_page};
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::common::references::{ReferenceQuery, cell, columns};
 use crate::pages::common::table::{BATCH, Columns, optional, plain, stream};
 use crate::pages::stake::{history_error_page, operation_label};
 use crate::state::Explorer;
@@ -30,7 +32,12 @@ use crate::views::wallet_scan::GapLimit;
 
 impl OpenStatement {
     /// Sends the entries between a row for the opening and one for the closing balance.
-    async fn download(self, explorer: &Explorer, visit: &Visit) -> PageResult {
+    async fn download(
+        self,
+        explorer: &Explorer,
+        visit: &Visit,
+        marking: Option<Marking>,
+    ) -> PageResult {
         if self.scan.is_some_and(|scan| !scan.is_complete) {
             return Ok(scan::incomplete_page(explorer, visit));
         }
@@ -44,6 +51,10 @@ impl OpenStatement {
             let (mut rows, next) = snapshot
                 .statement_entries(&account, from..end, BATCH)
                 .await?;
+            for row in rows.iter_mut().filter(|row| !row.references.is_empty()) {
+                let text = cell(Some(&row.references.join("; ")), marking);
+                row.references = Vec::from_iter(text);
+            }
             if from == start {
                 rows.insert(0, balance("opening", totals.opening_sat));
             }
@@ -55,13 +66,16 @@ impl OpenStatement {
         stream(
             explorer,
             "statement",
-            COLUMNS,
+            columns(COLUMNS, marking),
             (self.snapshot, (self.account, start)),
             read,
         )
         .await
     }
 }
+
+/// The references that a row of the page shows.
+const SHOWN_REFERENCES: usize = 3;
 
 const COLUMNS: Columns<'_, StatementEntry> = &[
     ("time", &|row| {
@@ -77,6 +91,7 @@ const COLUMNS: Columns<'_, StatementEntry> = &[
     ("transfer_sat", &|row| plain(row.transfer_sat)),
     ("slashed_sat", &|row| plain(row.slashed_sat)),
     ("balance_sat", &|row| plain(row.balance_sat)),
+    ("reference", &|row| optional(row.references.first())),
 ];
 
 /// The subject, and where the page begins.
@@ -120,6 +135,8 @@ struct StatementView<'a> {
     is_validator: bool,
     /// Whether it is of a wallet whose stake is unknown.
     lacks_owner: bool,
+    received: Option<Html>,
+    sent: Option<Html>,
     statement: AccountStatement,
     csv: String,
     first: Option<String>,
@@ -129,6 +146,28 @@ struct StatementView<'a> {
 impl StatementView<'_> {
     fn amount(entry: &StatementEntry) -> Html {
         html::change(entry.reward_sat + entry.transfer_sat - entry.slashed_sat)
+    }
+
+    /// Returns the link to the file with references, if the page shows any.
+    fn csv_with_references(&self) -> Option<String> {
+        let mut entries = self.statement.items.iter();
+        let has_reference = entries.any(|entry| !entry.references.is_empty());
+        has_reference.then(|| format!("{}&references=true", self.csv))
+    }
+
+    /// Counts the references of a batch that are not shown.
+    fn more_references(&self, entry: &StatementEntry) -> Html {
+        match entry.references.len().saturating_sub(SHOWN_REFERENCES) {
+            0 => Html::default(),
+            count => html::sentence(
+                self.page.t.lists.and_more,
+                &[("count", html::text(&plain(count)))],
+            ),
+        }
+    }
+
+    fn shown_references(entry: &StatementEntry) -> &[String] {
+        &entry.references[..entry.references.len().min(SHOWN_REFERENCES)]
     }
 
     fn label(&self, entry: &StatementEntry) -> &'static str {
@@ -151,6 +190,7 @@ pub(crate) async fn statement(
     visit: Visit,
     PageQuery(query): PageQuery<StatementQuery>,
     PageQuery(dates): PageQuery<Dates>,
+    PageQuery(references): PageQuery<ReferenceQuery>,
 ) -> Response {
     let t = visit.language.texts();
     let wallet = if query.ignores_q() {
@@ -182,7 +222,7 @@ pub(crate) async fn statement(
         match OpenStatement::new(&explorer, &subject, &dates, t).await? {
             Err(reason) => Ok(wallet::invalid_page(&explorer, &visit, &reason)),
             Ok(open) if visit.path.starts_with("/statement.csv") => {
-                open.download(&explorer, &visit).await
+                open.download(&explorer, &visit, references.marking()).await
             }
             Ok(open) => {
                 let found = open.page(query.cursor, ROWS as u32).await?;
@@ -256,6 +296,8 @@ fn show(
         days: dates.days(),
         is_validator: kind == "validator",
         lacks_owner: kind == "wallet" && owner.is_none(),
+        received: found.body.received_sat.map(html::amount),
+        sent: found.body.sent_sat.map(html::amount),
         statement: found.body,
         csv: dates.link("/statement.csv", &parameters, None),
         first: is_continued.then(|| dates.link("/statement", &parameters, None)),

@@ -5,26 +5,24 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{WalletAddress, WalletScan};
+use synod_explorer_index::explore::{ImmatureCoin, WalletAddress, WalletScan};
 use synod_explorer_index::text;
 
 use super::scan::{self, branch_and_index};
 use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::parts::TxRow;
+use crate::pages::common::parts::omitted;
 use crate::pages::common::table::{coins, download, name_of, optional, plain, untrusted};
 use crate::pages::transaction::inputs_outputs::owner_with_address;
-use crate::pages::transaction::summary::Progress;
+use crate::pages::transaction::summary::{self, Progress};
 use crate::state::Explorer;
 use crate::state::wallet_names::is_demo_wallet;
 use crate::views::filter::unless_empty;
 use crate::views::paths::{ROWS, encode};
 use crate::views::scripts::address_of;
 use crate::views::wallet_scan::{self, GapLimit};
-
-/// The transactions that are listed.
-const LATEST: u32 = 20;
+use crate::views::wallets::WalletSummary;
 
 /// Whose addresses, and which of them.
 #[derive(Deserialize)]
@@ -45,6 +43,31 @@ struct Row {
     tx_count: String,
 }
 
+/// A transaction, and what it did to the wallet.
+struct HistoryRow {
+    link: Html,
+    change: Html,
+    payment: Html,
+    status: Html,
+}
+
+/// A coin that cannot be spent yet.
+struct CoinRow {
+    link: Html,
+    amount: Html,
+    spendable_height: String,
+}
+
+impl CoinRow {
+    fn of(coin: &ImmatureCoin) -> Self {
+        Self {
+            link: html::link("tx", &coin.txid),
+            amount: html::amount(coin.amount_sat),
+            spendable_height: text::grouped(coin.spendable_height.into()),
+        }
+    }
+}
+
 #[derive(Template)]
 #[template(path = "wallet.html")]
 struct WalletPage {
@@ -55,8 +78,11 @@ struct WalletPage {
     is_demo: bool,
     has_unnamed_addresses: bool,
     stake_owner: Option<String>,
-    history: Vec<TxRow>,
+    history: Vec<HistoryRow>,
     confirmed: Html,
+    immature: Option<Html>,
+    immature_coins: Vec<CoinRow>,
+    omitted_coins: Html,
     pending: Option<Html>,
     received: Html,
     used: String,
@@ -118,10 +144,26 @@ async fn render(
         (true, false) => return Ok(scan::incomplete_page(explorer, visit)),
         (false, _) => {}
     }
-    let latest = found.snapshot.wallet_txs(addresses, LATEST).await?;
+    let sums = WalletSummary::read(explorer, &mut found).await?;
     let progress = Progress::of(explorer, &found.snapshot, t);
-    let history = TxRow::list(&latest, explorer, t, |view| progress.linked_words(view));
-    Ok(show(explorer, visit, asked, &found.wallet, history))
+    let history = sums
+        .latest
+        .iter()
+        .zip(&sums.net_sat)
+        .map(|(view, sat)| HistoryRow {
+            link: html::link("tx", &view.transaction.txid().to_string()),
+            change: html::change(*sat),
+            payment: summary::payment(view, explorer, t),
+            status: progress.linked_words(view),
+        });
+    Ok(show(
+        explorer,
+        visit,
+        asked,
+        &found.wallet,
+        &sums,
+        history.collect(),
+    ))
 }
 
 fn show(
@@ -129,15 +171,18 @@ fn show(
     visit: &Visit,
     asked: &WalletQuery,
     wallet: &WalletScan,
-    history: Vec<TxRow>,
+    sums: &WalletSummary,
+    history: Vec<HistoryRow>,
 ) -> Response {
     let (t, found) = (visit.language.texts(), &wallet.addresses);
     let from = asked.from.min(found.len().saturating_sub(1)) / ROWS * ROWS;
     let end = (from + ROWS).min(found.len());
     let query = format!("{}{}", encode(&asked.q), scan::parameter(asked.gap_limit));
-    let href = |from: usize| format!("/wallet?q={query}&from={from}");
-    let sum = |value: fn(&WalletAddress) -> i64| found.iter().map(value).sum::<i64>();
-    let pending = sum(|it| it.sums.pending_sat());
+    let href = |from: usize| format!("/wallet?q={query}&from={from}#addresses");
+    let (pending, immature) = (
+        sums.unconfirmed_sat,
+        sums.immature.as_deref().unwrap_or_default(),
+    );
     let row = |it: &WalletAddress| Row {
         index: branch_and_index(&it.branch, it.index),
         who: owner_with_address(&it.script, &explorer.names, t),
@@ -157,9 +202,12 @@ fn show(
         has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
         stake_owner: explorer.names.stake_owner(&asked.q),
         history,
-        confirmed: html::amount(sum(|it| it.sums.confirmed_sat())),
+        confirmed: html::amount(sums.confirmed_sat),
+        immature: sums.immature_sat().filter(|sat| *sat > 0).map(html::amount),
+        immature_coins: immature.iter().take(ROWS).map(CoinRow::of).collect(),
+        omitted_coins: omitted(immature.len().saturating_sub(ROWS), t),
         pending: (pending != 0).then(|| html::change(pending)),
-        received: html::amount(sum(|it| it.sums.chain.funded_sat)),
+        received: html::amount(sums.received_sat),
         used: text::grouped(used as u64),
         gap_limit: wallet.report.gap_limit,
         scan: scan::note(&wallet.report, t),

@@ -13,6 +13,7 @@ use super::unknown_filter::FilterNames;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 use crate::views::filter::{NO_DATE, REVERSED};
+use crate::views::transactions::filters::BAD_REFERENCE;
 use crate::views::wallet_scan::BAD_GAP;
 
 /// A page that says what went wrong.
@@ -65,6 +66,9 @@ pub(crate) fn error_page(
         }
         StatusCode::BAD_REQUEST if refusal.text.ends_with(BAD_GAP) => {
             (t.bad_request, t.lists.bad_gap_limit.to_owned())
+        }
+        StatusCode::BAD_REQUEST if refusal.text.ends_with(BAD_REFERENCE) => {
+            (t.bad_request, t.search_page.bad_reference.to_owned())
         }
         StatusCode::SERVICE_UNAVAILABLE => (t.unavailable, t.unavailable_text.to_owned()),
         StatusCode::BAD_REQUEST if refusal.text.ends_with(REVERSED) => {

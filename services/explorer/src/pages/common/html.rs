@@ -244,8 +244,14 @@ pub(crate) fn short(hash: &str) -> Html {
     if !is_plain {
         return text(hash);
     }
-    let (head, more) = hash[..10].split_at(6);
-    let (less, tail) = hash[hash.len() - 8..].split_at(2);
+    // The narrow form must be enough for a search, and witness addresses share their first six characters.
+    let (first, last) = if hash.starts_with("bcrt1") {
+        (9, 4)
+    } else {
+        (6, 6)
+    };
+    let (head, more) = hash[..10].split_at(first);
+    let (less, tail) = hash[hash.len() - 8..].split_at(8 - last);
     Html::of(&Short {
         hash,
         head,

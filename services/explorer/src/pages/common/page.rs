@@ -259,6 +259,16 @@ impl Page {
         self
     }
 
+    /// The path of the API route, without a query that is too long to read.
+    pub(crate) fn api_label(&self) -> String {
+        const MAX_QUERY: usize = 80;
+        let api = self.api.as_deref().unwrap_or_default();
+        match api.split_once('?') {
+            Some((path, query)) if query.len() > MAX_QUERY => format!("{path}?…"),
+            _ => api.to_owned(),
+        }
+    }
+
     /// Links the API call only where this network's engine serves it.
     pub(crate) fn api_if(mut self, is_served: bool, path: &str) -> Self {
         self.api = is_served.then(|| path.to_owned());

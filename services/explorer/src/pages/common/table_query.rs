@@ -41,7 +41,7 @@ fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
     let path = Vec::from_iter(stem?.split('/').skip(1));
     Some(match path[..] {
         ["transactions"] => [PERIOD, FILTERS].concat(),
-        ["payments"] => [PERIOD, FILTERS, references::PARAMETERS].concat(),
+        ["payments"] => [PERIOD, FILTERS, &["reference"], references::PARAMETERS].concat(),
         ["tx", _, "outputs"] | ["address" | "scripthash", _, "unspent"] => {
             references::PARAMETERS.to_vec()
         }
@@ -49,6 +49,7 @@ fn parameters(uri: &Uri) -> Option<Vec<&'static str>> {
             PERIOD,
             &["address", "wallet", "owner", "validator"],
             wallet_parameters(uri),
+            references::PARAMETERS,
         ]
         .concat(),
         ["miners"] => [PERIOD, &["span"]].concat(),

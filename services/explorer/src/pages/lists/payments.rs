@@ -15,7 +15,7 @@ use crate::pages::common::table::{BATCH, Columns, optional, plain, stream, untru
 use crate::state::Explorer;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;
-use crate::views::transactions::filters::Filters;
+use crate::views::transactions::filters::{Filters, ReferenceFilter};
 use crate::views::transactions::payments::{OutputPayment, Position, read};
 
 const COLUMNS: Columns<'_, OutputPayment> = &[
@@ -39,11 +39,15 @@ pub(crate) async fn table(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
+    PageQuery(reference): PageQuery<ReferenceFilter>,
     PageQuery(dates): PageQuery<Dates>,
     PageQuery(query): PageQuery<ReferenceQuery>,
 ) -> Response {
     let marking = query.marking();
-    let (filter, names) = (filters.resolve(&dates, &explorer), explorer.names.clone());
+    let (filter, names) = (
+        reference.restrict(filters.resolve(&dates, &explorer)),
+        explorer.names.clone(),
+    );
     let batch = move |snapshot, start| {
         let (filter, names) = (filter.clone(), names.clone());
         async move {
@@ -98,6 +102,7 @@ pub(crate) async fn show(
     State(explorer): State<Explorer>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
+    PageQuery(reference): PageQuery<ReferenceFilter>,
     PageQuery(dates): PageQuery<Dates>,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
@@ -105,11 +110,11 @@ pub(crate) async fn show(
         visit.language.texts(),
         start.cursor.and_then(|text| text.parse().ok()),
     );
-    let link = |path, cursor: Option<Position>| filters.link(&dates, path, cursor);
+    let link = |path, cursor: Option<Position>| reference.link(filters.link(&dates, path, cursor));
     let outcome = async {
         let (snapshot, filter) = (
             explorer.snapshot().await?,
-            filters.resolve(&dates, &explorer),
+            reference.restrict(filters.resolve(&dates, &explorer)),
         );
         let (rows, next) = read(
             snapshot,
@@ -123,7 +128,7 @@ pub(crate) async fn show(
             page: Page::new(&explorer, &visit, t.lists.by_output)
                 .in_section("transactions")
                 .api(link("/v1/payments", cursor)),
-            form: filters.form(&dates, "/payments", &explorer, t),
+            form: filters.form(&dates, "/payments", Some(reference.text()), &explorer, t),
             rows,
             csv: link("/payments.csv", None),
             newest: cursor.map(|_| link("/payments", None)),

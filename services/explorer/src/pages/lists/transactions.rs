@@ -22,14 +22,25 @@ use crate::views::transactions::filters::Filters;
 use crate::views::transactions::{Counterparty, TransactionSummary};
 
 impl Filters {
-    pub(crate) fn form(&self, dates: &Dates, path: &str, explorer: &Explorer, t: &Texts) -> Html {
+    pub(crate) fn form(
+        &self,
+        dates: &Dates,
+        path: &str,
+        reference: Option<&str>,
+        explorer: &Explorer,
+        t: &Texts,
+    ) -> Html {
         Html::of(&FilterForm {
             t,
             path,
-            is_set: self.kind.is_some() || self.address.is_some() || self.is_unconfirmed(),
+            is_set: self.kind.is_some()
+                || self.address.is_some()
+                || self.is_unconfirmed()
+                || reference.is_some_and(|it| !it.is_empty()),
             kinds: kind_choices(&self.resolve(dates, explorer), t),
             is_unconfirmed: self.is_unconfirmed(),
             address: self.address.as_ref().map_or("", |address| &address.text),
+            reference,
             days: dates.days(),
         })
     }
@@ -45,6 +56,8 @@ struct FilterForm<'a> {
     kinds: Vec<KindChoice>,
     is_unconfirmed: bool,
     address: &'a str,
+    /// `None` for a list without this filter.
+    reference: Option<&'a str>,
     days: [String; 2],
 }
 
@@ -137,7 +150,7 @@ async fn show(
         page: Page::new(explorer, visit, t.transactions)
             .in_section("transactions")
             .api(link("/v1/transactions", cursor)),
-        form: filters.form(dates, "/transactions", explorer, t),
+        form: filters.form(dates, "/transactions", None, explorer, t),
         payments: link("/payments", None),
         is_unconfirmed: filter.is_unconfirmed,
         unconfirmed_count: snapshot.pool.len(),

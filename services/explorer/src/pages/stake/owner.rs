@@ -117,12 +117,20 @@ impl OwnerView {
                 .api(sections.dates.link(&sections.json, &[], None)),
             title,
             owner: report.owner,
-            stake: vec![
+            stake: [
                 rich(t.bonded, amount(totals.bonded_sat)),
                 rich(t.standing_unbonding, amount(totals.unbonding_sat)),
                 rich(words.withdrawable, amount(totals.released_sat)),
                 rich(words.lost, amount(totals.slashed_sat)),
-            ],
+            ]
+            .into_iter()
+            .chain((totals.unconfirmed_bonded_sat != 0).then(|| {
+                rich(
+                    t.lists.unconfirmed_bonded,
+                    html::change(totals.unconfirmed_bonded_sat),
+                )
+            }))
+            .collect(),
             rewards: [
                 rich(words.earned, amount(totals.rewards_sat)),
                 rich(words.locked, amount(totals.locked_rewards_sat)),

@@ -129,6 +129,10 @@ impl ValidatorView {
             ),
             None => (html::badge("quiet", t.staking.unregistered), Vec::new()),
         };
+        if report.unconfirmed_bonded_sat != 0 {
+            let change = html::change(report.unconfirmed_bonded_sat);
+            stake.push(rich(t.lists.unconfirmed_bonded, change));
+        }
         stake.push(rich(t.staking.lost, amount(report.slashed_sat)));
         Self {
             is_overview: sections.is_overview(),

@@ -2,11 +2,13 @@
 
 use serde::Deserialize;
 use synod_explorer_index::explore::{TxFilter, TxKind};
+use synod_references::Reference;
 use utoipa::{IntoParams, ToSchema};
 
 use super::has_stake;
 use crate::state::Explorer;
 use crate::views::filter::{Dates, ScriptId, unless_empty};
+use crate::views::paths::encode;
 
 /// The filters of the list.
 #[derive(Deserialize, IntoParams)]
@@ -39,6 +41,7 @@ impl Filters {
             kind: self.kind,
             period: dates.seconds(),
             script: self.address.as_ref().map(|address| address.key),
+            reference: None,
             is_unconfirmed: self.is_unconfirmed(),
             has_stake: has_stake(explorer),
         }
@@ -63,5 +66,54 @@ impl Filters {
             &others,
             cursor.map(|cursor| cursor.to_string()).as_deref(),
         )
+    }
+}
+
+pub(crate) const BAD_REFERENCE: &str =
+    "expected a reference of at most 35 bytes, without control characters";
+
+/// The filter that only payments have.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ReferenceFilter {
+    /// Only the outputs with exactly this reference. Anyone can publish any reference, so check the recipient and the amount.
+    #[serde(default, deserialize_with = "unless_empty")]
+    #[param(value_type = Option<String>, example = "INV-1002")]
+    reference: Option<WantedReference>,
+}
+
+#[derive(Deserialize)]
+#[serde(try_from = "String")]
+struct WantedReference(Reference);
+
+impl TryFrom<String> for WantedReference {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let reference = text.trim_matches(' ').parse();
+        reference.map(Self).map_err(|_| BAD_REFERENCE)
+    }
+}
+
+impl ReferenceFilter {
+    /// Returns the reference; empty if there is none.
+    pub(crate) fn text(&self) -> &str {
+        self.reference.as_ref().map_or("", |it| it.0.as_str())
+    }
+
+    pub(crate) fn restrict(&self, filter: TxFilter) -> TxFilter {
+        TxFilter {
+            reference: self.reference.as_ref().map(|it| it.0.clone()),
+            ..filter
+        }
+    }
+
+    /// Appends the reference to a link.
+    pub(crate) fn link(&self, link: String) -> String {
+        let separator = if link.contains('?') { '&' } else { '?' };
+        match self.reference {
+            Some(_) => format!("{link}{separator}reference={}", encode(self.text())),
+            None => link,
+        }
     }
 }

@@ -98,6 +98,10 @@ fn payments_of(
             {
                 return None;
             }
+            let reference = references.get(&(vout as usize));
+            if filter.reference.is_some() && reference != filter.reference.as_ref() {
+                return None;
+            }
             let address = address_of(script);
             Some(OutputPayment {
                 time: view.time()?,
@@ -110,7 +114,7 @@ fn payments_of(
                 amount_sat: output.value.sat(),
                 is_change: change.contains(script),
                 largest_sender: sender.clone(),
-                reference: references.get(&(vout as usize)).map(ToString::to_string),
+                reference: reference.map(ToString::to_string),
             })
         })
 }

@@ -85,6 +85,31 @@ impl Snapshot {
         })
     }
 
+    /// Lists the keys of the last `limit` deletions that are still absent, the newest first.
+    pub async fn kv_deleted_keys(
+        &mut self,
+        store: &OpenStore,
+        limit: usize,
+    ) -> Result<Vec<String>, StoreError> {
+        let confirmed = self.reader.kv_deleted_keys(&store.body.name, limit).await?;
+        let (pending, mut keys) = (&store.pending.versions, Vec::new());
+        for (key, versions) in pending {
+            if versions
+                .last()
+                .is_some_and(|it| it.change().value.is_none())
+            {
+                keys.push(key.clone());
+            }
+        }
+        keys.truncate(limit);
+        for key in confirmed {
+            if keys.len() < limit && !pending.contains_key(&key) && !keys.contains(&key) {
+                keys.push(key);
+            }
+        }
+        Ok(keys)
+    }
+
     /// Lists the versions of a key that are older than `before`, newest first; `None` if that write is gone. The cursor is
     /// the last version.
     pub fn kv_history<'s>(

@@ -18,6 +18,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../../migrations/explorer-postgres/0009_signed_webhooks.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0010_node_changes.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0011_running_totals.sql"),
+    include_str!("../../../../../../migrations/explorer-postgres/0012_search.sql"),
 ];
 
 fn newest() -> i64 {

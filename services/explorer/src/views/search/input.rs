@@ -1,6 +1,7 @@
 //! Normalizes and classifies search input.
 
 use synod_explorer_index::ADDRESSES;
+use synod_primitives::hex;
 use synod_script::{Address, AddressError};
 
 use crate::texts::Texts;
@@ -9,6 +10,58 @@ use crate::texts::Texts;
 const MAX_INPUT: usize = 4000;
 /// Characters of a hash or address from which on its part is looked for.
 const LEAST_PART: usize = 6;
+
+/// The most characters of a name.
+const MAX_NAME: usize = 80;
+
+/// What a visitor has typed, in the forms that are searched for.
+pub(super) struct Input {
+    /// As it was typed, for names, the keys of records and references.
+    pub(super) text: String,
+    /// Without what surrounds an id in a link, and without the index of an output.
+    pub(super) id: String,
+    pub(super) vout: Option<u32>,
+    pub(super) height: Option<u64>,
+    pub(super) part: Option<Part>,
+}
+
+impl Input {
+    pub(super) fn new(typed: &str) -> Self {
+        let cleaned = clean(typed);
+        let output = cleaned.rsplit_once(':').and_then(|(txid, vout)| {
+            Part::parse(txid)?.bytes()?;
+            Some((txid, vout.parse::<u32>().ok()?))
+        });
+        let id = output.map_or(cleaned.as_str(), |(txid, _)| txid);
+        let digits = id.replace([' ', '_', ',', '\u{202f}'], "");
+        // With a leading zero, it is a part of a hash or a reference.
+        let height = digits.parse::<u64>().ok();
+        Self {
+            text: unquoted(typed),
+            vout: output.map(|(_, vout)| vout),
+            height: height.filter(|it| it.to_string() == digits && output.is_none()),
+            part: Part::parse(id),
+            id: id.to_owned(),
+        }
+    }
+
+    /// Returns false for a whole hash, which no search for a name should delay.
+    pub(super) fn may_be_name(&self) -> bool {
+        self.text.chars().count() <= MAX_NAME && hex::decode_array::<32>(&self.id).is_err()
+    }
+
+    /// Explains why a number or a hash has found nothing.
+    pub(super) fn why_not_found(&self, t: &Texts) -> Option<&'static str> {
+        let is_hex = self.id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        match (self.height, self.id.len()) {
+            (Some(_), 4..LEAST_PART) => Some(t.search_page.above_tip_or_short),
+            (Some(_), _) => Some(t.above_tip),
+            (None, 1..LEAST_PART) if is_hex => Some(t.search_page.too_short),
+            (None, 64) if is_hex && self.vout.is_none() => Some(t.search_page.unknown_hash),
+            (None, _) => None,
+        }
+    }
+}
 
 /// The beginning of a hash or address, and its end where the middle was left out.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,6 +90,13 @@ impl Part {
         })
     }
 
+    /// Returns the whole bytes that a hash is written with first and last; `None` if it is no part of a hash.
+    pub(crate) fn bytes(&self) -> Option<(Vec<u8>, Vec<u8>)> {
+        let head = hex::decode(&self.head[..self.head.len() / 2 * 2]).ok()?;
+        let tail = hex::decode(&self.tail[self.tail.len() % 2..]).ok()?;
+        (head.len() <= 32).then_some((head, tail))
+    }
+
     /// Returns whether it is a part of a whole text.
     pub(crate) fn fits(&self, whole: &str) -> bool {
         let whole = whole.to_ascii_lowercase();
@@ -44,15 +104,19 @@ impl Part {
     }
 }
 
-/// Normalizes pasted input: without quotes, a payment link's address, a web link's
-/// last part.
-pub(crate) fn clean(text: &str) -> String {
+/// Removes the spaces and quotes around pasted input.
+pub(crate) fn unquoted(text: &str) -> String {
     let is_around = |it: char| it.is_whitespace() || "\"'`“”„‘’«»<>".contains(it);
-    let text: String = text
-        .trim_matches(is_around)
-        .chars()
-        .take(MAX_INPUT)
-        .collect();
+    let text = text.trim_matches(is_around);
+    text.chars().take(MAX_INPUT).collect()
+}
+
+/// Takes an id out of a payment link, a web link or `addr(…)`.
+fn clean(text: &str) -> String {
+    let text = unquoted(text);
+    if let Some(rest) = text.strip_prefix("addr(") {
+        return rest.split(')').next().unwrap_or_default().to_owned();
+    }
     let without = |text: &str, start: &str| {
         let head = text.get(..start.len())?;
         let is_same = head.eq_ignore_ascii_case(start);
@@ -77,16 +141,52 @@ pub(crate) fn clean(text: &str) -> String {
 }
 
 fn is_descriptor(text: &str) -> bool {
-    const KINDS: [&str; 9] = [
-        "wpkh(", "pkh(", "pk(", "sh(", "wsh(", "tr(", "combo(", "addr(", "multi(",
+    const KINDS: [&str; 11] = [
+        "wpkh(",
+        "pkh(",
+        "pk(",
+        "sh(",
+        "wsh(",
+        "tr(",
+        "rawtr(",
+        "raw(",
+        "combo(",
+        "multi(",
+        "sortedmulti(",
     ];
     KINDS.iter().any(|kind| text.starts_with(kind))
 }
 
+/// Returns the descriptors in an exported file, one a line; `None` if the text is no such file.
+pub(crate) fn descriptors_in_file(text: &str) -> Option<String> {
+    if !text.trim_start().starts_with(['{', '[']) && !text.trim_start().starts_with("BSMS ") {
+        return None;
+    }
+    let mut found: Vec<String> = Vec::new();
+    for word in text.split(|it: char| it == '"' || it.is_whitespace()) {
+        // BSMS (BIP129) abbreviates the two usual branches, and its checksum is that of the abbreviation.
+        let descriptor = match word.split('#').next().filter(|it| it.contains("/**")) {
+            Some(template) => template.replace("/**", "/<0;1>/*"),
+            None => word.to_owned(),
+        };
+        if is_descriptor(word) && !found.contains(&descriptor) {
+            found.push(descriptor);
+        }
+    }
+    (!found.is_empty()).then(|| found.join("\n"))
+}
+
+/// Returns the descriptors or the extended public key in the input.
+pub(super) fn wallet(input: &Input) -> Option<String> {
+    let id = &input.id;
+    let is_wallet = is_descriptor(id) || extended_key(id).is_some_and(|key| key.len() > 100);
+    descriptors_in_file(&input.text).or_else(|| is_wallet.then(|| id.clone()))
+}
+
 /// Explains why recognizable input has no page.
 pub(crate) fn refusal(text: &str, t: &Texts) -> Option<&'static str> {
-    if is_secret(text) {
-        return Some(t.search_secret);
+    if extended_key(text).is_some_and(|key| key.len() > 20 && !key.contains(' ')) {
+        return Some(t.search_page.invalid_key);
     }
     match Address::parse(text, ADDRESSES) {
         Err(AddressError::OtherNetwork { .. }) => Some(t.wrong_network),
@@ -96,27 +196,10 @@ pub(crate) fn refusal(text: &str, t: &Texts) -> Option<&'static str> {
     }
 }
 
-/// Returns whether text is a descriptor or an extended public key.
-pub(crate) fn is_wallet(text: &str) -> bool {
-    !is_secret(text) && (is_descriptor(text) || is_extended(text, "pub"))
-}
-
-/// Returns whether text is an extended key (BIP32), perhaps with its origin before it.
-fn is_extended(text: &str, kind: &str) -> bool {
-    let key = text.rsplit(']').next().unwrap_or_default();
-    key.len() > 100 && key.get(1..4) == Some(kind)
-}
-
-/// Returns whether text spends coins: a private key, a descriptor with one, or seed words.
-pub(crate) fn is_secret(text: &str) -> bool {
-    let words = text.split_whitespace();
-    let is_word = |word: &str| word.len() > 2 && word.bytes().all(|it| it.is_ascii_lowercase());
-    let are_words = words.clone().count() >= 12 && words.clone().all(is_word);
-    let parsed = Address::parse(text, ADDRESSES);
-    are_words
-        || is_extended(text, "prv")
-        || is_descriptor(text) && text.contains("prv")
-        || matches!(parsed, Err(AddressError::Length(33 | 34)))
+/// Returns what begins like an extended public key (BIP32), without the origin before it.
+fn extended_key(text: &str) -> Option<&str> {
+    let key = text.rsplit(']').next()?;
+    (key.get(1..4) == Some("pub")).then_some(key)
 }
 
 /// Returns whether text begins like a witness address and is about as long as one, or longer.
@@ -132,7 +215,8 @@ fn is_whole_witness(text: &str) -> bool {
 
 /// Returns whether text looks like a whole address of the older form.
 fn is_whole_base58(text: &str) -> bool {
-    let begins = text.starts_with(['m', 'n', '2', '1', '3']);
+    let is_hex = text.bytes().all(|it| it.is_ascii_hexdigit());
+    let begins = text.starts_with(['m', 'n', '2', '1', '3']) && !is_hex;
     begins && (26..=36).contains(&text.len()) && text.bytes().all(|it| it.is_ascii_alphanumeric())
 }
 
@@ -155,6 +239,7 @@ mod tests {
             ("https://host.example/tx/00ff?x=1#y", "00ff"),
             ("HTTP://host.example/address/abc/", "abc"),
             ("wpkh(tpub/0/*)#abc", "wpkh(tpub/0/*)#abc"),
+            ("addr(bcrt1qabc)#abc", "bcrt1qabc"),
         ] {
             assert_eq!(clean(text), expected);
         }
@@ -166,7 +251,6 @@ mod tests {
         let t = Language::English.texts();
         let wrong = ADDRESS.replace("w508", "w509");
         let tpub = format!("tpub{}", "D".repeat(107));
-        let words = ["abandon"; 12].join(" ");
         for (text, expected) in [
             (&*wrong, Some(t.search_mistyped)),
             (&wrong.to_uppercase(), Some(t.search_mistyped)),
@@ -179,13 +263,8 @@ mod tests {
                 "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4",
                 Some(t.wrong_network),
             ),
-            (&tpub.replace("pub", "prv"), Some(t.search_secret)),
-            ("wpkh(tprvD/0/*)", Some(t.search_secret)),
-            (
-                "cMahea7zqjxrtgAbB7LSGbcQUr1uX1ojuat9jZodMN87JcbXMTcA",
-                Some(t.search_secret),
-            ),
-            (&words, Some(t.search_secret)),
+            (&tpub[..60], Some(t.search_page.invalid_key)),
+            (&"2f".repeat(16), None),
             (ADDRESS, None),
             (&ADDRESS[..12], None),
             ("nonsense", None),
@@ -195,15 +274,41 @@ mod tests {
     }
 
     #[test]
-    fn keys_and_descriptors_are_wallets_unless_they_are_secret() {
+    fn keys_descriptors_and_exported_files_are_wallets() {
+        let read = |text: &str| wallet(&Input::new(text));
         let tpub = format!("tpub{}", "D".repeat(107));
         let with_origin = format!("[0badf00d/84h/1h/0h]{tpub}");
         for text in [&tpub, &with_origin, "wpkh(tpubD/0/*)"] {
-            assert!(is_wallet(text), "{text}");
+            assert_eq!(read(text).as_deref(), Some(text));
         }
-        for text in [&tpub.replace("pub", "prv"), "wpkh(tprvD/0/*)", ADDRESS, ""] {
-            assert!(!is_wallet(text), "{text}");
+        let file = r#"{ "external": "wpkh(A/0/*)#a", "format": "x", "internal": "wpkh(A/1/*)#b" }"#;
+        assert_eq!(read(file).as_deref(), Some("wpkh(A/0/*)#a\nwpkh(A/1/*)#b"));
+        let record = "BSMS 1.0 wpkh(A/**)#a /0/*,/1/* bcrt1q";
+        assert_eq!(read(record).as_deref(), Some("wpkh(A/<0;1>/*)"));
+        for text in [ADDRESS, "addr(x)", "{}", ""] {
+            assert_eq!(read(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_number_with_a_leading_zero_is_no_height() {
+        for (text, height) in [
+            ("0", Some(0)),
+            ("#1,002", Some(1002)),
+            ("0001002", None),
+            ("+1", None),
+        ] {
+            assert_eq!(Input::new(text).height, height, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_part_of_a_hash_has_its_whole_bytes() {
+        let input = Input::new("abcdef0…123:7");
+        let bytes = input.part.and_then(|part| part.bytes());
+        assert_eq!(bytes, Some((vec![0xab, 0xcd, 0xef], vec![0x23])));
+        assert_eq!(input.vout, Some(7));
+        assert_eq!(Part::parse("bcrt1q").and_then(|part| part.bytes()), None);
     }
 
     #[test]

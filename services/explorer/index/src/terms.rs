@@ -1,0 +1,57 @@
+//! What search finds a transaction by, beside its id and its scripts.
+
+use std::collections::BTreeMap;
+
+use synod_api::KeyHashHex;
+use synod_primitives::{Transaction, TxOut};
+use synod_references::Reference;
+use synod_seal::{DelegateHash, StakeKind, StakeProgram};
+
+use crate::stake::Staker;
+
+/// Returns the references of a transaction by output index.
+pub(crate) fn references(transaction: &Transaction) -> BTreeMap<usize, Reference> {
+    let outputs = transaction.outputs().iter();
+    synod_references::read(outputs.map(|output| output.script_pubkey.as_bytes()))
+}
+
+/// Lists the owners and validators that some outputs name.
+pub(crate) fn stakers(outputs: &[TxOut]) -> Vec<Staker> {
+    let mut stakers = Vec::new();
+    for output in outputs {
+        if let Some(program) = StakeProgram::of_script(output.script_pubkey.as_bytes()) {
+            stakers.push(Staker::Owner(KeyHashHex::from_bytes(program.owner.0)));
+            if program.kind == StakeKind::Bonded && program.delegate != DelegateHash::ZERO {
+                let delegate = KeyHashHex::from_bytes(program.delegate.0);
+                stakers.push(Staker::Validator(delegate));
+            }
+        }
+    }
+    stakers
+}
+
+/// Encodes a staker as its hash and its role, so that a prefix of the hash finds both roles.
+pub(crate) fn encode_staker(staker: Staker) -> [u8; 32] {
+    let (hash, role) = match staker {
+        Staker::Validator(hash) => (hash, 0),
+        Staker::Owner(hash) => (hash, 1),
+    };
+    let mut bytes = [role; 32];
+    bytes[..20].copy_from_slice(&hash.to_bytes());
+    bytes
+}
+
+/// Reverses [`encode_staker`].
+pub(crate) fn decode_staker(bytes: &[u8; 32]) -> Staker {
+    let hash = KeyHashHex::from_bytes(std::array::from_fn(|at| bytes[at]));
+    match bytes[20] {
+        0 => Staker::Validator(hash),
+        _ => Staker::Owner(hash),
+    }
+}
+
+/// Converts between the stored and the displayed order of a hash.
+pub(crate) fn reversed(mut hash: [u8; 32]) -> [u8; 32] {
+    hash.reverse();
+    hash
+}

@@ -1,0 +1,171 @@
+//! Recognizes seed words and private keys, so that the explorer never repeats or stores them.
+
+use std::borrow::Cow;
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
+use bip39::{Language, Mnemonic};
+use bitcoin::base58;
+use percent_encoding::percent_decode_str;
+
+/// The words of the shortest seed.
+const SEED_WORDS: usize = 12;
+/// The first letters of extended private keys (BIP32, SLIP132), before `prv`.
+const EXTENDED_VERSIONS: [char; 10] = ['x', 'y', 'z', 'Y', 'Z', 't', 'u', 'v', 'U', 'V'];
+
+/// The words of all languages of BIP39.
+static WORDS: LazyLock<HashSet<&'static str>> = LazyLock::new(|| {
+    let lists = Language::ALL.iter().map(|language| language.word_list());
+    lists.flatten().copied().collect()
+});
+
+/// Marks a request whose URL had a secret, and was replaced.
+#[derive(Clone, Copy)]
+pub(crate) struct SecretRemoved;
+
+/// Returns whether seed words or a private key are anywhere in a text.
+pub(crate) fn contains_secret(text: &str) -> bool {
+    contains_private_key(text) || contains_seed_words(text)
+}
+
+/// Returns whether a secret is in the path or the query of a request.
+pub(crate) fn is_secret_target(path_and_query: &str) -> bool {
+    let mut parts = path_and_query.split(['?', '&']);
+    parts.any(|part| {
+        let spaced = part.replace(['+', '/'], " ");
+        contains_secret(&percent_decode_str(&spaced).decode_utf8_lossy())
+    })
+}
+
+/// Numbers and punctuation between the words are ignored, and one word may be mistyped or missing.
+fn contains_seed_words(text: &str) -> bool {
+    let mut text = Cow::Owned(text.to_lowercase());
+    Mnemonic::normalize_utf8_cow(&mut text);
+    let is_mark = |it: char| matches!(it, '\u{300}'..='\u{36f}' | '\u{3099}' | '\u{309a}');
+    let words: Vec<&str> = text
+        .split(|it: char| !it.is_alphanumeric() && !is_mark(it))
+        .map(|piece| piece.trim_matches(|it: char| it.is_ascii_digit()))
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut runs = words.windows(words.len().clamp(SEED_WORDS - 1, SEED_WORDS));
+    runs.any(|run| run.iter().filter(|word| WORDS.contains(**word)).count() >= SEED_WORDS - 1)
+}
+
+fn contains_private_key(text: &str) -> bool {
+    // A PSBT in Base64 stays in long pieces, so that no part of it resembles a key by chance.
+    let mut pieces = text.split(|it: char| !it.is_ascii_alphanumeric() && !matches!(it, '+' | '/'));
+    pieces.any(|piece| {
+        let mut words = piece.split(['+', '/']);
+        words.clone().next().is_some_and(resembles_private_key) || words.any(is_private_key)
+    })
+}
+
+/// Returns whether a word has the form of a private key. One that is mistyped or cut off still reveals most of it.
+fn resembles_private_key(word: &str) -> bool {
+    let extended = word
+        .strip_prefix(EXTENDED_VERSIONS)
+        .and_then(|rest| rest.strip_prefix("prv"));
+    let has_both_cases = word.contains(char::is_uppercase) && word.contains(char::is_lowercase);
+    let is_like_wif = (48..=53).contains(&word.len())
+        && word.starts_with(['c', '9', 'K', 'L', '5'])
+        && has_both_cases
+        && !word.contains(['0', 'O', 'I', 'l']);
+    is_like_wif || extended.is_some_and(|rest| rest.len() > 12)
+}
+
+/// Returns whether a word is a key in WIF, or an extended private key.
+fn is_private_key(word: &str) -> bool {
+    /// Where the key of an extended key begins: with 0 if it is private (BIP32).
+    const KEY_OFFSET: usize = 45;
+    matches!(word.len(), 51 | 52 | 111)
+        && base58::decode_check(word).is_ok_and(|bytes| match bytes.len() {
+            33 | 34 => matches!(bytes[0], 0x80 | 0xef),
+            78 => bytes[KEY_OFFSET] == 0,
+            _ => false,
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use bitcoin::NetworkKind;
+    use bitcoin::bip32::{Xpriv, Xpub};
+    use bitcoin::secp256k1::Secp256k1;
+
+    use super::*;
+    use crate::views::paths::encode;
+
+    const WIF: &str = "cMahea7zqjxrtgAbB7LSGbcQUr1uX1ojuat9jZodMN87JcbXMTcA";
+
+    fn master(seed: u32) -> Xpriv {
+        Xpriv::new_master(NetworkKind::Test, &seed.to_le_bytes().repeat(4)).expect("a key")
+    }
+
+    fn assert_secret(text: &str) {
+        assert!(contains_secret(text), "{text}");
+        let target = format!("/search?q={}&lang=zh", encode(text).replace("%20", "+"));
+        assert!(is_secret_target(&target), "{target}");
+    }
+
+    #[test]
+    fn seed_words_are_recognized_in_every_language_and_layout() {
+        for language in Language::ALL {
+            let seed = Mnemonic::from_entropy_in(*language, &[0x5a; 16]).expect("words");
+            let words = Vec::from_iter(seed.words());
+            let plain = words.join(" ");
+            let numbered = (1..).zip(&words).map(|(n, word)| format!("{n:>4}. {word}"));
+            let numbered = Vec::from_iter(numbered);
+            for text in [
+                format!("Seed words, shown this once:\n{}", numbered.join("\n")),
+                numbered.concat().replace(' ', ""),
+                format!("{{\"data\":{{\"seed_words\":\"{plain}\"}}}}"),
+                plain.to_uppercase(),
+                words.join(", "),
+                words[1..].join(" "),
+                format!("{} mistypd {}", words[..5].join(" "), words[6..].join(" ")),
+            ] {
+                assert_secret(&text);
+            }
+            assert!(!contains_secret(&words[2..].join(" ")), "{language}");
+        }
+    }
+
+    #[test]
+    fn private_keys_are_recognized_wherever_they_are() {
+        let extended = master(0).to_string();
+        for key in [WIF, &WIF[..50], &extended, &extended[..60]] {
+            for form in [
+                "KEY",
+                "p2wpkh:KEY",
+                "wpkh(KEY)#checksum",
+                "wsh(multi(1,[0badf00d/48h]KEY/0/*))",
+                "{\"desc\": \"tr(KEY/86h/1h/0h/0/*)\"}",
+            ] {
+                assert_secret(&form.replace("KEY", key));
+            }
+            assert!(is_secret_target(&format!("/address/{key}")), "{key}");
+        }
+        assert_secret(&format!("https://host.example/address/{WIF}"));
+    }
+
+    #[test]
+    fn public_keys_ids_and_prose_are_no_secrets() {
+        let secp = Secp256k1::new();
+        let keys = (0..).map(|seed| Xpub::from_priv(&secp, &master(seed)).to_string());
+        for key in keys.take(20) {
+            let with_letters = format!("{}tprv{}", &key[..50], &key[54..]);
+            for key in [key, with_letters] {
+                assert!(!contains_secret(&format!("wpkh({key}/0/*)")), "{key}");
+            }
+        }
+        for text in [
+            &"c5".repeat(26),
+            "mh5CE8Nbj38iND267s4XnvhSmhDW7yWc62",
+            &format!("cHNidP8BAH+tprv8{0}/c{0}/AAAA", "aB".repeat(25)),
+            "Please pay the second invoice for the garden chair before the end of this month",
+            "北京市海淀区中关村大街一号的会计部门",
+            "",
+        ] {
+            assert!(!contains_secret(text), "{text}");
+        }
+    }
+}
