@@ -17,8 +17,8 @@ import pytest
 
 from network import PATIENCE_S, ROOT, program, wait_for
 from old_wallet.commands import run_commands
-from old_wallet.history import kept
-from old_wallet.report import table
+from old_wallet.history import first_sync_s, kept
+from old_wallet.report import LINEAR, misses, table
 from old_wallet.routes import payment, run_routes
 from old_wallet.run import Run
 
@@ -65,6 +65,12 @@ def test_no_request_reads_a_row_for_each_payment(counted):
     # The counts notice a request that does.
     assert counted["GET /history/export"].rows >= SMALL
     assert counted["GET /history/export"].steps >= 2 * SMALL * STEPS_PER_ROW
+
+
+@pytest.mark.parametrize("title", ["GET /deposits, first read", "GET /transactions", "POST /rescan"])
+def test_what_reads_the_whole_history_does_not_load_it(counted, title):
+    assert "FROM checkpoint" in counted[title].log
+    assert "FROM transactions ORDER BY txid" not in counted[title].log
 
 
 def test_the_first_page_of_account_events_indexes_only_a_part_of_the_history(counted):
@@ -127,7 +133,10 @@ def test_a_printed_export_has_no_byte_order_mark(run):
 @pytest.mark.parametrize(("name", "recipes"), [("routes", run_routes), ("commands", run_commands)])
 def test_an_old_wallet_does_what_a_young_one_does(tmp_path, name, recipes):
     young, old = (costs(kept(KEPT, size), tmp_path / folder, recipes) for size, folder in ((YOUNG, "young"), (OLD, "old")))
-    report = table(young, old)
+    indexing_s = first_sync_s(kept(KEPT, OLD))
+    report = f"{table(young, old)}\nThe old wallet's first sync took {indexing_s * 1000:.0f} ms.\n"
     (KEPT / f"{name}-{OLD}.md").write_text(report)
     print(report)
     assert outcomes(old) == outcomes(young)
+    assert LINEAR & set(old)
+    assert misses(young, old, OLD / YOUNG, indexing_s) == []

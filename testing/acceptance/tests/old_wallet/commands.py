@@ -9,7 +9,7 @@ from api_scenario import RECIPIENT, UNBONDING_BLOCKS
 from network import SOMEBODY
 from reference import helps
 
-from .history import NAME, PASSPHRASE, Keychain, address_of, payee, script_of
+from .history import NAME, PASSPHRASE, Keychain, address_of, move_to_a_fork, payee, script_of
 from .routes import OLD_KEY, after_the_history, validator_key, validators
 from .run import Run
 
@@ -205,6 +205,11 @@ def whole_history(run: Run) -> None:
     run.command("rename", "copy", "renamed")
     run.command("delete", "renamed")
     run.command("sync", "--full", case="full", whole=True)
+    run.settle()
+    balance = run.person.json("balance")
+    move_to_a_fork(run.folder / "hot" / f"{NAME}.sqlite")
+    run.command("sync", case="deep reorganization", whole=True)
+    assert run.person.json("balance") == balance
     run.command("create", "other")
     run.command("retire", "--undo")
     (run.folder / "new-password").touch(0o600)

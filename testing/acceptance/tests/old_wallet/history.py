@@ -36,6 +36,7 @@ LANE_SAT, DEPOSIT_SAT, PAYMENT_SAT, FEE_SAT = 100_000_000, 50_000, 49_000, 1_000
 OP_TRUE = b"\x51"
 CUSTOMERS = b"\x00\x20" + hashlib.sha256(OP_TRUE).digest()
 SEQUENCE = struct.pack("<I", 0xFFFFFFFD)
+FIRST_SYNC = "first-sync-seconds"
 VERSION, LOCK_TIME = struct.pack("<I", 2), bytes(4)
 
 
@@ -179,6 +180,34 @@ def store_requests(database: sqlite3.Connection, network: Network, size: int) ->
     )
 
 
+def children_cpu_s() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
+
+
+def first_sync_s(folder: Path) -> float:
+    """Returns the CPU time that the wallet of a history has taken to find and store it."""
+    return float((folder / FIRST_SYNC).read_text())
+
+
+def move_to_a_fork(path: Path) -> None:
+    """Makes a wallet believe in a branch that leaves the chain two of its blocks below the checkpoint.
+
+    The network's blocks are final, so it cannot reorganize. To the wallet's next sync this is the same.
+    """
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        (trigger,) = database.execute("SELECT sql FROM sqlite_schema WHERE name = 'block_replaced'").fetchone()
+        below = "SELECT height FROM blocks WHERE height < (SELECT height FROM checkpoint) ORDER BY height DESC LIMIT 1 OFFSET 2"
+        (fork,) = database.execute(below).fetchone()
+        database.executescript(f"""
+            DROP TRIGGER block_replaced;
+            DELETE FROM anchors WHERE height > {fork} AND block_hash NOT IN (SELECT hash FROM blocks);
+            UPDATE blocks SET hash = randomblob(32) WHERE height > {fork};
+            UPDATE anchors SET block_hash = (SELECT hash FROM blocks WHERE height = anchors.height) WHERE height > {fork};
+            {trigger}
+        """)
+
+
 def build(folder: Path, size: int) -> None:
     """Leaves a stopped network in `data`, and in `hot` a wallet with `size` payments, deposits and addresses."""
     network = network_with(folder, {"unbonding_blocks": UNBONDING_BLOCKS}, *NETWORK_OPTIONS, wallets=["founder=200btc"])
@@ -192,7 +221,9 @@ def build(folder: Path, size: int) -> None:
         with contextlib.closing(sqlite3.connect(path)) as database:
             store_requests(database, network, size)
         sync = [program("synod-wallet"), "--dir", str(folder / "hot"), "--explorer", network.api, "--wallet", NAME, "sync"]
+        started_s = children_cpu_s()
         subprocess.run(sync, check=True, stdout=subprocess.DEVNULL)
+        (folder / FIRST_SYNC).write_text(str(children_cpu_s() - started_s))
         with contextlib.closing(sqlite3.connect(path)) as database:
             times = "SELECT block_time, block_time FROM anchors WHERE txid = transactions.txid"
             database.executescript(f"UPDATE transactions SET (first_seen, last_seen) = ({times})")
@@ -205,8 +236,9 @@ def build(folder: Path, size: int) -> None:
 def kept(root: Path, size: int) -> Path:
     """Returns the folder of a history, which is built unless an earlier run has left it under `root`."""
     folder, unfinished = root / str(size), root / f"{size}.unfinished"
-    if not folder.exists():
-        shutil.rmtree(unfinished, ignore_errors=True)
+    if not (folder / FIRST_SYNC).exists():
+        for old in folder, unfinished:
+            shutil.rmtree(old, ignore_errors=True)
         unfinished.mkdir(parents=True)
         build(unfinished, size)
         os.rename(unfinished, folder)
