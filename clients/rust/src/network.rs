@@ -6,7 +6,7 @@ use synod_api::control::{
     FaucetPayment, MineNetworkBlocks, Reached, ReplaceBlocks, ReplacedBlocks, WaitFor,
 };
 use synod_api::endpoints::EndpointsFile;
-use synod_api::wallet::{CreateWallet, UnlockWallet};
+use synod_api::wallet::CreateWallet;
 use synod_api::{
     AmountSat, ControlClient, ExplorerClient, HashHex, MinerClient, NodeClient, WalletClient,
 };
@@ -167,18 +167,12 @@ impl Network {
     /// Makes a wallet with confirmed coins, which can pay until the network stops.
     pub async fn funded_wallet(&self, name: &str, sat: u64) -> Result<FundedWallet, NetworkError> {
         let wallets = self.wallets()?;
-        let passphrase = WALLET_PASSPHRASE.to_owned();
         let wallet = CreateWallet {
             name: name.to_owned(),
-            passphrase: Some(passphrase.clone()),
+            passphrase: Some(WALLET_PASSPHRASE.to_owned()),
             ..CreateWallet::default()
         };
         wallets.create(&wallet).await?;
-        let unlock = UnlockWallet {
-            passphrase,
-            timeout_s: None,
-        };
-        wallets.unlock(name, &unlock).await?;
         let address = wallets.new_address(name, None).await?.address;
         let txid = self.faucet(&address, sat).await?;
         self.mine(1).await?;
