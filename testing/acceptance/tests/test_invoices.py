@@ -336,6 +336,8 @@ def test_every_list_of_outputs_offers_their_references(network, clerk, books, fo
 
 
 def test_a_column_of_references_needs_a_decision(clerk):
+    clerk.write(f"{SOMEBODY},1eur,INV-1", header="address,amount,Ref. No")
+    assert clerk.error("bakery", "send --payees due.csv")["code"] == "references-undecided"
     clerk.write(f"{SOMEBODY},1eur,INV-1,X-2", header="address,amount,Reference,invoice")
     for command in "send", "psbt create", "payout add --request-id undecided":
         error = clerk.error("bakery", f"{command} --payees due.csv")
