@@ -87,13 +87,15 @@
 
   // Replaces the parts of this page that differ from a fresh copy of it.
   const refresh = async () => {
-    const response = await fetch(location.href, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(60000) });
+    const session = window.sessionHeaders;
+    const response = await fetch(location.href, { headers: { accept: "text/html", ...session }, signal: AbortSignal.timeout(60000) });
     const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
     if (!fresh.body.dataset.clock) throw new Error(`HTTP ${response.status}`);
+    if (session !== window.sessionHeaders) return;
     setClock(fresh.body.dataset);
     addCopy(fresh);
     const parts = ["header.top", "#notice"];
-    if (words.posted !== "true") {
+    if (words.posted === "false") {
       const scripts = (page) => [...page.scripts].map((script) => script.getAttribute("src")).join();
       if (response.redirected || scripts(fresh) !== scripts(document)) return location.reload();
       parts.push("title", "main", "body > footer > p");
@@ -110,12 +112,16 @@
   let running = false;
   let paused = false;
   let missed = true;
+  let failures = 0;
   const update = async (nextMs) => {
     if (paused || document.hidden) { missed = true; return; }
     if (running) { waiting = true; return; }
     running = true;
     clearTimeout(timer);
-    try { await refresh(); } catch { nextMs = SETTLE_MS; }
+    try { await refresh(); failures = 0; } catch { nextMs = SETTLE_MS; failures++; }
+    // Leaving the page fails one request too.
+    const offline = document.getElementById("offline");
+    if (failures < 3) offline.textContent = failures === 2 ? offline.dataset.text : "";
     timer = setTimeout(update, nextMs, IDLE_MS);
     setTimeout(() => { running = false; if (waiting) { waiting = false; changed(); } }, 400);
   };
@@ -127,7 +133,7 @@
       if (data === "changed") return changed();
       const isOpen = data === "open";
       live.classList.toggle("on", isOpen && !paused);
-      if (isOpen) live.hidden = false; else missed = true;
+      if (isOpen) live.hidden = false; else { missed = true; changed(); }
       if (isOpen && missed) { missed = false; changed(); }
     };
     // All tabs share one event stream. A browser that cannot run the worker polls.
@@ -142,6 +148,7 @@
     // The state of other nodes changes without an event.
     setInterval(() => document.querySelector("[data-poll]") && changed(), 1000);
     addEventListener("operated", changed);
+    addEventListener("session", () => refresh().catch(changed));
     const button = document.getElementById("pause");
     button.addEventListener("click", () => {
       paused = !paused;

@@ -125,6 +125,7 @@ async fn follow_and_serve(
         scanner: Scanner::new(config.max_scan_keys),
         editors: Editors::new(&config, &listeners.main),
         token,
+        sessions: config.handle.sessions.clone(),
         role: Role::Viewer,
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),

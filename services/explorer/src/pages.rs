@@ -27,7 +27,7 @@ use self::lists::{payments, transactions};
 use self::mempool::projected;
 use self::reorgs::{node_tips, reorg_payments};
 use self::statistics::{charts, miners};
-use self::tools::{developer, faucet, names};
+use self::tools::{developer, faucet, names, session};
 use self::transaction::tx_tables;
 use crate::state::Explorer;
 
@@ -61,6 +61,7 @@ pub(crate) fn routes() -> Router<Explorer> {
         .route("/agreement", get(erase(assets::comparison)))
         .route("/favicon.ico", get(erase(assets::icon)))
         .route("/{*rest}", any(erase(failure::no_such_page)))
+        .layer(axum::middleware::from_fn(session::keep_private))
         .layer(axum::middleware::from_fn(crate::proxy::prefix_links));
     synod_service::compress_text(pages)
 }
@@ -91,7 +92,7 @@ fn table_routes() -> Router<Explorer> {
             "/reorg/{id}/payments.csv",
             get(erase(reorg_payments::table)),
         )
-        .route("/webhooks.csv", get(erase(developer::webhooks_table)))
+        .route("/webhooks.csv", get(erase(developer::webhooks::table)))
         .route("/names.csv", get(erase(names::table)))
         .route("/names.jsonl", get(erase(names::file)))
         .route("/wallet.csv", get(erase(wallet::table)))
@@ -116,7 +117,7 @@ fn visitor_routes() -> Router<Explorer> {
         .route("/developer", get(erase(developer::developer)))
         .route(
             "/developer/transaction",
-            get(erase(developer::form)).post(erase(developer::transaction)),
+            get(erase(developer::form)).post(erase(developer::transaction::submit)),
         )
         .route(
             "/developer/mine",
@@ -124,10 +125,13 @@ fn visitor_routes() -> Router<Explorer> {
         )
         .route(
             "/developer/webhooks",
-            get(erase(developer::form)).post(erase(developer::webhook)),
+            get(erase(developer::form)).post(erase(developer::webhooks::change)),
         )
         .route("/network", get(erase(network::network)))
-        .route("/network/session", post(erase(network::sign_in)))
+        .route(
+            "/network/session",
+            post(erase(session::sign_in)).delete(erase(session::sign_out)),
+        )
         .route("/network/actions", post(erase(network::act)))
         .route("/faucet", get(erase(faucet::form)))
         .route(

@@ -11,6 +11,7 @@ pub(crate) mod missed_slots;
 pub(crate) mod monitor;
 pub(crate) mod readiness;
 pub(crate) mod refusal;
+pub(crate) mod sessions;
 pub(crate) mod shared_database;
 pub(crate) mod wallet_names;
 pub(crate) mod webhook_positions;
@@ -39,6 +40,7 @@ use self::console::Console;
 use self::faucet::Faucet;
 use self::fees::FeeCache;
 use self::monitor::Monitor;
+use self::sessions::Sessions;
 use self::webhook_positions::FeedPositions;
 
 /// The service as its handlers see it.
@@ -70,6 +72,7 @@ pub(crate) struct Explorer {
     pub(crate) editors: Editors,
     /// The token that webhooks need. It also makes a request an editor.
     pub(crate) token: synod_service::Token,
+    pub(crate) sessions: Sessions,
     /// Set by [`crate::state::access::WithRole`].
     pub(crate) role: Role,
     /// Further nodes whose tips are shown.

@@ -29,6 +29,7 @@ macro_rules! catalogue {
 }
 
 mod explain;
+mod forms;
 mod general;
 mod lists;
 mod network;

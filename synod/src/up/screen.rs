@@ -20,6 +20,12 @@ pub(super) fn warn_of_older_rules(spec: &ChainSpec, args: &UpArgs) {
     }
 }
 
+/// Returns where a browser finds the explorer. Under `--listen` only the shared port leaves a container.
+pub(super) fn pages_url(all: &AllEndpoints) -> &str {
+    let shared = all.compat.shared_url.as_deref();
+    shared.unwrap_or(&all.services.explorer.url)
+}
+
 /// Returns where the network is and what to do next. `link` authorizes a browser to operate the network.
 pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
     let (ends, flag) = (&all.services, data_flag(args));
@@ -35,7 +41,7 @@ pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
         [(name, _), ..] => format!("synod faucet {name} 0.5{unit}{flag}"),
     };
     let rows = [
-        ("explorer", ends.explorer.url.clone()),
+        ("explorer", pages_url(all).to_owned()),
         ("operate", link.to_owned()),
         ("wallet API", format!("{}/docs", ends.wallet.url)),
         ("API token", format!("eval \"$(synod env{flag})\"")),

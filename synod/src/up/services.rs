@@ -87,8 +87,14 @@ impl Services {
         operator: &Arc<Operator>,
     ) -> Result<Self> {
         let (explorer_url, esplora_url) = (url(&listeners.explorer)?, url(&listeners.esplora)?);
-        let console =
-            explorer::console(data, network, &listeners, &interfaces.endpoints, operator)?;
+        let console = explorer::console(
+            args,
+            data,
+            network,
+            &listeners,
+            &interfaces.endpoints,
+            operator,
+        )?;
         let service = WalletService::open(args, data, network, &esplora_url).await?;
         let wallets = Arc::clone(&service.wallets);
         let payout = service.open_seeded(args, data, network);

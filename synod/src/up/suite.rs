@@ -78,11 +78,13 @@ impl Suite<'_> {
         // From now on the clock is what `synod time` and snapshots make it.
         self.network.new_time = None;
         let endpoints = self.last.clone().context("they are ready")?;
+        let all = self.with_interfaces(endpoints);
+        let pages = super::screen::pages_url(&all);
         let link = match self.args.no_link {
-            true => format!("{}/network", endpoints.explorer.url),
-            false => self.operator.link(&endpoints.explorer.url),
+            true => format!("{pages}/network"),
+            false => self.operator.link(pages),
         };
-        let shown = show_endpoints(&self.with_interfaces(endpoints), &link, self.args);
+        let shown = show_endpoints(&all, &link, self.args);
         services.stop_on_error(shown).await?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
             if let (SnapshotOperation::Revert(_), Some(faults)) =

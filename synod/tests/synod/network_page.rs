@@ -123,7 +123,7 @@ async fn only_an_authorized_browser_operates(browser: &Browser, here: &Path) {
         );
     }
     let second = browser.post("session", &control.token, "").await;
-    assert_eq!(second, (200, browser.token.clone()));
+    assert!(second.0 == 200 && second.1 != browser.token);
     let html = browser.shows("node-2 miner-2 In sync").await;
     let log = String::from_utf8(type_in(here, "logs").stdout).expect("text");
     for secret in [&browser.token, &control.token] {
@@ -223,11 +223,11 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     let html = browser.shows("Revert to funded").await;
     assert!(html.contains("<title>Block 101: miner</title>"));
     browser.shows("node-1 miner In sync").await;
-    browser.shows("Bob 10. 00000000 BTC Top up").await;
+    browser.shows("demo-bob 10. 00000000 BTC Top up").await;
     browser
         .act("action=pay&wallet=demo-alice&to=demo-bob&amount=0.25")
         .await;
-    let paid = browser.shows("Alice → Bob 0.25").await;
+    let paid = browser.shows("demo-alice → demo-bob 0.25").await;
     let txid = field(&paid, "txid");
     browser
         .act(&format!("action=bump&wallet=demo-alice&txid={txid}"))
@@ -236,14 +236,19 @@ async fn the_printed_link_lets_one_browser_operate_the_network_and_pay() {
     browser.act("action=mine&blocks=2").await;
     browser.shows("Confirmations 2/6").await;
     // Ten coins, less the payment and its fee. The change is not listed as a recipient.
-    let alice = browser.sees("/wallet?q=Alice", "Confirmed 9.7499").await;
+    let alice = browser
+        .sees("/wallet?q=demo-alice", "Confirmed 9.7499")
+        .await;
     let alice = text_of(&alice);
-    assert!(alice.contains("Alice : 0.25 000000 BTC to Bob") && !alice.contains("to Bob and"));
+    assert!(
+        alice.contains("demo-alice : 0.25 000000 BTC to demo-bob")
+            && !alice.contains("to demo-bob and")
+    );
     browser.sees("/reorgs", "node-2").await;
     browser.act("action=reorg&depth=1").await;
     browser.sees("/reorgs", "Blocks replaced").await;
     browser.act("action=revert&name=funded").await;
-    browser.shows("Bob 10. 00000000 BTC Top up").await;
+    browser.shows("demo-bob 10. 00000000 BTC Top up").await;
 }
 
 #[tokio::test]
@@ -287,7 +292,7 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
         )
         .await;
         browser.act("action=create&wallet=all").await;
-        let html = browser.shows("Carol 20. 00000000 BTC Top up").await;
+        let html = browser.shows("demo-carol 20. 00000000 BTC Top up").await;
         let (list, _) = html
             .split_once("\">validator-1</option>")
             .expect("the validator");
@@ -317,11 +322,11 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
             .shows(if engine == "pos" {
                 "unbonding until block"
             } else {
-                "Carol 19.9999"
+                "demo-carol 19.9999"
             })
             .await;
         browser
-            .sees("/", "Carol : 10. 00000000 BTC staked with validator-1")
+            .sees("/", "demo-carol : 10. 00000000 BTC staked with validator-1")
             .await;
         browser
             .sees(

@@ -36,7 +36,6 @@ pub struct Names {
     wallets: ArcSwap<Vec<Arc<NamedWallet>>>,
     /// The names of those wallets, by the hash of the key that owns their stake.
     stake_owners: ArcSwap<HashMap<String, String>>,
-    has_user_wallets: bool,
     /// The names that `synod up` has given to its validators, by delegate hash. No label replaces them.
     founders: HashMap<String, String>,
 }
@@ -136,15 +135,9 @@ impl Names {
     ///
     /// # Errors
     /// A descriptor is invalid.
-    pub fn add_user_wallet(&mut self, name: &str, descriptors: &[String]) -> anyhow::Result<()> {
+    pub fn add_user_wallet(&self, name: &str, descriptors: &[String]) -> anyhow::Result<()> {
         self.add_wallet(NamedWallet::derive(name, descriptors).map_err(anyhow::Error::msg)?);
-        self.has_user_wallets = true;
         Ok(())
-    }
-
-    /// Returns whether other wallets than the demo's have names.
-    pub fn has_user_wallets(&self) -> bool {
-        self.has_user_wallets
     }
 
     /// Finds a wallet by its name, ignoring case unless that is ambiguous.

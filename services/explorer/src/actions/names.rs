@@ -6,6 +6,7 @@ use synod_service::ApiError;
 use crate::state::Explorer;
 use crate::state::access::READ_ONLY_HINT;
 use crate::state::refusal::Refusal;
+use crate::views::secrets::contains_secret;
 
 /// Names in one request.
 const MAX_NAMES: usize = 10_000;
@@ -15,7 +16,7 @@ synod_service::problems! {
     NameProblem {
         /// Visitors of this explorer may change nothing
         ReadOnly = 403 => "read-only",
-        /// A label is not about an address, a transaction or a key, or there are too many
+        /// A label is not about an address, a transaction or a key, or holds a secret, or there are too many
         BadName = 422 => "bad-name",
     }
 }
@@ -30,6 +31,11 @@ pub(crate) async fn keep(explorer: &Explorer, names: Vec<NamedRef>) -> Result<()
     }
     if names.len() > MAX_NAMES {
         let detail = "A request may contain at most 10,000 names.";
+        return Err(NameProblem::BadName.error(detail));
+    }
+    let has_secret = |it: &NamedRef| contains_secret(&it.name) || contains_secret(&it.reference);
+    if names.iter().any(has_secret) {
+        let detail = "A name contains a private key or seed phrase, which every visitor would see.";
         return Err(NameProblem::BadName.error(detail));
     }
     Ok(explorer.give_names(names).await.map_err(Refusal::from)?)

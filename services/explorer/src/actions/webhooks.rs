@@ -99,19 +99,25 @@ impl AddBody {
     }
 
     /// `generated` is the signing secret if the request has none.
-    fn validate(self, generated: Option<String>) -> Result<Subscription, &'static str> {
-        check_url(&self.url)?;
+    fn validate(self, generated: Option<String>) -> Result<Subscription, ApiError> {
+        let bad = |field: &str, detail: &str| {
+            WebhookProblem::BadWebhook
+                .error(detail)
+                .with("field", field)
+        };
+        check_url(&self.url).map_err(|detail| bad("url", detail))?;
         if !self.address.is_empty() && parse::address(&self.address).is_err() {
-            return Err("The address is not valid on this chain.");
+            return Err(bad("address", "The address is not valid on this chain."));
         }
         if self.secret.len() > MAX_SECRET || !self.secret.bytes().all(|it| it.is_ascii_graphic()) {
-            return Err("A secret must be at most 200 printable ASCII characters, without spaces.");
+            let detail = "A secret must be at most 200 printable ASCII characters, without spaces.";
+            return Err(bad("secret", detail));
         }
         let (signing_secret, header_secret) = match generated {
             Some(generated) => (generated, self.secret),
             None => (self.secret, String::new()),
         };
-        check_signing_secret(&signing_secret)?;
+        check_signing_secret(&signing_secret).map_err(|detail| bad("secret", detail))?;
         let has_events = self.format == WebhookFormat::Events;
         let (secret, mempool_signing_secret) = match has_events {
             true => (signing_secret, String::new()),
@@ -119,9 +125,12 @@ impl AddBody {
         };
         let confirmations = match (self.confirmations, has_events && !self.address.is_empty()) {
             (None, false) => 1,
-            (requested, true) => check_confirmations(requested)?,
+            (requested, true) => {
+                check_confirmations(requested).map_err(|detail| bad("confirmations", detail))?
+            }
             (Some(_), false) => {
-                return Err("`confirmations` needs an address and the format `events`.");
+                let detail = "`confirmations` needs an address and the format `events`.";
+                return Err(bad("confirmations", detail));
             }
         };
         Ok(Subscription {
@@ -145,7 +154,7 @@ pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBo
     let bad = |detail: &str| WebhookProblem::BadWebhook.error(detail);
     let generated = (!asked.has_signing_secret()).then(generate_secret);
     let generated = generated.transpose().map_err(ApiError::internal)?;
-    let subscription = asked.validate(generated.clone()).map_err(bad)?;
+    let subscription = asked.validate(generated.clone())?;
     let current = explorer
         .snapshot()
         .await

@@ -1,6 +1,6 @@
 //! `GET /network`: the nodes and their links; under `synod up` also controls and demo wallets.
 //!
-//! Every visitor gets the same page. Its script reveals the controls in an authorized browser.
+//! Once a browser has signed in, its script reads the page with its token, which reveals the controls.
 
 mod actions;
 mod diagram;
@@ -19,10 +19,10 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
 
-pub(super) use self::actions::{act, sign_in};
+pub(super) use self::actions::act;
 use self::sides::SideCard;
 use self::timeline::TimelineRow;
-use self::wallets::DemoWallets;
+use self::wallets::ShownWallets;
 use super::block::proposers::Proposers;
 use super::common::failure::{PageResult, page_or_error};
 use super::common::html::{self, Html};
@@ -62,7 +62,7 @@ struct Controls {
     has_faults: bool,
     is_mined: bool,
     snapshots: Vec<NetworkSnapshot>,
-    demo: DemoWallets,
+    demo: ShownWallets,
 }
 
 /// A node as the diagram and the list show it.
@@ -227,7 +227,7 @@ impl Controls {
             has_faults: nodes.iter().any(is_faulty),
             is_mined: !page.has_validators && !page.has_members,
             snapshots: saved.map(|it| it.snapshots).unwrap_or_default(),
-            demo: DemoWallets::read(explorer, console, page).await,
+            demo: ShownWallets::read(explorer, console, page).await,
         })
     }
 }

@@ -3,3 +3,4 @@
 pub(crate) mod developer;
 pub(crate) mod faucet;
 pub(crate) mod names;
+pub(crate) mod session;

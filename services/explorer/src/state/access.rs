@@ -53,13 +53,8 @@ impl Editors {
 
 impl Role {
     pub(crate) fn new(explorer: &Explorer, request: &Parts) -> Self {
-        if let Some(console) = &explorer.console
-            && console.operator.check(&request.headers).is_ok()
-        {
-            return Self::Operator;
-        }
-        if explorer.token.check(&request.headers).is_ok() {
-            return Self::Editor;
+        if let Some(role) = explorer.proven_role(&request.headers) {
+            return role;
         }
         match explorer.editors {
             Editors::All => Self::Editor,

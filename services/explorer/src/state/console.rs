@@ -1,20 +1,23 @@
 //! What the Network page needs to operate a network, and who may do so.
 //!
-//! Security: a browser proves its right with a bearer token that it keeps in local storage. A cookie would also be sent
-//! to every other port of the host. It gets that token in exchange for the code in the printed link, or for the control
-//! token. The code is in the link's fragment, which browsers never send, and works once, so the copy in the browser's
-//! history or in a terminal's log is worthless.
+//! Security: a browser signs in with the control token, or with the code in the printed link. The code is in the link's
+//! fragment, which browsers never send, and works once, so the copy in the browser's history or in a terminal's log is
+//! worthless.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context as _;
-use axum::http::{HeaderMap, StatusCode};
-use synod_api::problem::code;
+use axum::http::HeaderMap;
 use synod_api::{
     ClientError, ControlClient, MinerClient, NodeClient, ValidatorClient, WalletClient,
 };
 use synod_primitives::{hex, tagged_hash};
-use synod_service::{ApiError, Token};
+use synod_service::Token;
+
+use super::wallet_names::{DEMO_WALLETS, is_demo_wallet};
+
+/// The most wallets of `--wallet` on the page, which reads each of them every second; further ones are left out.
+const MAX_SEEDED_WALLETS: usize = 12;
 
 /// The services of a network that the Network page shows and operates.
 #[derive(Debug)]
@@ -23,6 +26,8 @@ pub struct Console {
     pub operator: Arc<Operator>,
     /// The wallet service that holds the demo wallets, with its token.
     pub wallets: WalletClient,
+    /// The wallets of `synod up --wallet`. Only the operator sees those that have no public name.
+    pub seeded_wallets: Vec<String>,
     /// The miners or validators.
     pub producers: Vec<Producer>,
     /// The name and URL of each further interface of the first node, such as JSON-RPC.
@@ -62,6 +67,15 @@ impl ProducerClient {
 }
 
 impl Console {
+    /// Lists the only wallets that the page shows and pays from.
+    ///
+    /// Correctness: the demo wallets come last, so that creating them does not change what an open form has selected.
+    pub(crate) fn wallet_names(&self) -> impl Iterator<Item = &str> {
+        let seeded = self.seeded_wallets.iter().map(String::as_str);
+        let seeded = seeded.filter(|name| !is_demo_wallet(name));
+        seeded.take(MAX_SEEDED_WALLETS).chain(DEMO_WALLETS)
+    }
+
     /// Returns a client of a node, with the token that its list of peers requires.
     pub(crate) fn node(&self, url: &str) -> Option<NodeClient> {
         let token = self.operator.control_token.reveal();
@@ -74,8 +88,6 @@ impl Console {
 pub struct Operator {
     pub(crate) control: ControlClient,
     control_token: Token,
-    /// Derived from the control token, so that a browser stays authorized across restarts. It opens only this page.
-    browser_token: Token,
     /// Encrypts the keys of the demo wallets.
     pub(crate) wallet_passphrase: Token,
     /// `None` once it is used.
@@ -89,12 +101,11 @@ impl Operator {
     /// The URL or the token is invalid, or the system has no randomness.
     pub fn new(control_url: &str, control_token: &str, seed: &[u8]) -> anyhow::Result<Self> {
         let token = |text: &str| Token::from_text(text).context("the control token is invalid");
-        let derived = |tag, secret: &[u8]| token(&hex::encode(tagged_hash(tag, &[secret])));
+        let passphrase = hex::encode(tagged_hash("synod/explorer/demo-wallets", &[seed]));
         Ok(Self {
             control: ControlClient::new(control_url)?.with_token(control_token)?,
             control_token: token(control_token)?,
-            browser_token: derived("synod/explorer/browser", control_token.as_bytes())?,
-            wallet_passphrase: derived("synod/explorer/demo-wallets", seed)?,
+            wallet_passphrase: token(&passphrase)?,
             link_code: Mutex::new(Some(Token::generate()?)),
         })
     }
@@ -110,25 +121,13 @@ impl Operator {
         format!("{explorer_url}/network{}", fragment.unwrap_or_default())
     }
 
-    /// Returns the browser's token to a request that has it, the control token, or the unused code of the link.
-    pub(crate) fn sign_in(&self, headers: &HeaderMap) -> Result<&str, ApiError> {
+    /// Returns whether a request has the control token or the code of the link, which is then used up.
+    pub(crate) fn admits(&self, headers: &HeaderMap) -> bool {
         let mut code = self
             .link_code
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         let has_code = code.take_if(|it| it.check(headers).is_ok()).is_some();
-        if !has_code && self.control_token.check(headers).is_err() {
-            self.check(headers)?;
-        }
-        Ok(self.browser_token.reveal())
-    }
-
-    /// Refuses a request without the browser's token.
-    pub(crate) fn check(&self, headers: &HeaderMap) -> Result<(), ApiError> {
-        self.browser_token.check(headers).map_err(|_| {
-            let detail = "This browser is not authorized to operate the network.";
-            ApiError::new(StatusCode::UNAUTHORIZED, code::UNAUTHORIZED, detail)
-                .with_hint("Open the link that `synod up` printed, or enter the control token.")
-        })
+        has_code || self.control_token.check(headers).is_ok()
     }
 }

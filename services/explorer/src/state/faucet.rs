@@ -246,17 +246,25 @@ pub(crate) fn checked_faucet<'a>(
     Ok(faucet)
 }
 
+/// Returns the least amount that the network relays to an address, in satoshis.
+pub(crate) fn dust_limit_sat(address: &Address) -> u64 {
+    let script = address.script_pubkey();
+    let limit = bitcoin::Script::from_bytes(script.as_bytes()).minimal_non_dust();
+    limit.to_sat()
+}
+
 fn check(address: &str, amount: AmountSat, most: AmountSat) -> Result<(), ApiError> {
-    Address::parse(address, ADDRESSES).map_err(|error| {
-        let kind = match error {
-            AddressError::OtherNetwork { .. } => FaucetProblem::OtherNetwork,
-            _ => FaucetProblem::BadAddress,
+    let address = Address::parse(address, ADDRESSES).map_err(|error| {
+        let (kind, cause) = match error {
+            AddressError::OtherNetwork { .. } => (FaucetProblem::OtherNetwork, error.to_string()),
+            _ => (FaucetProblem::BadAddress, "it is mistyped or incomplete".to_owned()),
         };
-        kind.error(format!("The address cannot be paid: {error}.")).with_hint("Give an address, not a wallet's name: POST /v1/wallets/NAME/addresses on the wallet service returns one.")
+        kind.error(format!("The address cannot be paid: {cause}.")).with_hint("Give an address, not a wallet's name: POST /v1/wallets/NAME/addresses on the wallet service returns one.")
     })?;
     if amount == AmountSat::ZERO || amount > most {
         let detail = format!(
-            "The faucet pays 1 to {} satoshis per request, which is at most {} coins.",
+            "The faucet pays {} to {} satoshis per request, which is at most {} coins.",
+            dust_limit_sat(&address),
             most.to_sat(),
             most.to_sat() as f64 / 1e8
         );

@@ -13,12 +13,14 @@ use tokio::sync::watch;
 use super::Explorer;
 use super::faucet::checked_faucet;
 use super::monitor::Monitor;
+use super::sessions::Sessions;
 
 /// The state of an explorer that outlives one run. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct ExplorerHandle {
     pub(crate) live: Live,
     pub(crate) monitor: Monitor,
+    pub(crate) sessions: Sessions,
     pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) webhooks: Arc<WebhookControl>,
     /// Stops the main listener, which holds a receiver while it serves.

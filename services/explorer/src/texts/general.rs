@@ -1,6 +1,7 @@
 //! The texts of the chain's pages, and those that all pages share.
 
 use super::explain::ExplainTexts;
+use super::forms::FormTexts;
 use super::lists::ListTexts;
 use super::network::NetworkTexts;
 use super::records::RecordTexts;
@@ -8,7 +9,7 @@ use super::search::SearchTexts;
 use super::stake::StakeTexts;
 
 catalogue! {
-    Texts { explain: ExplainTexts, lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, search_page: SearchTexts, staking: StakeTexts }
+    Texts { explain: ExplainTexts, forms: FormTexts, lists: ListTexts, network_page: NetworkTexts, records: RecordTexts, search_page: SearchTexts, staking: StakeTexts }
     // The language as HTML names it.
     lang: "en", "zh-Hans";
     explorer: "Explorer", "区块浏览器";
@@ -264,7 +265,6 @@ catalogue! {
     named: "Refers to", "对应";
     give_name: "Set name", "命名";
     name_ref: "Address, transaction or key", "地址、交易或密钥";
-    name_refused: "Only addresses, transactions and keys can have names.", "只有地址、交易和密钥可以命名。";
     import_names: "Import labels", "导入标签";
     labels_label: "Labels (BIP329), one per line", "标签 (BIP329)，每行一个";
     save: "Save", "保存";
@@ -283,8 +283,6 @@ catalogue! {
     mining_count: "Enter a number of blocks from 1 to 100.", "请输入 1 到 100 之间的区块数。";
     webhooks: "Webhooks", "Webhooks";
     webhooks_text: "The explorer posts JSON to these URLs when there is a new block or a payment.", "有新区块或新支付时，区块浏览器会向这些 URL 发送 JSON。";
-    webhook_token: "The explorer's token, from the file named token in its data directory", "区块浏览器的令牌，位于其数据目录下名为 token 的文件中";
-    webhook_wrong_token: "This is not the explorer's token.", "这不是区块浏览器的令牌。";
     webhook_new_secret: "The messages of the new webhook are signed with this secret. It is shown only once.", "新 Webhook 的消息将用此密钥签名。密钥只显示这一次。";
     webhook_subject: "Address to watch; empty for blocks", "要关注的地址；留空表示区块";
     webhook_secret: "Secret, sent as x-synod-secret", "密钥，以 x-synod-secret 发送";
@@ -314,10 +312,6 @@ catalogue! {
     faucet_sent: "Sent", "已发送";
     faucet_off: "This explorer has no faucet.", "本浏览器没有水龙头。";
     faucet_most: "At most", "最多";
-    faucet_bad_address: "This address cannot be paid.", "无法向该地址付款。";
-    faucet_too_much: "The faucet does not pay this amount.", "水龙头不支付该金额。";
-    faucet_cannot: "The faucet cannot pay now.", "水龙头现在无法付款。";
-    faucet_refused: "The request was rejected", "请求被拒绝";
     histogram: "Fee rates", "费率分布";
     histogram_text: "Unconfirmed virtual bytes by fee rate.", "按费率统计的未确认虚拟字节数。";
     total_fees: "Total fees", "手续费总额";

@@ -1,6 +1,7 @@
 //! Transactions, with their state and their parties.
 
 pub(crate) mod counterparties;
+pub(crate) mod draft;
 pub(crate) mod filters;
 pub(crate) mod payments;
 

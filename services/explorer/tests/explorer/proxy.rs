@@ -184,7 +184,7 @@ async fn proxied_requests_to_operator_routes_are_refused_unless_editing_is_enabl
             explorer
                 .client
                 .post(url("/names"))
-                .body("ref=00ff&name=Rent"),
+                .body(format!("ref={}&name=Rent", "0f".repeat(32))),
             explorer.client.get(url("/api/block-template")),
         ] {
             let sent = request.header("x-forwarded-for", "192.0.2.7").send();

@@ -149,6 +149,7 @@ pub(in crate::up) async fn names(
 /// # Errors
 /// A listener or the token cannot be used.
 pub(in crate::up) fn console(
+    args: &UpArgs,
     data: &DataDir,
     network: &Network,
     listeners: &listeners::Listeners,
@@ -184,6 +185,7 @@ pub(in crate::up) fn console(
     Ok(Console {
         operator: Arc::clone(operator),
         wallets: WalletClient::new(&url(&listeners.wallet)?)?.with_token(token.reveal())?,
+        seeded_wallets: super::seeded_wallets::names(args, data)?,
         producers: producers.collect(),
         interfaces: rpc.chain(zmq).collect(),
     })

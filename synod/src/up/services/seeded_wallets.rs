@@ -37,6 +37,23 @@ const LIMIT: Duration = Duration::from_secs(120);
 /// The most blocks of one request to the miner.
 const MINE_BATCH: u32 = 100;
 
+/// Lists the requested wallets and those of earlier starts, in the order of their names.
+///
+/// # Errors
+/// Their folder cannot be read.
+pub(super) fn names(args: &UpArgs, data: &DataDir) -> Result<Vec<String>> {
+    let mut names: Vec<String> = args.wallet.iter().map(|(name, _)| name.clone()).collect();
+    for entry in fs::read_dir(data.join(NAMES)).into_iter().flatten() {
+        let entry = entry?;
+        if is_seeded_marker(&entry.path()) {
+            names.push(entry.file_name().to_string_lossy().into_owned());
+        }
+    }
+    names.sort();
+    names.dedup();
+    Ok(names)
+}
+
 /// Opens the requested wallets, and those of earlier starts.
 ///
 /// # Errors
@@ -48,16 +65,7 @@ pub(in crate::up) async fn open(
     seed: &[u8; 32],
 ) -> Result<()> {
     let folder = data.join(NAMES);
-    let mut names: Vec<String> = args.wallet.iter().map(|(name, _)| name.clone()).collect();
-    for entry in fs::read_dir(&folder).into_iter().flatten() {
-        let entry = entry?;
-        if is_seeded_marker(&entry.path()) {
-            names.push(entry.file_name().to_string_lossy().into_owned());
-        }
-    }
-    names.sort();
-    names.dedup();
-    for name in names {
+    for name in names(args, data)? {
         ensure!(
             name != FAUCET_WALLET,
             "the wallet {name} is the network's own"

@@ -57,7 +57,7 @@ async fn a_minority_of_members_stalls_while_the_majority_finalizes() {
         let browser = Browser::open(here, &format!("--engine {engine} --mine manual")).await;
         browser.act("action=try-double-spend").await;
         browser
-            .assert_page("/network", &["Double spend failed", "Bob 10.5"])
+            .assert_page("/network", &["Double spend failed", "demo-bob 10.5"])
             .await;
         let height = browser.tip_height().await;
         ask(here, "net partition node-1");
@@ -207,6 +207,7 @@ async fn the_timeline_follows_a_mined_fork_to_its_reorganization() {
         .shows(&format!("agree on block {}", height + 2))
         .await;
     let reorganized = format!("node-2 abandoned a branch of height {}", height + 1);
+    browser.sees("/reorgs", "Blocks replaced 1").await;
     browser
         .assert_page(
             "/network",
@@ -222,9 +223,9 @@ async fn the_timeline_follows_a_mined_fork_to_its_reorganization() {
             "/network",
             &[
                 "running · node-2",
-                "returns the coins to Alice",
+                "returns the coins to demo-alice",
                 "node-1, node-2 abandoned",
-                "Bob 10. 00000000",
+                "demo-bob 10. 00000000",
             ],
         )
         .await;

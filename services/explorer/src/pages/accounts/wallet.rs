@@ -198,7 +198,7 @@ fn show(
         page,
         query: asked.q.clone(),
         name: named.as_ref().map(|wallet| wallet.name.clone()),
-        is_demo: named.is_some_and(|wallet| is_demo_wallet(explorer, &wallet.name)),
+        is_demo: named.is_some_and(|wallet| is_demo_wallet(&wallet.name)),
         has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
         stake_owner: explorer.names.stake_owner(&asked.q),
         history,

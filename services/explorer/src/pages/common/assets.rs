@@ -45,7 +45,7 @@ pub(crate) fn worker_path() -> &'static str {
     &WORKER_PATH
 }
 
-/// Where the script of the Network page's controls is.
+/// Where the script of the sign-in and the forms is.
 pub(crate) fn controls_path() -> &'static str {
     &CONTROLS_PATH
 }

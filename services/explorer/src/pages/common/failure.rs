@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use synod_explorer_index::explore::ExploreError;
 
 use super::page::{Page, Visit, respond};
+use super::refused_filter;
 use super::unknown_filter::FilterNames;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
@@ -105,7 +106,8 @@ impl<T: DeserializeOwned> FromRequestParts<Explorer> for PageQuery<T> {
                 status: StatusCode::BAD_REQUEST,
                 text: error.body_text(),
             };
-            error_page(explorer, &visit, refusal)
+            let with_form = refused_filter::page(explorer, &visit, &parts.uri, &refusal.text);
+            with_form.unwrap_or_else(|| error_page(explorer, &visit, refusal))
         })
     }
 }

@@ -61,6 +61,8 @@ pub(crate) struct Visit {
     filters: FilterNames,
     is_posted: bool,
     role: Role,
+    /// The request has a session, or the explorer's token.
+    pub(crate) is_signed_in: bool,
 }
 
 /// Finds a value in the `Cookie` headers.
@@ -110,6 +112,7 @@ impl Visit {
             filters,
             is_posted: parts.method == Method::POST,
             role,
+            is_signed_in: false,
         }
     }
 }
@@ -125,7 +128,10 @@ impl FromRequestParts<Explorer> for Visit {
             explorer.clock.sync(&explorer.node).boxed().await;
         }
         let role = Role::new(explorer, parts);
-        Ok(Self::new(parts, role))
+        Ok(Self {
+            is_signed_in: explorer.proven_role(&parts.headers).is_some(),
+            ..Self::new(parts, role)
+        })
     }
 }
 
@@ -156,14 +162,16 @@ pub(crate) struct Page {
     pub(crate) status: Status,
     /// Says which parameter of the query has no effect.
     pub(crate) unknown_filter: Option<String>,
-    /// The script of the controls; `None` without `synod up`.
-    pub(crate) controls_script: Option<&'static str>,
+    /// The script of the sign-in and the forms.
+    pub(crate) controls_script: &'static str,
+    /// Whether the network is one of `synod up`.
+    pub(crate) has_controls: bool,
     /// The API route with the same data.
     pub(crate) api: Option<String>,
     pub(crate) clock: Clock,
     /// It shows the result of a form, which a live update could not fetch again.
     pub(crate) is_posted: bool,
-    has_user_wallets: bool,
+    pub(crate) is_signed_in: bool,
     role: Role,
 }
 
@@ -209,23 +217,18 @@ impl Page {
             section: "",
             api: None,
             is_posted: visit.is_posted,
-            has_user_wallets: explorer.names.has_user_wallets(),
+            is_signed_in: visit.is_signed_in,
             clock: explorer.clock.clone(),
             role: visit.role,
             status,
             unknown_filter: visit.filters.notice(t),
-            controls_script: explorer.console.is_some().then(assets::controls_path),
+            controls_script: assets::controls_path(),
+            has_controls: explorer.console.is_some(),
         }
     }
 
-    /// Adapts a text about the demo wallets to their shown names and to the ticker.
-    pub(crate) fn demo_text(&self, text: &str) -> String {
-        let text = crate::pages::common::html::with_unit(text);
-        if self.has_user_wallets {
-            crate::state::wallet_names::with_wallet_names(&text)
-        } else {
-            text
-        }
+    pub(crate) fn is_operator(&self) -> bool {
+        self.role == Role::Operator
     }
 
     /// The name of the visitor's role.

@@ -1,7 +1,6 @@
-//! `POST /network/session` and `POST /network/actions`: what the controls of the page send.
+//! `POST /network/actions`: what the controls of the page send.
 
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use synod_api::ControlClient;
@@ -9,62 +8,115 @@ use synod_api::control::{
     MineNetworkBlocks, NodeState, Partition, ReplaceBlocks, SetNodeLink, SetNodeState,
 };
 use synod_api::payment_text::Ticker;
+use synod_api::problem::code;
+use synod_api::wallet::{PaymentBody, TransactionState};
 use synod_service::ApiError;
 
 use super::{experiments, wallet_actions};
-use crate::pages::common::form::Form;
+use crate::pages::common::form::{self, Form};
+use crate::pages::common::page::Visit;
 use crate::state::Explorer;
+use crate::state::access::{Role, WithRole};
 use crate::state::console::Console;
+use crate::texts::Language;
+
+/// The result of an action.
+pub(super) enum Outcome {
+    Done,
+    /// Another page shows it.
+    Page(String),
+    /// The wallet has signed and stored a transaction that no node has accepted yet.
+    Unsent,
+}
+
+impl Outcome {
+    pub(super) fn unless_unsent(self, paid: &PaymentBody) -> Self {
+        match paid.state {
+            TransactionState::Unsent => Self::Unsent,
+            _ => self,
+        }
+    }
+}
 
 fn console(explorer: &Explorer) -> Result<&Console, ApiError> {
     let missing = || ApiError::not_found("Only a network of `synod up` can be operated here.");
     explorer.console.as_deref().ok_or_else(missing)
 }
 
-/// Responds with the browser's token.
-pub(in crate::pages) async fn sign_in(
-    State(explorer): State<Explorer>,
-    headers: HeaderMap,
-) -> Result<Response, ApiError> {
-    let token = console(&explorer)?.operator.sign_in(&headers)?.to_owned();
-    Ok(([(header::CACHE_CONTROL, "no-store")], token).into_response())
-}
-
-/// Executes the form's `action`. Responds with 202 if the explorer stops meanwhile, as it does for a snapshot.
+/// Executes the form's `action`. Responds with 202 and the reason if its transaction is not sent yet, and with an empty
+/// 202 if the explorer stops meanwhile, as it does for a snapshot.
 pub(in crate::pages) async fn act(
-    State(explorer): State<Explorer>,
-    headers: HeaderMap,
+    WithRole(explorer): WithRole,
+    visit: Visit,
     body: Bytes,
 ) -> Result<Response, ApiError> {
-    console(&explorer)?.operator.check(&headers)?;
+    let (form, t) = (Form::parse(&body), visit.language.texts());
+    console(&explorer)?;
+    if explorer.role != Role::Operator {
+        let error = ApiError::new(
+            StatusCode::UNAUTHORIZED,
+            code::UNAUTHORIZED,
+            t.forms.signed_out,
+        );
+        return Err(
+            error.with_hint("Open the link that `synod up` printed, or enter the control token.")
+        );
+    }
+    if form.has_secret() {
+        return Err(ApiError::bad_request(t.forms.secret));
+    }
     let stopping = explorer.shutdown.stopping_owned();
     // A task of its own, so that leaving the page does not interrupt an action halfway.
     let action = tokio::spawn(async move {
-        let (console, form) = (console(&explorer)?, Form::parse(&body));
-        let action = Box::pin(execute(&explorer, console, &form));
+        let action = Box::pin(execute(&explorer, console(&explorer)?, &form));
         let result = Ticker::scope(explorer.follower.ticker(), action).await;
         // Two quick actions must not merge into one change of the timeline.
         explorer.sample_network().await;
         result
     });
-    let page = tokio::select! {
-        done = action => done.map_err(ApiError::internal)??,
+    let outcome = tokio::select! {
+        done = action => done.map_err(ApiError::internal)?,
         () = stopping => return Ok(StatusCode::ACCEPTED.into_response()),
     };
-    let location = page.map(|page| [(header::LOCATION, page)]);
-    Ok((StatusCode::NO_CONTENT, location, ()).into_response())
+    Ok(
+        match outcome.map_err(|error| translated(error, visit.language))? {
+            Outcome::Done => StatusCode::NO_CONTENT.into_response(),
+            Outcome::Page(page) => {
+                (StatusCode::NO_CONTENT, [(header::LOCATION, page)], ()).into_response()
+            }
+            Outcome::Unsent => (StatusCode::ACCEPTED, t.network_page.unsent).into_response(),
+        },
+    )
 }
 
-/// Returns the page that shows the result, if that is another one.
-async fn execute(
-    explorer: &Explorer,
-    console: &Console,
-    form: &Form,
-) -> Result<Option<String>, ApiError> {
+fn translated(error: ApiError, language: Language) -> ApiError {
+    if language == Language::English {
+        return error;
+    }
+    let problem = error.problem();
+    ApiError::new(
+        error.status(),
+        &problem.code,
+        form::reason(problem, language),
+    )
+}
+
+async fn execute(explorer: &Explorer, console: &Console, form: &Form) -> Result<Outcome, ApiError> {
     match form.text("action") {
-        "try-payment" => return experiments::payment(explorer, console).await.map(Some),
-        "try-partition" => return experiments::partition(explorer, console).await.map(Some),
-        "try-double-spend" => return experiments::double_spend(explorer, console).await.map(Some),
+        "try-payment" => {
+            let key = form.request_key();
+            return experiments::payment(explorer, console, key.as_deref()).await;
+        }
+        "try-partition" => {
+            return experiments::partition(explorer, console)
+                .await
+                .map(Outcome::Page);
+        }
+        "try-double-spend" => {
+            return experiments::double_spend(explorer, console)
+                .await
+                .map(Outcome::Page);
+        }
         action @ ("start-producer" | "stop-producer") => {
             let producer = console
                 .producers
@@ -77,9 +129,9 @@ async fn execute(
                 .await?;
         }
         _ if form.text("wallet").is_empty() => control(&console.operator.control, form).await?,
-        _ => wallet_actions::execute(explorer, console, form).await?,
+        _ => return wallet_actions::execute(explorer, console, form).await,
     }
-    Ok(None)
+    Ok(Outcome::Done)
 }
 
 async fn control(control: &ControlClient, form: &Form) -> Result<(), ApiError> {

@@ -7,6 +7,7 @@ use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
 use synod_api::node::ChainStatus;
 use synod_service::ApiError;
 
+use super::actions::Outcome;
 use super::wallet_actions;
 use crate::state::Explorer;
 use crate::state::console::Console;
@@ -14,9 +15,13 @@ use crate::state::monitor::{Event, NodeSample};
 
 const NETWORK_PAGE: &str = "../network";
 
-pub(super) async fn payment(explorer: &Explorer, console: &Console) -> Result<String, ApiError> {
-    let txid = wallet_actions::alice_pays_bob(explorer, console).await?;
-    Ok(format!("../tx/{txid}"))
+pub(super) async fn payment(
+    explorer: &Explorer,
+    console: &Console,
+    key: Option<&str>,
+) -> Result<Outcome, ApiError> {
+    let paid = wallet_actions::alice_pays_bob(explorer, console, key).await?;
+    Ok(Outcome::Page(format!("../tx/{}", paid.txid)).unless_unsent(&paid))
 }
 
 /// Splits off the leader, or else the last node. Under proof of work the explorer moves to that node, and each side
@@ -68,7 +73,9 @@ pub(super) async fn double_spend(
 ) -> Result<String, ApiError> {
     let control = &console.operator.control;
     check_double_spend(explorer).await?;
-    let payment = wallet_actions::alice_pays_bob(explorer, console).await?;
+    let payment = wallet_actions::alice_pays_bob(explorer, console, None)
+        .await?
+        .txid;
     mine(control, 1, None).await?;
     // The timeline reports a reorganization only if it has seen the old tip.
     explorer.sample_network().await;
@@ -90,7 +97,7 @@ pub(super) async fn double_spend(
     Ok(NETWORK_PAGE.to_owned())
 }
 
-/// Refuses before Alice pays if a fault would stop the experiment halfway.
+/// Refuses before the payment if a fault would stop the experiment halfway.
 async fn check_double_spend(explorer: &Explorer) -> Result<(), ApiError> {
     let (Some(sample), Some(network)) =
         (explorer.sample_network().await, explorer.follower.network())

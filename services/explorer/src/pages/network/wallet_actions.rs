@@ -1,66 +1,66 @@
-//! What an authorized browser does with the demo wallets.
+//! What the operator does with the wallets of the page.
 
+use axum::http::StatusCode;
 use synod_api::payment_text::{BareNumber, parse_amount};
 use synod_api::wallet::{
-    CreateWallet, DelegateStake, FeeBumpKind, MendPayment, PaymentRequest, Recipient,
+    CreateWallet, DelegateStake, FeeBumpKind, MendPayment, PaymentBody, PaymentRequest, Recipient,
     UnbondRequest, UnlockWallet, WithdrawStake,
 };
-use synod_api::{AmountSat, HashHex, WalletClient};
+use synod_api::{AmountSat, WalletClient};
 use synod_service::ApiError;
 
-use super::actions::invalid;
+use super::actions::{Outcome, invalid};
 use crate::actions::faucet::request_coins;
 use crate::pages::common::form::Form;
 use crate::state::Explorer;
 use crate::state::console::Console;
-use crate::state::wallet_names::{ACCOUNTS, shown_accounts};
+use crate::state::wallet_names::{self, DEMO_WALLETS, is_demo_wallet};
 
-/// What the faucet pays to a demo wallet at once: ten coins.
+/// What the faucet pays to a wallet at once: ten coins.
 const FUNDS_SAT: u64 = 1_000_000_000;
-/// What Alice pays in the experiments of the home page: half a coin.
+/// The payment in the experiments of the home page: half a coin.
 const EXAMPLE_SAT: u64 = 50_000_000;
 
 pub(super) async fn execute(
     explorer: &Explorer,
     console: &Console,
     form: &Form,
-) -> Result<(), ApiError> {
-    let wallets = &console.wallets;
-    let passphrase = console.operator.wallet_passphrase.reveal();
+) -> Result<Outcome, ApiError> {
     if form.text("action") == "create" {
-        return create(explorer, wallets, passphrase).await;
+        create(explorer, console).await?;
+        return Ok(Outcome::Done);
     }
-    let wallet = account(form, "wallet")?;
+    let (wallet, key) = (account(console, form, "wallet")?, form.request_key());
+    let key = key.as_deref();
     if form.text("action") == "fund" {
-        return fund(explorer, &wallets.wallet(wallet).await?.first_address).await;
+        let address = console.wallets.wallet(wallet).await?.first_address;
+        fund(explorer, &address, key).await?;
+        return Ok(Outcome::Done);
     }
-    unlocking(console, wallet, || spend(wallets, wallet, form)).await
+    let paid = unlocking(console, wallet, || spend(console, wallet, form, key)).await?;
+    Ok(Outcome::Done.unless_unsent(&paid))
 }
 
 /// Makes the payment of the home page, after creating or topping up the wallets.
 pub(super) async fn alice_pays_bob(
     explorer: &Explorer,
     console: &Console,
-) -> Result<HashHex, ApiError> {
+    key: Option<&str>,
+) -> Result<PaymentBody, ApiError> {
     let wallets = &console.wallets;
-    let [(alice, name), (bob, _), ..] = shown_accounts(explorer);
-    if explorer.names.wallet(name).is_none() {
-        create(
-            explorer,
-            wallets,
-            console.operator.wallet_passphrase.reveal(),
-        )
-        .await?;
+    let [alice, bob, _] = DEMO_WALLETS;
+    if explorer.names.wallet(bob).is_none() || explorer.names.wallet(alice).is_none() {
+        create(explorer, console).await?;
     }
     let balance = wallets.balance(alice).await?;
     if balance.spendable_sat.to_sat() + balance.untrusted_pending_sat.to_sat() < 2 * EXAMPLE_SAT {
-        fund(explorer, &wallets.wallet(alice).await?.first_address).await?;
+        fund(explorer, &wallets.wallet(alice).await?.first_address, key).await?;
     }
     let amount = AmountSat::new(EXAMPLE_SAT).map_err(ApiError::internal)?;
-    unlocking(console, alice, || pay(wallets, alice, bob, amount)).await
+    unlocking(console, alice, || pay(wallets, alice, bob, amount, key)).await
 }
 
-/// Runs an operation, and again after unlocking the wallet if the wallet service was restarted since its last use.
+/// Runs an operation, and again after unlocking a demo wallet if the wallet service was restarted since its last use.
 async fn unlocking<T, F>(
     console: &Console,
     wallet: &str,
@@ -70,7 +70,7 @@ where
     F: Future<Output = Result<T, ApiError>>,
 {
     match operation().await {
-        Err(error) if error.problem().code == "wallet-locked" => {}
+        Err(error) if error.problem().code == "wallet-locked" && is_demo_wallet(wallet) => {}
         result => return result,
     }
     let unlock = UnlockWallet {
@@ -86,108 +86,125 @@ async fn pay(
     payer: &str,
     payee: &str,
     amount_sat: AmountSat,
-) -> Result<HashHex, ApiError> {
+    key: Option<&str>,
+) -> Result<PaymentBody, ApiError> {
     let address = wallets.wallet(payee).await?.first_address;
     let mut payment = PaymentRequest::new(vec![Recipient {
         address,
         amount_sat,
     }]);
     payment.unconfirmed = true;
-    Ok(wallets.send_payment(payer, &payment, None).await?.txid)
+    Ok(wallets.send_payment(payer, &payment, key).await?)
 }
 
-/// Creates, names and funds the wallets that do not exist yet.
-async fn create(
-    explorer: &Explorer,
-    wallets: &WalletClient,
-    passphrase: &str,
-) -> Result<(), ApiError> {
-    for (wallet, _) in ACCOUNTS {
+/// Creates, names and funds the demo wallets that do not exist yet.
+async fn create(explorer: &Explorer, console: &Console) -> Result<(), ApiError> {
+    for wallet in DEMO_WALLETS {
         let new = CreateWallet {
             name: wallet.to_owned(),
-            passphrase: Some(passphrase.to_owned()),
+            passphrase: Some(console.operator.wallet_passphrase.reveal().to_owned()),
             ..CreateWallet::default()
         };
-        let address = match wallets.create(&new).await {
+        let address = match console.wallets.create(&new).await {
             Err(error) if error.code() == Some("wallet-exists") => continue,
             created => created?.first_address,
         };
-        fund(explorer, &address).await?;
+        fund(explorer, &address, None).await?;
         // The minimum delegation is ten coins too, and needs a fee on top.
         if explorer
             .follower
             .network()
             .is_some_and(|it| it.has_validators())
         {
-            fund(explorer, &address).await?;
+            fund(explorer, &address, None).await?;
         }
     }
-    crate::state::wallet_names::load(explorer, wallets)
+    wallet_names::load(explorer, &console.wallets)
         .await
         .map_err(ApiError::internal)
 }
 
-async fn fund(explorer: &Explorer, address: &str) -> Result<(), ApiError> {
+async fn fund(explorer: &Explorer, address: &str, key: Option<&str>) -> Result<(), ApiError> {
     let amount = AmountSat::new(FUNDS_SAT).map_err(ApiError::internal)?;
-    request_coins(explorer, address, amount, None)
+    request_coins(explorer, address, amount, key)
         .await
         .map(drop)
 }
 
-async fn spend(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
+async fn spend(
+    console: &Console,
+    wallet: &str,
+    form: &Form,
+    key: Option<&str>,
+) -> Result<PaymentBody, ApiError> {
+    let wallets = &console.wallets;
     match form.text("action") {
         "pay" => {
-            pay(wallets, wallet, account(form, "to")?, amount(form)?).await?;
+            pay(
+                wallets,
+                wallet,
+                account(console, form, "to")?,
+                amount(form)?,
+                key,
+            )
+            .await
         }
         "bump" => {
             let txid = form.text("txid").parse().map_err(|_| invalid("txid"))?;
-            wallets
-                .mend(wallet, (txid, FeeBumpKind::Bump), &MendPayment::default())
-                .await?;
+            let how = MendPayment::default();
+            Ok(wallets
+                .mend(wallet, (txid, FeeBumpKind::Bump), &how)
+                .await?)
         }
-        _ => return stake(wallets, wallet, form).await,
+        _ => stake(wallets, wallet, form, key).await,
     }
-    Ok(())
 }
 
-async fn stake(wallets: &WalletClient, wallet: &str, form: &Form) -> Result<(), ApiError> {
+async fn stake(
+    wallets: &WalletClient,
+    wallet: &str,
+    form: &Form,
+    key: Option<&str>,
+) -> Result<PaymentBody, ApiError> {
     let outputs = vec![form.text("output").to_owned()];
-    match form.text("action") {
+    Ok(match form.text("action") {
         "delegate" => {
             let stake = DelegateStake {
                 amount_sat: amount(form)?,
                 delegate: form.text("validator").to_owned(),
                 fee_rate_sat_vb: None,
             };
-            wallets.delegate(wallet, &stake, None).await?
+            wallets.delegate(wallet, &stake, key).await?
         }
         "unbond" => {
             let stake = UnbondRequest {
                 outputs,
                 ..UnbondRequest::default()
             };
-            wallets.unbond_stake(wallet, &stake, None).await?
+            wallets.unbond_stake(wallet, &stake, key).await?
         }
         "withdraw" => {
             let stake = WithdrawStake {
                 outputs,
                 ..WithdrawStake::default()
             };
-            wallets.withdraw(wallet, &stake, None).await?
+            wallets.withdraw(wallet, &stake, key).await?
         }
         _ => return Err(invalid("action")),
-    };
-    Ok(())
+    })
 }
 
-fn account(form: &Form, field: &str) -> Result<&'static str, ApiError> {
-    let mut wallets = ACCOUNTS.into_iter().map(|(wallet, _)| wallet);
+/// Security: payer and payee are wallets of the page, so a session reaches no other wallet, and no outside address.
+fn account<'c>(console: &'c Console, form: &Form, field: &str) -> Result<&'c str, ApiError> {
+    let mut wallets = console.wallet_names();
     wallets
         .find(|it| *it == form.text(field))
         .ok_or_else(|| invalid(field))
 }
 
 fn amount(form: &Form) -> Result<AmountSat, ApiError> {
-    let amount = parse_amount(form.text("amount"), BareNumber::Bitcoin);
-    amount.map_err(|error| ApiError::bad_request(format!("The amount is invalid: {error}.")))
+    parse_amount(form.text("amount"), BareNumber::Bitcoin).map_err(|error| {
+        let detail = format!("The amount is invalid: {error}.");
+        ApiError::new(StatusCode::BAD_REQUEST, "bad-amount", detail)
+    })
 }

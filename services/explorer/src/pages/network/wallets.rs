@@ -1,9 +1,9 @@
-//! The demo wallets: their balances and stake, and their payments on the way from the mempool to finality.
+//! The demo wallets and those of `--wallet`: their balances and stake, and their payments on the way from the mempool to finality.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use synod_api::node::ValidatorsQuery;
 use synod_api::wallet::{
     BalanceBody, FullWalletPayment, PaymentDirection, WalletPayment, WalletPaymentState,
@@ -19,7 +19,7 @@ use crate::pages::common::page::Page;
 use crate::pages::stake::operation;
 use crate::state::Explorer;
 use crate::state::console::Console;
-use crate::state::wallet_names::shown_accounts;
+use crate::state::wallet_names::{DEMO_WALLETS, is_demo_wallet};
 
 const MAX_PAYMENTS: usize = 5;
 /// The payments that are read of each wallet; replaced ones are among them.
@@ -30,9 +30,10 @@ const SETTLED: u32 = 6;
 const WALLET_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
-pub(super) struct DemoWallets {
-    /// Empty until they are created.
+pub(super) struct ShownWallets {
     pub(super) accounts: Vec<Account>,
+    /// Whether the demo wallets have been created.
+    pub(super) has_demo: bool,
     pub(super) payments: Vec<Payment>,
     /// The delegate hash and the name of each validator that coins can be delegated to.
     pub(super) validators: Vec<(String, String)>,
@@ -40,8 +41,9 @@ pub(super) struct DemoWallets {
 }
 
 pub(super) struct Account {
-    pub(super) wallet: &'static str,
-    pub(super) name: &'static str,
+    pub(super) name: String,
+    /// Whether every visitor sees it, and it has a page.
+    pub(super) is_public: bool,
     pub(super) balance: Html,
     /// The part of it that others have paid and no block has yet.
     pub(super) incoming: Option<Html>,
@@ -59,7 +61,7 @@ pub(super) struct Stake {
 
 pub(super) struct Payment {
     pub(super) txid: String,
-    /// Such as "Alice → Bob".
+    /// Such as "alice → bob".
     pub(super) title: String,
     pub(super) amount: Html,
     pub(super) fee: String,
@@ -70,13 +72,12 @@ pub(super) struct Payment {
     pub(super) last_step: String,
     pub(super) is_settled: bool,
     /// The wallet that can bump its fee.
-    pub(super) bumped_by: Option<&'static str>,
+    pub(super) bumped_by: Option<String>,
 }
 
 /// What the wallet service reports of one wallet.
 struct Report {
-    wallet: &'static str,
-    name: &'static str,
+    name: String,
     balance: BalanceBody,
     payments: Vec<FullWalletPayment>,
     stake: Vec<WalletStakeOutput>,
@@ -110,11 +111,7 @@ async fn moves_stake(explorer: &Explorer, txid: HashHex) -> Option<bool> {
 }
 
 impl Report {
-    async fn read(
-        wallets: &WalletClient,
-        (wallet, name): (&'static str, &'static str),
-        page: &Page,
-    ) -> Result<Self, ClientError> {
+    async fn read(wallets: &WalletClient, wallet: &str, page: &Page) -> Result<Self, ClientError> {
         use WalletPaymentState::{Confirmed, Pending, Unsent};
         let balance = wallets.balance(wallet).await?;
         let mut payments = wallets
@@ -128,8 +125,7 @@ impl Report {
             false => None,
         };
         Ok(Self {
-            wallet,
-            name,
+            name: wallet.to_owned(),
             balance,
             payments,
             rewards: stake.as_ref().and_then(|report| rewards_link(report, page)),
@@ -144,33 +140,37 @@ impl Report {
     }
 }
 
-impl DemoWallets {
+impl ShownWallets {
     pub(super) async fn read(explorer: &Explorer, console: &Console, page: &Page) -> Self {
-        let reads =
-            shown_accounts(explorer).map(|account| Report::read(&console.wallets, account, page));
+        let names = console.wallet_names();
+        let names = names.filter(|name| page.is_operator() || is_public(explorer, name));
+        let reads = Vec::from_iter(names.map(|name| Report::read(&console.wallets, name, page)));
         let reads = async {
-            let reports = try_join_all(reads).await?;
-            Ok((reports, validators(explorer, page).await))
-        };
-        let (reports, validators) = match timeout(WALLET_TIMEOUT, reads)
-            .await
-            .unwrap_or(Err(ClientError::Timeout))
-        {
-            Ok(found) => found,
-            Err(error) => {
-                return Self {
-                    is_unavailable: error.status() != Some(404),
-                    ..Self::default()
-                };
+            let mut reports = Vec::new();
+            for report in join_all(reads).await {
+                match report {
+                    Err(error) if error.status() == Some(404) => {}
+                    report => reports.push(report.ok()?),
+                }
             }
+            if reports.is_empty() {
+                return Some((reports, Vec::new()));
+            }
+            Some((reports, validators(explorer, page).await))
+        };
+        let Ok(Some((reports, validators))) = timeout(WALLET_TIMEOUT, reads).await else {
+            return Self {
+                is_unavailable: true,
+                ..Self::default()
+            };
         };
         let payments = describe_payments(explorer, &reports, page).await;
         let account = |report: &Report| {
             let incoming = report.balance.untrusted_pending_sat;
             let stakes = report.stake.iter();
             Account {
-                wallet: report.wallet,
-                name: report.name,
+                name: report.name.clone(),
+                is_public: is_public(explorer, &report.name),
                 balance: coins(report.balance.total_sat),
                 incoming: (incoming > AmountSat::ZERO).then(|| coins(incoming)),
                 rewards: report.rewards.clone(),
@@ -179,11 +179,17 @@ impl DemoWallets {
         };
         Self {
             accounts: reports.iter().map(account).collect(),
+            has_demo: reports.iter().filter(|it| is_demo_wallet(&it.name)).count()
+                == DEMO_WALLETS.len(),
             payments,
             validators,
             is_unavailable: false,
         }
     }
+}
+
+fn is_public(explorer: &Explorer, name: &str) -> bool {
+    is_demo_wallet(name) || explorer.names.wallet(name).is_some()
 }
 
 async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
@@ -217,7 +223,7 @@ async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page)
     payments
 }
 
-/// Lists a payment between two demo wallets once, as its payer has it.
+/// Lists a payment between two shown wallets once, as its payer has it.
 fn newest_payments<'r>(
     reports: &'r [Report],
     pool: &PoolView,
@@ -283,13 +289,15 @@ impl Stake {
 
 impl Payment {
     fn of(payment: &WalletPayment, report: &Report, reports: &[Report], page: &Page) -> Self {
-        let (t, name) = (page.t, report.name);
+        let (t, name) = (page.t, &report.name);
         let payee = reports
             .iter()
             .find(|it| it.has(payment, PaymentDirection::Incoming));
         let title = match payment.direction {
             PaymentDirection::Incoming => format!("→ {name}"),
-            PaymentDirection::Outgoing => format!("{name} → {}", payee.map_or("…", |it| it.name)),
+            PaymentDirection::Outgoing => {
+                format!("{name} → {}", payee.map_or("…", |it| it.name.as_str()))
+            }
             PaymentDirection::Internal => format!("{name} → {name}"),
         };
         let (last_step, is_settled) = if page.has_validators || page.has_members {
@@ -314,7 +322,7 @@ impl Payment {
             block: payment.height.map(html::height_link),
             last_step,
             is_settled,
-            bumped_by: can_bump.then_some(report.wallet),
+            bumped_by: can_bump.then(|| name.clone()),
         }
     }
 }

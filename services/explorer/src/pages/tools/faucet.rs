@@ -1,43 +1,41 @@
 //! `GET /faucet` and `POST /faucet/send`.
 
 use askama::Template;
-use axum::extract::{Query, State};
-use axum::http::{StatusCode, Uri};
+use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
 use serde::Deserialize;
+use synod_api::AmountSat;
 use synod_api::payment_text::{BareNumber, PaymentText, parse_amount};
-use synod_api::{AmountSat, Problem};
 use synod_explorer_index::text;
 use synod_primitives::Txid;
+use synod_service::Token;
 
 use crate::actions::faucet::request_coins;
-use crate::pages::common::failure::{PageQuery, not_found_page};
+use crate::pages::common::failure::{PageQuery, not_found_page, page_or_error};
+use crate::pages::common::form::{FieldError, Form, parse_address, reason};
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::page::{Page, Visit, respond};
 use crate::state::Explorer;
-use crate::texts::Language;
+use crate::state::faucet::dust_limit_sat;
+use crate::texts::Texts;
 
 /// What the field holds at first, in coins.
 const DEFAULT_AMOUNT: &str = "1";
 
-/// What is asked for.
-#[derive(Default, Deserialize)]
-struct Request {
-    address: String,
-    amount: String,
-}
-
 /// The form, and what became of the last request.
 #[derive(Template)]
 #[template(path = "faucet.html")]
-struct FaucetPage {
+struct FaucetPage<'a> {
     page: Page,
-    address: String,
-    amount: String,
+    form: &'a Form,
+    /// Makes this copy of the form pay once, however often it is sent.
+    key: &'a str,
+    amount: &'a str,
     most: String,
     sent: Option<Html>,
-    refusal: Option<String>,
+    is_unknown: bool,
 }
 
 /// What the form is shown with.
@@ -53,13 +51,18 @@ pub(crate) async fn form(
     visit: Visit,
     PageQuery(query): PageQuery<FormQuery>,
 ) -> Response {
-    let request = Request {
-        address: String::new(),
-        amount: DEFAULT_AMOUNT.to_owned(),
+    let form = Form::default();
+    let Some(txid) = query.sent.and_then(|text| text.parse::<Txid>().ok()) else {
+        return show(&explorer, &visit, StatusCode::OK, &form, None);
     };
-    let sent = query.sent.and_then(|text| text.parse::<Txid>().ok());
-    let sent = sent.map(|txid| Ok(html::link("tx", &txid.to_string())));
-    show(&explorer, &visit, StatusCode::OK, request, sent)
+    let outcome = async {
+        let status = explorer.snapshot().await?.tx_status(txid).await?;
+        Ok(match status {
+            Some(_) => show(&explorer, &visit, StatusCode::OK, &form, Some(txid)),
+            None => show(&explorer, &visit, StatusCode::NOT_FOUND, &form, None),
+        })
+    };
+    page_or_error(&explorer, &visit, outcome.await)
 }
 
 /// Leads to the form from where it is sent to.
@@ -69,128 +72,125 @@ pub(crate) async fn back() -> Redirect {
 
 /// Has the faucet pay, and leads to a page that shows the payment: loading that again pays nothing.
 pub(crate) async fn send(State(explorer): State<Explorer>, visit: Visit, body: Bytes) -> Response {
-    let request = parse(&body).unwrap_or_default();
-    let Some((address, amount)) = payment(&request) else {
-        let t = visit.language.texts();
-        let refusal = Err(crate::pages::common::html::with_unit(t.faucet_bad_amount));
-        return show(
-            &explorer,
-            &visit,
-            StatusCode::UNPROCESSABLE_ENTITY,
-            request,
-            Some(refusal),
-        );
+    let (form, t) = (Form::parse(&body), visit.language.texts());
+    let Some(faucet) = &explorer.faucet else {
+        return not_found_page(&explorer, &visit, t.faucet, t.faucet_off);
     };
-    match request_coins(&explorer, &address, amount, None).await {
-        Ok(txid) => Redirect::to(&format!("/faucet?sent={txid}")).into_response(),
+    let (address, amount) = match payment(&form, faucet.max_amount(), t) {
+        Ok(payment) => payment,
         Err(error) => {
-            let refusal = Err(words(error.problem(), visit.language));
-            show(&explorer, &visit, error.status(), request, Some(refusal))
+            let status = StatusCode::UNPROCESSABLE_ENTITY;
+            return show(&explorer, &visit, status, &form.refused(error), None);
+        }
+    };
+    let key = form.request_key();
+    match request_coins(&explorer, &address, amount, key.as_deref()).await {
+        Ok(txid) => Redirect::to(&t.with_language(&format!("/faucet?sent={txid}"))).into_response(),
+        Err(error) => {
+            let refusal = FieldError::new("amount", reason(error.problem(), visit.language));
+            show(
+                &explorer,
+                &visit,
+                error.status(),
+                &form.refused(refusal),
+                None,
+            )
         }
     }
 }
 
-/// Says why the faucet does not pay; its own words are English.
-fn words(problem: &Problem, language: Language) -> String {
-    let t = language.texts();
-    let translated = match &*problem.code {
-        _ if language == Language::English => return problem.detail.clone(),
-        "address-other-network" => t.wrong_network,
-        "bad-address" => t.faucet_bad_address,
-        "bad-amount" => t.faucet_too_much,
-        _ => t.faucet_cannot,
-    };
-    translated.to_owned()
-}
-
 /// Reads whom to pay and how much. The address may be a payment link; its own amount counts as long as the
 /// form's is the one that it holds at first.
-fn payment(request: &Request) -> Option<(String, AmountSat)> {
-    let payment = PaymentText::parse(&request.address).ok()?;
-    let typed = request.amount.trim();
+fn payment(form: &Form, most: AmountSat, t: &Texts) -> Result<(String, AmountSat), FieldError> {
+    form.check_secrets(&["address", "amount"], t)?;
+    let payment = PaymentText::parse(form.text("address"));
+    let payment = payment.map_err(|_| FieldError::new("address", t.forms.bad_address))?;
+    let least_sat = dust_limit_sat(&parse_address("address", &payment.address, t)?);
+    let typed = form.text("amount");
     let linked = payment
         .amount
         .filter(|_| typed.is_empty() || typed == DEFAULT_AMOUNT);
     let coins = || text::parse_coins(typed).and_then(|sat| AmountSat::new(sat).ok());
     let amount = linked
         .or_else(coins)
-        .or_else(|| parse_amount(typed, BareNumber::Bitcoin).ok())?;
-    Some((payment.address, amount))
-}
-
-/// Reads a form: its encoding is that of a query.
-fn parse(body: &[u8]) -> Option<Request> {
-    let uri: Uri = format!("/?{}", std::str::from_utf8(body).ok()?)
-        .parse()
-        .ok()?;
-    Query::try_from_uri(&uri).ok().map(|Query(request)| request)
+        .or_else(|| parse_amount(typed, BareNumber::Bitcoin).ok())
+        .ok_or_else(|| FieldError::new("amount", html::with_unit(t.faucet_bad_amount)))?;
+    if !(least_sat..=most.to_sat()).contains(&amount.to_sat()) {
+        let values = [
+            ("least", html::text(&html::sats(least_sat.cast_signed()))),
+            ("most", html::amount(most.to_sat().cast_signed())),
+        ];
+        let range = html::sentence(t.forms.faucet_range, &values);
+        return Err(FieldError::new("amount", range.to_text()));
+    }
+    Ok((payment.address, amount))
 }
 
 fn show(
     explorer: &Explorer,
     visit: &Visit,
     status: StatusCode,
-    request: Request,
-    outcome: Option<Result<Html, String>>,
+    form: &Form,
+    sent: Option<Txid>,
 ) -> Response {
     let t = visit.language.texts();
     let Some(faucet) = &explorer.faucet else {
         return not_found_page(explorer, visit, t.faucet, t.faucet_off);
     };
-    let most = text::coins(i64::try_from(faucet.max_amount().to_sat()).unwrap_or(i64::MAX));
-    let (sent, refusal) = match outcome {
-        None => (None, None),
-        Some(Ok(link)) => (Some(link), None),
-        Some(Err(text)) => (None, Some(text)),
+    let fresh = match Token::generate() {
+        Ok(fresh) => fresh,
+        Err(error) => return synod_service::ApiError::internal(error).into_response(),
     };
     let mut frame = visit.clone();
     if visit.path.starts_with("/faucet/") {
         // The address of a sent form is no page to come back to.
         "/faucet".clone_into(&mut frame.path);
     }
-    let page = Page::new(explorer, &frame, t.faucet).in_section("faucet");
-    let Request { address, amount } = request;
-    respond(
-        status,
-        &FaucetPage {
-            page,
-            address,
-            amount,
-            most,
-            sent,
-            refusal,
-        },
-    )
+    let page = FaucetPage {
+        page: Page::new(explorer, &frame, t.faucet).in_section("faucet"),
+        form,
+        // Correctness: a refused request may have been undecided, so its repetition has the same key.
+        key: form.kept_or("key", fresh.reveal()),
+        amount: form.kept_or("amount", DEFAULT_AMOUNT),
+        most: text::coins(faucet.max_amount().to_sat().cast_signed()),
+        sent: sent.map(|txid| html::link("tx", &txid.to_string())),
+        is_unknown: status == StatusCode::NOT_FOUND && !form.is_refused(),
+    };
+    respond(status, &page)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::texts::ENGLISH;
 
-    #[test]
-    fn links_and_units_are_read_in_the_form() {
-        let read = |address: &str, amount: &str| {
-            let (address, amount) = (address.to_owned(), amount.to_owned());
-            let (address, amount) = payment(&Request { address, amount })?;
-            Some((address, amount.to_sat()))
-        };
-        let x = |sat| Some(("x".to_owned(), sat));
-        assert_eq!(read(" x ", "0.5"), x(50_000_000));
-        assert_eq!(read("x", ".5"), x(50_000_000));
-        assert_eq!(read("x", "10000 sats"), x(10_000));
-        assert_eq!(read("BITCOIN:x?amount=0.1", DEFAULT_AMOUNT), x(10_000_000));
-        assert_eq!(read("bitcoin:x?amount=0.1", "0.2 BTC"), x(20_000_000));
-        assert_eq!(read("x", "0,5"), None);
+    const ADDRESS: &str = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080";
+
+    fn read(address: &str, amount: &str) -> Option<u64> {
+        let address = address.replace('@', ADDRESS);
+        let form = Form::parse(format!("address={address}&amount={amount}").as_bytes());
+        let most = AmountSat::new(100_000_000).expect("small");
+        let (address, amount) = payment(&form, most, &ENGLISH).ok()?;
+        assert_eq!(address, ADDRESS);
+        Some(amount.to_sat())
     }
 
     #[test]
-    fn a_form_is_read_and_garbage_is_not() {
-        let request = parse(b"address=bcrt1q+x&amount=0.5").expect("a form");
+    fn links_and_units_are_read_in_the_form() {
+        assert_eq!(read(" @ ", "0.5"), Some(50_000_000));
+        assert_eq!(read("@", ".5"), Some(50_000_000));
+        assert_eq!(read("@", "10000 sats"), Some(10_000));
         assert_eq!(
-            (request.address.as_str(), request.amount.as_str()),
-            ("bcrt1q x", "0.5")
+            read("BITCOIN:@?amount=0.1", DEFAULT_AMOUNT),
+            Some(10_000_000)
         );
-        assert!(parse(b"\xff").is_none());
-        assert!(parse(b"address=x").is_none());
+        assert_eq!(read("bitcoin:@?amount=0.1", "0.2 BTC"), Some(20_000_000));
+        assert_eq!(read("@", "0,5"), None);
+    }
+
+    #[test]
+    fn amounts_from_the_dust_limit_to_the_maximum_are_accepted() {
+        let amounts = ["293sat", "294sat", "1", "1.00000001"].map(|it| read("@", it));
+        assert_eq!(amounts, [None, Some(294), Some(100_000_000), None]);
     }
 }

@@ -1,7 +1,7 @@
 //! `GET /names` and its forms: the names of addresses, transactions and keys.
 
 use askama::Template;
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
 use serde::Deserialize;
@@ -10,7 +10,7 @@ use synod_explorer_index::store::NamedRef;
 
 use crate::actions::names::keep;
 use crate::pages::common::failure::PageQuery;
-use crate::pages::common::form::Form;
+use crate::pages::common::form::{FieldError, Form, parse_address, reason};
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::page::{Page, Visit, respond};
 use crate::pages::common::preferences::is_own_path;
@@ -38,7 +38,7 @@ struct Row {
 struct NamesPage {
     page: Page,
     is_editable: bool,
-    refusal: Option<String>,
+    form: Form,
     rows: Vec<Row>,
     earlier: Option<String>,
     later: Option<String>,
@@ -59,10 +59,10 @@ pub(crate) async fn names(
     visit: Visit,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
-    show(&explorer, &visit, start.from, None)
+    show(&explorer, &visit, start.from, Form::default())
 }
 
-fn show(explorer: &Explorer, visit: &Visit, from: usize, refusal: Option<String>) -> Response {
+fn show(explorer: &Explorer, visit: &Visit, from: usize, form: Form) -> Response {
     let t = visit.language.texts();
     let all = explorer.names.list();
     let from = from.min(all.len().saturating_sub(1)) / ROWS * ROWS;
@@ -75,14 +75,11 @@ fn show(explorer: &Explorer, visit: &Visit, from: usize, refusal: Option<String>
     let href = |from: usize| format!("/names?from={from}");
     let mut frame = visit.clone();
     "/names".clone_into(&mut frame.path);
-    let status = match refusal {
-        None => StatusCode::OK,
-        Some(_) => StatusCode::UNPROCESSABLE_ENTITY,
-    };
+    let status = form.status();
     let page = NamesPage {
         page: Page::new(explorer, &frame, t.names).api("/v1/names".to_owned()),
         is_editable: explorer.may_edit(),
-        refusal,
+        form,
         rows: all[from..end].iter().map(row).collect(),
         earlier: (from > 0).then(|| href(from - ROWS)),
         later: (end < all.len()).then(|| href(end)),
@@ -93,31 +90,57 @@ fn show(explorer: &Explorer, visit: &Visit, from: usize, refusal: Option<String>
 /// `POST /names`: sets one name, or those of a file of labels.
 pub(crate) async fn give(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
     let (form, t) = (Form::parse(&body), visit.language.texts());
-    let given = match form.text("labels") {
-        "" => {
-            let kind = match form.text("kind") {
-                "" => kind_of(form.text("ref")),
-                kind => kind,
-            };
-            let name = names::named(kind, form.text("ref"), form.text("name"));
-            name.map(|it| vec![it])
-                .ok_or_else(|| t.name_refused.to_owned())
-        }
-        labels => names::parse(labels).map_err(|error| format!("{error:#}")),
+    let field = if form.text("labels").is_empty() {
+        "name"
+    } else {
+        "labels"
     };
-    let kept = match given {
+    let kept = match read(&form, t) {
+        _ if !explorer.may_edit() => Err(FieldError::new(field, t.forms.read_only)),
         Ok(names) => keep(&explorer, names)
             .await
-            .map_err(|error| error.problem().detail.clone()),
-        Err(reason) => Err(reason),
+            .map_err(|error| FieldError::new(field, reason(error.problem(), visit.language))),
+        Err(error) => Err(error),
     };
     match kept {
         Ok(()) => {
             let back = form.text("back");
-            Redirect::to(if is_own_path(back) { back } else { "/names" }).into_response()
+            let back = if is_own_path(back) { back } else { "/names" };
+            Redirect::to(&t.with_language(back)).into_response()
         }
-        Err(reason) => show(&explorer, &visit, 0, Some(reason)),
+        Err(error) => show(&explorer, &visit, 0, form.refused(error)),
     }
+}
+
+fn read(form: &Form, t: &Texts) -> Result<Vec<NamedRef>, FieldError> {
+    form.check_secrets(&["ref", "name", "labels"], t)?;
+    let labels = form.text("labels");
+    if !labels.is_empty() {
+        return names::parse(labels).map_err(|_| {
+            let faults = labels.lines().map(|line| names::parse(line).is_err());
+            let line = faults.take_while(|is_bad| !is_bad).count() + 1;
+            FieldError::new(
+                "labels",
+                t.forms.bad_labels.replace("{line}", &line.to_string()),
+            )
+        });
+    }
+    let (reference, name) = (form.text("ref"), form.text("name"));
+    let refused = || FieldError::new("ref", t.forms.bad_reference);
+    let kind = match form.text("kind") {
+        "" => kind_of(reference),
+        kind => kind,
+    };
+    // A page sends the kind with its own subject. An empty name removes one, whatever it was given to.
+    if form.text("kind").is_empty() && kind == "addr" && !name.is_empty() {
+        if reference.bytes().all(|it| it.is_ascii_hexdigit()) {
+            return Err(refused());
+        }
+        parse_address("ref", reference, t)?;
+    }
+    Ok(vec![
+        names::named(kind, reference, name).ok_or_else(refused)?,
+    ])
 }
 
 /// Distinguishes ids and keys from addresses by their form.

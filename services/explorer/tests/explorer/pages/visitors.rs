@@ -82,11 +82,11 @@ async fn a_transaction_is_read_tested_and_sent_from_the_page() {
     let path = "/developer/transaction";
     let (status, _, text) = send(&explorer, path, &[("raw", &raw), ("action", "decode")]).await;
     assert!(status == 200 && text.contains("Fee 10 000 sat"), "{text}");
-    let (_, _, text) = send(&explorer, path, &[("raw", &raw), ("action", "test")]).await;
-    assert!(text.contains("would accept"), "{text}");
+    let (status, _, text) = send(&explorer, path, &[("raw", &raw), ("action", "test")]).await;
+    assert!(status == 200 && text.contains("would accept"), "{text}");
     let (status, _, text) = send(&explorer, path, &[("raw", "zz"), ("action", "send")]).await;
     assert!(
-        status == 422 && text.contains("Invalid hex string"),
+        status == 422 && text.contains("neither a whole transaction"),
         "{text}"
     );
     assert_eq!(

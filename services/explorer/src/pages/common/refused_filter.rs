@@ -1,0 +1,79 @@
+//! The page for a filter that cannot be read. It has the form again, with the error beside the field.
+
+use askama::Template;
+use axum::http::{StatusCode, Uri};
+use axum::response::Response;
+use synod_api::KeyHashHex;
+use synod_service::parse_period;
+
+use super::form::{FieldError, Form, parse_address};
+use super::page::{Page, Visit, respond};
+use crate::state::Explorer;
+use crate::texts::Texts;
+use crate::views::filter::{NO_DATE, REVERSED, ScriptId};
+use crate::views::wallet_scan::GapLimit;
+
+#[derive(Template)]
+#[template(path = "refused_filter.html")]
+struct RefusedFilter<'a> {
+    page: Page,
+    path: &'a str,
+    form: &'a Form,
+    /// The names and labels of the fields that are typed.
+    shown: Vec<(&'static str, &'static str)>,
+    hidden: Vec<&'a str>,
+}
+
+/// Returns `None` unless a typed field has caused `error`, the parser's message.
+pub(super) fn page(explorer: &Explorer, visit: &Visit, uri: &Uri, error: &str) -> Option<Response> {
+    let t = visit.language.texts();
+    let form = Form::parse(uri.query()?.as_bytes());
+    let mut shown = labels(t);
+    shown.retain(|(name, _)| form.names().any(|it| it == *name));
+    let mut faults = shown
+        .iter()
+        .map(|&(name, _)| check(name, form.text(name), error, t));
+    let fault = faults.find_map(Result::err)?;
+    let form = form.refused(fault);
+    let is_hidden = |name: &&str| shown.iter().all(|it| it.0 != *name);
+    let page = RefusedFilter {
+        page: Page::new(explorer, visit, t.forms.check_filter),
+        // Security: more slashes at the start would name another host.
+        path: uri.path().trim_start_matches('/'),
+        form: &form,
+        hidden: form.names().filter(is_hidden).collect(),
+        shown,
+    };
+    Some(respond(StatusCode::BAD_REQUEST, &page))
+}
+
+fn labels(t: &Texts) -> Vec<(&'static str, &'static str)> {
+    vec![
+        ("address", t.address),
+        ("owner", t.staking.owner),
+        ("gap_limit", t.lists.gap_limit),
+        ("from", t.lists.from_date),
+        ("since", t.lists.from_date),
+        ("to", t.lists.to_date),
+        ("until", t.lists.to_date),
+    ]
+}
+
+fn check(name: &'static str, text: &str, error: &str, t: &Texts) -> Result<(), FieldError> {
+    let reason = match name {
+        _ if text.is_empty() => return Ok(()),
+        "address" if ScriptId::try_from(text.to_owned()).is_err() => {
+            return parse_address(name, text, t).map(drop);
+        }
+        "owner" if text.parse::<KeyHashHex>().is_err() => t.forms.bad_owner,
+        "gap_limit" if GapLimit::try_from(text.to_owned()).is_err() => t.lists.bad_gap_limit,
+        "from" | "since" | "to" | "until"
+            if error.ends_with(NO_DATE) && parse_period(text).is_none() =>
+        {
+            t.lists.bad_date
+        }
+        "to" | "until" if error.ends_with(REVERSED) => t.lists.reversed_period,
+        _ => return Ok(()),
+    };
+    Err(FieldError::new(name, reason))
+}
