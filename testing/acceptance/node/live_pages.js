@@ -15,7 +15,7 @@ async function difference() {
   if (response.status >= 500) return `HTTP ${response.status}`;
   const describe = node => {
     if (!node.attributes) return node.data.trim() || [];
-    if (node.matches('button.copy, .live, #outcome, #sign-in')) return [];
+    if (node.matches('button.copy, .live, #outcome, #sign-in, input[name=key]')) return [];
     // Two copies read a running clock at different moments.
     if (node.matches('[data-stopped=false] time')) return node.closest('#members') ? 'heartbeat' : node.dateTime;
     const attributes = [...node.attributes].filter(({ name }) => name !== 'open').map(({ name, value }) => `${name}=${value}`);

@@ -64,7 +64,7 @@ async function operate(browser, link) {
 
   // The amount was typed before these updates of the page.
   await press(page, 'Pay');
-  await page.locator('.journeys > li', { hasText: 'Alice → Bob 0.125' }).getByText('✓ Final').waitFor();
+  await page.locator('.journeys > li', { hasText: 'demo-alice → demo-bob 0.125' }).getByText('✓ Final').waitFor();
   await page.locator('[data-wallet="demo-bob"]', { hasText: '10.125' }).waitFor();
 
   await page.reload();
@@ -72,7 +72,7 @@ async function operate(browser, link) {
   await page.locator(`[data-node="${first}"]`).getByText('In sync').waitFor();
 
   // Alice's page has her change, and the browser's find locates an address that is shown shortened.
-  await page.goto(new URL('search?q=Alice', url).href);
+  await page.goto(new URL('search?q=demo-alice', url).href);
   await page.locator('#sums', { hasText: '9.8749' }).waitFor();
   const address = await page.locator('#addresses .short').first().getAttribute('title');
   assert.ok(await page.evaluate(text => window.find(text), address));

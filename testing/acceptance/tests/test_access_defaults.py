@@ -55,17 +55,21 @@ def test_webhooks_are_neither_shown_nor_changed_without_the_token(local):
     assert request("DELETE", own, headers=token).status == 204
 
 
-def test_the_form_manages_webhooks_with_the_token_and_shows_a_signing_secret_once(local):
-    def send(**fields):
-        response = post(f"{local.pages}/developer/webhooks", urllib.parse.urlencode(fields))
+def test_the_form_manages_webhooks_after_a_sign_in_and_shows_a_signing_secret_once(local):
+    session = bearer(post(f"{local.pages}/network/session", headers=bearer(local.endpoints["control"]["token"])).text)
+
+    def text(response):
         assert (response.status, response.headers["Cache-Control"]) == (200, "no-store")
         return html.unescape(response.text)
 
-    token, url = re.search(r'name="token" value="(\w+)"', send(token=local.endpoints["control"]["token"]))[1], "http://127.0.0.1:9/paid"
-    assert "whsec_" in send(token=token, url=url)
-    listed = send(token=token)
+    def send(**fields):
+        return text(post(f"{local.pages}/developer/webhooks", urllib.parse.urlencode(fields), headers=session))
+
+    url = "http://127.0.0.1:9/paid"
+    assert "whsec_" in send(url=url)
+    listed = text(get(f"{local.pages}/developer", headers=session))
     assert url in listed and "whsec_" not in listed
-    assert url not in send(token=token, remove=re.search(r'name="remove" value="(\d+)"', listed)[1])
+    assert url not in send(remove=re.search(r'name="remove" value="(\d+)"', listed)[1])
 
 
 def test_a_pipe_gets_no_key_of_the_operator(user):

@@ -74,7 +74,7 @@ def test_the_newest_demo_payment_is_first_while_the_clock_is_frozen(tmp_path):
         operate(network, action="create", wallet="all")
         network.control.mine()
         txids = [network.control.wallet(f"demo-{name}").pay(SOMEBODY, 5000) for name in ("bob", "alice", "carol")]
-        shown = get(f"{network.pages}/network").text.partition("Alice →")
-        assert txids[2] in shown[0] and "Carol →" in shown[0] and "Bob →" in shown[2]
+        shown = get(f"{network.pages}/network").text.partition("demo-alice →")
+        assert txids[2] in shown[0] and "demo-carol →" in shown[0] and "demo-bob →" in shown[2]
     finally:
         assert network.stop() == 0

@@ -156,7 +156,7 @@ def test_payments_of_stale_blocks_share_their_replacement_also_after_a_migration
 def test_a_wallet_statement_includes_stake_or_says_that_it_does_not(network):
     operate(network, action="create", wallet="all")
     network.control.mine(1)
-    service, url = network.endpoints["wallet"], f"{network.pages}/v1/wallet/statement?q=Alice"
+    service, url = network.endpoints["wallet"], f"{network.pages}/v1/wallet/statement?q=demo-alice"
     wallet, headers = f"{service['url']}/v1/wallets/demo-alice", bearer(service["token"])
     wait_for("the funds", lambda: get(f"{wallet}/balance", headers=headers).json["spendable_sat"] >= 2_000_000_000)
     delegate = get(f"{network.pages}/v1/validators").json["validators"][0]["delegate"]
@@ -165,7 +165,7 @@ def test_a_wallet_statement_includes_stake_or_says_that_it_does_not(network):
     network.control.mine(1)
     owner = get(f"{wallet}/stake", headers=headers).json["owner"]
     assert get(url).json["totals"] == get(f"{url}&owner={owner}").json["totals"]
-    assert "not included" not in get(f"{network.pages}/statement?wallet=Alice").text
+    assert "not included" not in get(f"{network.pages}/statement?wallet=demo-alice").text
     descriptor = get(wallet, headers=headers).json["external_descriptor"].partition("#")[0]
     assert "not included" in get(f"{network.pages}/statement?wallet={descriptor}&owner=").text
     assert "not a valid extended public key" in get(f"{network.pages}/statement?wallet=nobody").text

@@ -87,7 +87,7 @@ def test_running_services_show_no_password(site, tmp_path, monkeypatch):  # noqa
     wait_for("the block", lambda: explorer.get("/api/blocks/tip/height").text == "1")
     token = (explorer.data / "token").read_text().strip()
     shown = [get(explorer.url + it, headers=bearer(token)).text for it in ("/network", "/v1/webhooks", "/webhooks.csv", "/metrics")]
-    shown += [post(f"{explorer.url}/developer/webhooks", f"token={token}").text]
+    shown += [get(f"{explorer.url}/developer", headers=bearer(token)).text]
     shown += [node.post("/v1/peers", webhook).text, output(tmp_path, ["synod", "doctor", with_login(explorer.url)])]
     shown += [output(tmp_path, ["synod", "block"], SYNOD_EXPLORER=with_login(explorer.url))]
     explorer.process.kill()
