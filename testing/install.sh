@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs what the tests need and this machine lacks; with --quick, only what the Rust tests need; with --cluster, what the sweep `kubernetes` adds.
+# Installs what the tests need and this machine lacks; with --quick, only what the Rust tests need; with --cluster, what the sweep `kubernetes` adds;
+# with --firefox, what the sweep `firefox` adds.
 # System packages come from apt-get, after a confirmation on a terminal. Without apt-get, or with SYNOD_NO_PACKAGES=1, they are only listed.
 # A failure here is not fatal: the tests report what is missing.
 set -uo pipefail
@@ -81,6 +82,14 @@ if [ "${1:-}" = --cluster ]; then
     install_packages "${packages[@]}"
     # This version is known to work with the containerd of Debian 12.
     install_tools kubelet kubernetes-{server,node,client}=1.34 etcd coredns
+    exit
+fi
+
+if [ "${1:-}" = --firefox ]; then
+    packages=()
+    lacks firefox-esr && packages+=(firefox-esr)
+    lacks ip /usr/sbin/ip && packages+=(iproute2)
+    install_packages "${packages[@]}"
     exit
 fi
 

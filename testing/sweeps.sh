@@ -157,6 +157,9 @@ sweep kubernetes 'the Helm chart and its manual on a real cluster, whose pods fa
 sweep themes 'every page of the explorer in every theme' \
     'services/explorer/assets/ services/explorer/templates/ services/explorer/src/pages/ services/explorer/src/texts/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
     'SYNOD_ALL_THEMES=1 acceptance test_browser.py -k theme'
+sweep firefox 'the main pages and the forms of the explorer in Firefox, from another network namespace' \
+    'services/explorer/assets/ services/explorer/templates/ testing/acceptance/node/forms.js' \
+    'testing/install.sh --firefox; SYNOD_FIREFOX=${SYNOD_FIREFOX:-firefox-esr} acceptance test_remote_browser.py -k firefox'
 sweep large-network 'every read of the node, the explorer and JSON-RPC on a network with 100,000 blocks and payments, against one with 1,000' \
     'services/explorer/index/src/store migrations/explorer crates/node/sqlite/src/reader testing/acceptance/tests/large_network/' \
     'SYNOD_LARGE_NETWORK=$(scaled 100000 2000) acceptance test_large_network.py -k small_one -s'

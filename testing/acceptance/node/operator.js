@@ -50,15 +50,15 @@ export async function withNetwork(synod, options, use) {
 
 /** Opens a tab in a new browser profile. */
 export async function newTab(browser, options) {
-  const page = await (await browser.newContext(options)).newPage();
-  page.setDefaultTimeout(TIMEOUT_MS);
-  return page;
+  const context = await browser.newContext(options);
+  context.setDefaultTimeout(TIMEOUT_MS);
+  return context.newPage();
 }
 
 /** Presses a button of the Network page, and waits until its action has succeeded. */
 export async function press(page, name) {
   const [response] = await Promise.all([
-    page.waitForResponse('**/network/actions'),
+    page.waitForResponse(/\/network\/actions\?/),
     page.getByRole('button', { name, exact: true }).first().click(),
   ]);
   if (!response.ok()) throw new Error(`${name}: ${await response.text()}`);
