@@ -15,5 +15,5 @@ WHERE history.part = sums.part AND history.script = sums.script AND history.tx_i
 -- The totals of all blocks up to every eighth height, as numbers of eight bytes. The explorer fills it when it starts.
 CREATE TABLE block_totals (height INTEGER PRIMARY KEY, totals BLOB NOT NULL) STRICT;
 
-CREATE INDEX stake_slashes_owner ON stake_events (owner, tx_id) WHERE kind = 'slash';
-CREATE INDEX stake_slashes_delegate ON stake_events (delegate, tx_id) WHERE kind = 'slash';
+CREATE INDEX stake_slashes_owner ON stake_events (owner, id) WHERE kind = 'slash';
+CREATE INDEX stake_slashes_delegate ON stake_events (delegate, id) WHERE kind = 'slash';

@@ -14,6 +14,7 @@ mod disconnect;
 mod fee_rates;
 mod finality;
 mod find;
+mod first_rows;
 mod hash_prefix;
 mod header_proof;
 mod issuance;

@@ -7,6 +7,7 @@ use sqlx::AssertSqlSafe;
 use synod_api::node::Allocation;
 use synod_primitives::Script;
 
+use super::first_rows::FirstRows;
 use super::query::query;
 use super::segments::Segment;
 use super::value::number_column;
@@ -141,17 +142,16 @@ impl Reader {
             .fetch_all(&mut self.tx)
             .await?;
         let paid_below = height.min(self.pool_start().await?.0);
-        let sql = "SELECT history.tx_id >> 20 AS height FROM parts CROSS JOIN history
-                   WHERE history.part = parts.id AND history.script = $1 AND history.tx_id < $2
-                       AND history.tx_id % (1 << 20) = 0
-                       AND history.tx_id >= coalesce((SELECT last.tx_id FROM history AS last
-                           WHERE last.part = parts.id AND last.script = $1 AND last.tx_id < $2 AND last.tx_id % (1 << 20) = 0
-                           ORDER BY last.tx_id DESC LIMIT 1 OFFSET $3), 0)
-                   ORDER BY parts.id DESC, history.tx_id DESC LIMIT $3";
-        let rows = query(sql)
+        const COINBASES: FirstRows = FirstRows {
+            table: "history",
+            columns: "tx_id, tx_id >> 20 AS height",
+            condition: "script = $2 AND tx_id < $3 AND tx_id % (1 << 20) = 0",
+            order: "tx_id DESC",
+        };
+        let rows = COINBASES
+            .query(&self.tx, limit.into())
             .bind(HashPrefix::of(script_hash))
             .bind(TxNumber::new(paid_below, 0))
-            .bind(limit)
             .fetch_all(&mut self.tx)
             .await?;
         let allocation = self.allocation().await?.unwrap_or_default();

@@ -1,13 +1,14 @@
 //! Reads the totals, history and unspent outputs of a locking script.
-//!
-//! Speed: to order a join, PostgreSQL reads all of a part's rows for the script, whatever the limit. So a subquery bounds the
-//! rows of each part.
 
 use synod_primitives::{Script, Txid, sha256};
 
+use super::first_rows::FirstRows;
 use super::query::query;
 use super::value::{Row, bytes_column, number_column};
 use super::{HashPrefix, Reader, StoreError, TxNumber};
+
+const UNSPENT_COLUMNS: &str =
+    "tx_id, vout, value_sat, (SELECT txid FROM transactions WHERE transactions.id = tx_id) AS txid";
 
 /// Sums of a script.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -134,22 +135,20 @@ impl Reader {
         before: Option<TxNumber>,
         limit: u32,
     ) -> Result<Vec<HistoryRow>, StoreError> {
+        const HISTORY: FirstRows = FirstRows {
+            table: "history",
+            columns: "tx_id, funded_sat, spent_sat",
+            condition: "script = $2 AND tx_id < $3",
+            order: "tx_id DESC",
+        };
         // One more row than is wanted: a row has sums, and what its transaction did is the difference to
         // the row before it in the same part.
-        let rows = query(
-            "SELECT parts.id AS part, history.tx_id, funded_sat, spent_sat
-             FROM parts CROSS JOIN history
-             WHERE history.part = parts.id AND history.script = $1 AND history.tx_id < $2
-                 AND history.tx_id >= coalesce((SELECT last.tx_id FROM history AS last
-                     WHERE last.part = parts.id AND last.script = $1 AND last.tx_id < $2
-                     ORDER BY last.tx_id DESC LIMIT 1 OFFSET $3), 0)
-             ORDER BY parts.id DESC, history.tx_id DESC LIMIT $3",
-        )
-        .bind(HashPrefix::of(hash))
-        .bind(before.map_or(i64::MAX, TxNumber::column))
-        .bind(i64::from(limit) + 1)
-        .fetch_all(&mut self.tx)
-        .await?;
+        let rows = HISTORY
+            .query(&self.tx, i64::from(limit) + 1)
+            .bind(HashPrefix::of(hash))
+            .bind(before.map_or(i64::MAX, TxNumber::column))
+            .fetch_all(&mut self.tx)
+            .await?;
         let mut history = Vec::with_capacity(rows.len());
         for (index, row) in rows.iter().enumerate().take(limit as usize) {
             let part: i64 = row.try_get("part")?;
@@ -217,19 +216,19 @@ impl Reader {
         (number, vout): (TxNumber, u32),
         limit: u32,
     ) -> Result<Vec<UnspentRow>, StoreError> {
-        let rows = query(
-            "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
-             FROM parts CROSS JOIN unspent CROSS JOIN transactions
-             WHERE unspent.part = parts.id AND unspent.script = $1 AND (unspent.tx_id, unspent.vout) >= ($3, $4)
-                 AND unspent.tx_id <= coalesce((SELECT last.tx_id FROM unspent AS last
-                     WHERE last.part = parts.id AND last.script = $1 AND (last.tx_id, last.vout) >= ($3, $4)
-                     ORDER BY last.tx_id, last.vout LIMIT 1 OFFSET $2), 9223372036854775807)
-                 AND transactions.id = unspent.tx_id
-             ORDER BY parts.id, unspent.tx_id, unspent.vout LIMIT $2",
-        )
-        .bind(HashPrefix::of(hash)).bind(limit).bind(number).bind(vout)
-        .fetch_all(&mut self.tx)
-        .await?;
+        const UNSPENT: FirstRows = FirstRows {
+            table: "unspent",
+            columns: UNSPENT_COLUMNS,
+            condition: "script = $2 AND (tx_id, vout) >= ($3, $4)",
+            order: "tx_id, vout",
+        };
+        let rows = UNSPENT
+            .query(&self.tx, limit.into())
+            .bind(HashPrefix::of(hash))
+            .bind(number)
+            .bind(vout)
+            .fetch_all(&mut self.tx)
+            .await?;
         rows.iter().map(unspent).collect()
     }
 
@@ -240,23 +239,20 @@ impl Reader {
         before: Option<(TxNumber, u32)>,
         limit: u32,
     ) -> Result<Vec<UnspentRow>, StoreError> {
+        const UNSPENT: FirstRows = FirstRows {
+            table: "unspent",
+            columns: UNSPENT_COLUMNS,
+            condition: "script = $2 AND (tx_id, vout) < ($3, $4)",
+            order: "tx_id DESC, vout DESC",
+        };
         let (number, vout) = before.map_or((i64::MAX, 0), |(number, vout)| (number.column(), vout));
-        let rows = query(
-            "SELECT unspent.tx_id, unspent.vout, unspent.value_sat, transactions.txid
-             FROM parts CROSS JOIN unspent CROSS JOIN transactions
-             WHERE unspent.part = parts.id AND unspent.script = $1 AND (unspent.tx_id, unspent.vout) < ($2, $3)
-                 AND unspent.tx_id >= coalesce((SELECT last.tx_id FROM unspent AS last
-                     WHERE last.part = parts.id AND last.script = $1 AND (last.tx_id, last.vout) < ($2, $3)
-                     ORDER BY last.tx_id DESC, last.vout DESC LIMIT 1 OFFSET $4), 0)
-                 AND transactions.id = unspent.tx_id
-             ORDER BY parts.id DESC, unspent.tx_id DESC, unspent.vout DESC LIMIT $4",
-        )
-        .bind(HashPrefix::of(hash))
-        .bind(number)
-        .bind(i64::from(vout))
-        .bind(i64::from(limit))
-        .fetch_all(&mut self.tx)
-        .await?;
+        let rows = UNSPENT
+            .query(&self.tx, limit.into())
+            .bind(HashPrefix::of(hash))
+            .bind(number)
+            .bind(vout)
+            .fetch_all(&mut self.tx)
+            .await?;
         rows.iter().map(unspent).collect()
     }
 }
