@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use synod_api::control::NodeState;
 use synod_api::endpoints::{AllEndpoints, NodeEndpoint};
 use synod_api::miner::MinerStatus;
+use synod_api::node::validator::MAX_VALIDATORS_PAGE;
+use synod_api::node::{ValidatorDetails, ValidatorsQuery};
 use synod_api::sync::SyncRequest;
 use synod_api::validator::ValidatorStatus;
 use synod_api::{ClientError, ExplorerClient, LightningClient, MinerClient, ValidatorClient};
@@ -102,11 +104,15 @@ async fn rows(network: &Services) -> Vec<Row> {
             state: miner_state(url).await,
         });
     }
+    let listed = match ends.validators.is_empty() {
+        true => Vec::new(),
+        false => listed_validators(&network.explorer).await,
+    };
     for validator in &ends.validators {
         rows.push(Row {
             name: validator.name.clone(),
             url: validator.url.clone(),
-            state: validator_state(validator).await,
+            state: validator_state(validator, &listed).await,
         });
     }
     rows.push(Row {
@@ -198,19 +204,45 @@ async fn miner_state(url: &str) -> Result<(Value, String), ClientError> {
     Ok((data, text))
 }
 
-async fn validator_state(validator: &NodeEndpoint) -> Result<(Value, String), ClientError> {
+/// Reads the validators with their totals on the chain; none if the explorer does not respond.
+async fn listed_validators(explorer: &ExplorerClient) -> Vec<ValidatorDetails> {
+    let query = ValidatorsQuery {
+        cursor: None,
+        limit: Some(MAX_VALIDATORS_PAGE),
+    };
+    let page = explorer.validators(&query).await;
+    page.map(|it| it.validators).unwrap_or_default()
+}
+
+/// The blocks and missed slots are those of the chain: a service counts only from its start, and not while it is paused.
+async fn validator_state(
+    validator: &NodeEndpoint,
+    listed: &[ValidatorDetails],
+) -> Result<(Value, String), ClientError> {
     let report = ValidatorClient::new(&validator.url)?.status().await?;
     let ValidatorStatus {
         phase,
-        sealed,
+        keys,
         voted,
-        missed,
         last_error,
         state,
         ..
     } = report;
+    let (sealed, missed) = listed
+        .iter()
+        .filter(|it| {
+            keys.iter()
+                .any(|key| key.delegate == it.delegate.to_string())
+        })
+        .filter_map(|it| it.history.as_ref())
+        .map(|it| (it.blocks, it.missed_slots))
+        .reduce(|sum, it| (sum.0 + it.0, sum.1 + it.1))
+        .unzip();
     let data = json!({"phase": phase, "state": state, "sealed": sealed, "voted": voted, "missed": missed, "last_error": last_error});
-    let text = format!("{state}, blocks sealed: {sealed}, missed: {missed}");
+    let text = match sealed.zip(missed) {
+        Some((sealed, missed)) => format!("{state}, blocks sealed: {sealed}, missed: {missed}"),
+        None => state,
+    };
     Ok((data, text))
 }
 

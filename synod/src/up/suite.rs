@@ -19,6 +19,7 @@ use super::network::memory::Start;
 use super::options::args::{MAX_NODES, UpArgs};
 use super::options::remembered;
 use super::ports::listeners::{Listeners, bind_node};
+use super::services::explorer::name_next_node;
 use super::services::interfaces::Interfaces;
 use super::services::{Services, Sockets, seeded_wallets};
 use crate::control::peers;
@@ -209,6 +210,7 @@ impl Suite<'_> {
             let message = format!("no node was added: {error:#}");
             Failure::new(Exit::Refused, "node-failed", message)
         };
+        name_next_node(&self.network).map_err(not_started)?;
         let port = bind_node(self.network.nodes, self.args.ports())
             .await
             .map_err(not_started)?;

@@ -328,15 +328,6 @@ async fn demo_wallets_stake_and_take_their_stake_back() {
         browser
             .sees("/", "demo-carol : 10. 00000000 BTC staked with validator-1")
             .await;
-        browser
-            .sees(
-                "/",
-                if engine == "pos" {
-                    "unbonded from validator-1"
-                } else {
-                    "withdrawn from stake"
-                },
-            )
-            .await;
+        browser.sees("/", "unbonded from validator-1").await;
     }
 }

@@ -36,6 +36,8 @@ pub struct Names {
     wallets: ArcSwap<Vec<Arc<NamedWallet>>>,
     /// The names of those wallets, by the hash of the key that owns their stake.
     stake_owners: ArcSwap<HashMap<String, String>>,
+    /// The keys of nodes that were added while the explorer ran.
+    added: ArcSwap<HashMap<String, NamedRef>>,
     /// The names that `synod up` has given to its validators, by delegate hash. No label replaces them.
     founders: HashMap<String, String>,
 }
@@ -72,6 +74,15 @@ impl Names {
         self.add_unless_named(named("pubkey", public_key, name));
     }
 
+    /// Names the key of a node that is added while the explorer runs, unless a label does.
+    pub fn add_node_key(&self, public_key: &str, name: &str) {
+        self.added.rcu(|added| {
+            let mut added = HashMap::clone(added);
+            added.extend(named("pubkey", public_key, name).map(|it| (it.reference.clone(), it)));
+            added
+        });
+    }
+
     /// Names a validator that the network began with.
     pub fn add_founder(&mut self, delegate: &str, name: &str) {
         self.add_default(delegate, name);
@@ -96,10 +107,11 @@ impl Names {
 
     /// Finds the name of an address, a transaction's id or a key.
     pub fn of(&self, what: &str) -> Option<String> {
-        let given = self.given.load();
+        let (given, added) = (self.given.load(), self.added.load());
         let key = key(what);
         let found = given.get(&key).or_else(|| self.file.get(&key));
         found
+            .or_else(|| added.get(&key))
             .map(|label| label.name.clone())
             .or_else(|| Some(self.wallet_with_address(&key)?.name.clone()))
             .or_else(|| self.stake_owners.load().get(what).cloned())
@@ -171,10 +183,11 @@ impl Names {
 
     /// Lists some names in the same order.
     pub fn matching(&self, is_wanted: impl Fn(&NamedRef) -> bool) -> Vec<NamedRef> {
-        let given = self.given.load();
-        let of_file = self
-            .file
+        let (given, added) = (self.given.load(), self.added.load());
+        let of_file = added
             .iter()
+            .filter(|(key, _)| !self.file.contains_key(*key))
+            .chain(&self.file)
             .filter(|(key, _)| !given.contains_key(*key));
         let all = of_file
             .chain(given.iter())

@@ -12,7 +12,7 @@ use synod_api::{HashHex, KeyHashHex};
 use utoipa::ToSchema;
 
 pub use self::commissions::{CommissionChange, CommissionRules};
-pub use self::events::{StakeEventKind, accused, tag};
+pub use self::events::{StakeEventKind, accused, operations_of, tag};
 pub use self::owner::{OwnedStake, OwnedStakeKind, OwnerTotals, StakeRelease};
 
 /// The index of the bonded output that registers a validator.
@@ -168,4 +168,15 @@ impl SealedRange {
                 .then(|| self.time + i64::from(blocks) * self.slot_s),
         }
     }
+}
+
+/// A slot of the active chain whose validator is known.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PastTurn {
+    /// The slot.
+    pub slot: u64,
+    /// Its validator.
+    pub delegate: KeyHashHex,
+    /// Whether it has a block.
+    pub is_sealed: bool,
 }

@@ -61,7 +61,8 @@ struct Neighbors {
 struct Rows {
     list: Vec<TxRow>,
     tx_count: String,
-    range: String,
+    /// The positions that are shown, unless all are.
+    range: Option<String>,
     earlier: Option<String>,
     later: Option<String>,
 }
@@ -133,7 +134,7 @@ async fn show(explorer: &Explorer, visit: &Visit, name: &str, query: &BlockQuery
     let title = format!("{} {}", t.block, record.height);
     let mut seal = seal::facts(explorer, coinbase.first(), t).await;
     let proposer = (!seal.is_empty()).then(|| seal.remove(0));
-    seal.extend(seal::certifiers(explorer, &mut snapshot, &record, coinbase.first(), t).await?);
+    seal.extend(seal::finalizers(explorer, &mut snapshot, &record, t).await?);
     let (brief, payee) = brief(explorer, &record, coinbase.first(), proposer, t);
     let is_mined = explorer.follower.network().is_none_or(|it| !it.is_sealed);
     let page = BlockPage {
@@ -215,7 +216,7 @@ async fn rows(
     Ok(Rows {
         list: TxRow::list(&views, explorer, t, |_| Html::default()),
         tx_count: text::grouped(u64::from(record.tx_count)),
-        range: format!("{}–{}", from + 1, to.max(from + 1)),
+        range: (record.tx_count > PAGE).then(|| format!("{from}–{}", to - 1)),
         earlier: (from > 0).then(|| href(from - PAGE)),
         later: (to < record.tx_count).then(|| href(to)),
     })

@@ -20,7 +20,7 @@ use super::common::table::{download, name_of, optional, plain, variant};
 use crate::state::Explorer;
 use crate::state::consensus_health::reachable_members;
 use crate::texts::Texts;
-use crate::views::members::{fetch_members, roster};
+use crate::views::members::{Margin, fetch_members, roster};
 
 /// A member.
 struct Row {
@@ -48,7 +48,9 @@ struct Rule {
     text: &'static str,
     tip: Html,
     quorum: String,
-    tolerated: u32,
+    margin: String,
+    /// How many members may fail in all.
+    tolerated: String,
     is_byzantine: bool,
     term_name: &'static str,
     term: String,
@@ -147,7 +149,11 @@ impl Rule {
             text: rule,
             tip: html::block_link(&status.tip.hash.to_string(), &height),
             quorum: format!("{} / {}", status.quorum, status.members.len()),
-            tolerated: status.tolerated,
+            margin: margin_words(Margin::of_members(status), t),
+            tolerated: t
+                .staking
+                .tolerated_in_all
+                .replace("{count}", &status.tolerated.to_string()),
             is_byzantine: status.tolerates_lies,
             term_name,
             term: text::grouped(status.term),
@@ -155,6 +161,14 @@ impl Rule {
             follows,
             needs_new_key: status.needs_new_key,
         }
+    }
+}
+
+pub(super) fn margin_words(margin: Margin, t: &Texts) -> String {
+    match margin {
+        Margin::Unknown => "–".to_owned(),
+        Margin::NoQuorum => t.staking.no_quorum.to_owned(),
+        Margin::Spare(count) => count.to_string(),
     }
 }
 

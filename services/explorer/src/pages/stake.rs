@@ -3,7 +3,8 @@
 mod downloads;
 mod evidence;
 mod finality;
-pub(crate) mod lists;
+pub(crate) mod keys;
+mod lists;
 pub(crate) mod operation;
 mod owner;
 pub(crate) mod standing;

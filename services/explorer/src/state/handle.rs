@@ -124,6 +124,14 @@ impl ExplorerHandle {
         }
     }
 
+    /// Names the member key of a node that is added while the explorer runs.
+    pub fn name_node_key(&self, public_key: &str, name: &str) {
+        let running = self.running.borrow().upgrade();
+        if let Some(explorer) = running {
+            explorer.names.add_node_key(public_key, name);
+        }
+    }
+
     /// Stops the main listener and waits for its open requests, while the index and the other listeners go on.
     pub async fn stop_main_listener(&self) {
         self.main_listener.borrow().begin();

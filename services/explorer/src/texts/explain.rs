@@ -32,6 +32,11 @@ catalogue! {
     odds: "About 1 in {count} nonces meets this target.", "大约每 {count} 个随机数中有 1 个满足此目标值。";
 
     seal_text: "The proposer signed this block with its sealing key. Nodes check that signature in place of proof of work.", "出块者用出块密钥为这个区块签名。节点检查的是这个签名，而不是工作量证明。";
+    finalized_by: "Made final by", "最终确定投票者";
+    finalized_text: "Their votes finalized the checkpoint of epoch {epoch}, and all blocks up to it. A vote is listed once a block includes it.", "它们的投票最终确定了纪元 {epoch} 的检查点及其之前的所有区块。投票被区块包含后才会列出。";
+    certified_text: "This is one quorum. More members may have signed, and the next block may store another.", "这只是一组法定人数。可能还有其他成员签名，下一个区块保存的可能是另一组。";
+    timestamp: "Timestamp", "时间戳";
+    timestamps: "Timestamp of the hash {hash}", "哈希 {hash} 的时间戳";
     certified_by: "Certified by", "认证成员";
 
     path_title: "Merkle path to the block's header", "通往区块头的默克尔路径";

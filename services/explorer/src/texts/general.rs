@@ -363,7 +363,7 @@ catalogue! {
     members: "Members", "成员";
     no_members: "This network is not permissioned, so it has no members.", "本网络不是许可网络，因此没有成员。";
     quorum: "Quorum", "法定票数";
-    may_fail: "Faults tolerated", "可容忍故障数";
+    may_fail: "Further faults tolerated", "还可容忍的故障数";
     byzantine_faults: "Byzantine faults: no two conflicting blocks become final", "拜占庭故障：不会有两个相互冲突的区块被最终确定";
     crash_faults: "crash faults only, not Byzantine ones", "仅限崩溃故障，不含拜占庭故障";
     rule_bft: "In each round one member proposes a block and the members vote. A block with prevotes and precommits from more than two thirds is final immediately.", "每一轮由一名成员提议区块，全体成员投票。获得超过三分之二预投票和预提交的区块立即最终确定。";

@@ -60,6 +60,7 @@ catalogue! {
     oldest: "Oldest", "最早";
     validator_balance: "The balance is the bonded and unbonding stake that names this validator. Rewards go to its payout address and its delegators, and do not change it.", "余额是指向该验证者的质押（含正在解除的部分）。奖励支付给其收款地址和委托人，不改变此余额。";
     payments: "Payments", "支付笔数";
+    went_to_fee: "Not paid: added to the fee", "未支付：已并入手续费";
     in_replacement: "Also in the replacement", "替换交易中也有此输出";
     first_balance: "First balance", "初始余额";
     pool_payment: "Accrued rewards", "累积奖励";

@@ -55,6 +55,7 @@ catalogue! {
     cause_mining: "{count} of {total} miners at work; the chain with the most work wins", "{total} 个矿工中 {count} 个在工作，累计工作量最大的链胜出";
     cause_on_request: "blocks are mined only on request", "仅在收到请求时出块";
     cause_all_validators: "all validators are online", "所有验证者均在线";
+    cause_all_seated: "all keys with a seat are online; validators that are stopped or jailed: {count}", "所有有席位的密钥均在线；已停止或被监禁的验证者：{count} 个";
     cause_all_voters: "all voters are online; keys that have a seat but do not seal: {count}", "所有投票者均在线；有席位但未出块的密钥：{count} 个";
     cause_stake: "{count} % of the stake is voting; finality needs more than two thirds", "{count}% 的质押在投票，最终确定需要超过三分之二";
     cause_delegates: "{count} of {total} delegates voting; finality needs {quorum}", "{total} 名代表中 {count} 名在投票，最终确定需要 {quorum} 名";

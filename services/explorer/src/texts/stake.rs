@@ -16,6 +16,16 @@ catalogue! {
     last_seat_text: "Its stake earns until it loses its seat.", "在失去席位之前，其质押仍有收益。";
     renew_text: "Its owner must renew its registration before it can be elected again.", "其所有者须续期登记，它才能再次当选。";
     renewed_text: "It has been renewed, and can be elected from round {round} on.", "它已续期，可从第 {round} 轮起再次当选。";
+    jailed_text: "It was jailed for missing too many slots.", "它因错过太多时隙而被监禁。";
+    last_jailed: "Last jailed after block", "最近一次监禁始于区块";
+    pending_text: "It waits for its seat.", "它正在等待席位。";
+    returned_text: "It has its seat again, and waits for its first slot.", "它已重新获得席位，正在等待第一个时隙。";
+    outvoted: "Outvoted", "已落选";
+    outvoted_text: "Other keys have more stake, and one of them takes over its seat.", "其他密钥的质押更多，其中之一将接替它的席位。";
+    missed_by: "Missed by {validator}", "{validator} 错过";
+    missing: "Missing", "未投票";
+    no_quorum: "No quorum", "不足法定人数";
+    tolerated_in_all: "{count} in all", "总共 {count} 个";
     handover: "Handover under way", "交接进行中";
     handover_text: "The voters or their weights are changing. Until the old and the new set have finalized a block together, finality needs a quorum of each.", "投票者或其权重正在变更。在新旧两组共同最终确定一个区块之前，最终确定需要每组各自达到法定人数。";
     joining: "Joining", "加入";

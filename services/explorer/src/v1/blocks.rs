@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
-use crate::views::blocks::{ChainBlock, Coinbases, find};
+use crate::views::blocks::{ChainBlock, Coinbases, finalizers, find};
 use crate::views::filter::{Dates, Renamed};
 use crate::views::paths::ROWS;
 
@@ -91,7 +91,10 @@ pub(crate) async fn show(
     let coinbases = Coinbases::read(&explorer, &mut snapshot, vec![record.height])
         .await
         .map_err(read_error)?;
-    Ok(Json(coinbases.block(&record, snapshot.tip.height)))
+    let mut block = coinbases.block(&record, snapshot.tip.height);
+    let finalizers = finalizers::find(&explorer, &mut snapshot, &record).await;
+    block.finalized_by = finalizers.map_err(read_error)?;
+    Ok(Json(block))
 }
 
 pub(super) async fn find_block(

@@ -82,7 +82,8 @@ pub(crate) async fn members(
     State(explorer): State<Explorer>,
 ) -> Result<Json<MemberStatus>, ApiError> {
     let found = explorer.node.members().await;
-    found.map(Json).map_err(|error| refusal(&error, NO_MEMBERS))
+    let status = found.map_err(|error| refusal(&error, NO_MEMBERS))?;
+    Ok(Json(explorer.monitor.with_faults(status)))
 }
 
 /// Get the finality status

@@ -1,6 +1,7 @@
 //! Blocks, with their proposers and seals.
 
 pub(crate) mod block_filter;
+pub(crate) mod finalizers;
 pub(crate) mod miner_shares;
 pub(crate) mod proposer_ids;
 pub(crate) mod series;
@@ -17,6 +18,7 @@ use synod_primitives::{BlockHash, Transaction, hex};
 use synod_seal::{Mode, find_seal};
 use utoipa::ToSchema;
 
+use self::finalizers::BlockFinalizers;
 use self::proposer_ids::{Roster, fetch_roster, proposer_id, proposer_name};
 use crate::state::Explorer;
 
@@ -58,6 +60,10 @@ pub(crate) struct ChainBlock {
     proposer: Option<BlockProposer>,
     /// Null under proof of work.
     seal: Option<BlockSeal>,
+    /// Absent in lists, under `pow` and `dpos`, and until the votes are known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) finalized_by: Option<BlockFinalizers>,
     /// The number of transactions, including the coinbase.
     tx_count: u32,
     /// Bytes.
@@ -78,13 +84,13 @@ pub(crate) struct ChainBlock {
     header: String,
 }
 
-/// The miner, validator or member that produced a block.
+/// The miner, validator or member that produced or signed a block.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct BlockProposer {
     /// A miner's payout address, a validator's delegate hash, or a member's key.
-    id: String,
+    pub(crate) id: String,
     /// The name that the pages show; null if it has none.
-    name: Option<String>,
+    pub(crate) name: Option<String>,
 }
 
 /// The seal of a block.
@@ -185,6 +191,7 @@ impl<'e> Coinbases<'e> {
                 slot: seal.slot.0,
                 round: seal.round,
             }),
+            finalized_by: None,
             tx_count: record.tx_count,
             size: record.size,
             weight: record.weight,

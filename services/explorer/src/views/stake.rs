@@ -1,6 +1,7 @@
 //! Joins the index's history of stake with the node's present state, for both the pages and the `/v1` routes.
 
-pub(crate) mod online;
+mod attendance;
+mod online;
 mod ranking;
 pub(crate) mod roster;
 
@@ -17,7 +18,9 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
 use utoipa::ToSchema;
 
+use self::attendance::Attendance;
 use self::online::Observation;
+pub(crate) use self::online::has_renewed_since_jail;
 pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use super::filter::Dates;
 use crate::state::Explorer;
@@ -68,6 +71,8 @@ pub(crate) struct ValidatorReport {
     pub(crate) unattributed_slots: u64,
     /// The weight of all active validators.
     pub(crate) total_active_sat: u64,
+    /// All bonds and delegations, which under `dpos` are the votes.
+    pub(crate) total_bonded_sat: u64,
     /// Its next slots.
     pub(crate) turns: Vec<Turn>,
     /// What the mempool adds to its bonded stake; may be negative.
@@ -157,20 +162,21 @@ impl History {
             .await;
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
-        let mut histories = opened.snapshot.validator_histories(&[delegate]).await?;
+        complete(explorer, &mut opened.snapshot, &mut page).await?;
+        let mut current = page.validators.pop();
+        let history = if let Some(history) = current.as_mut().and_then(|it| it.history.take()) {
+            history
+        } else {
+            let mut histories = opened.snapshot.validator_histories(&[delegate]).await?;
+            histories.remove(&delegate).unwrap_or_default()
+        };
         let staker = Staker::Validator(delegate);
         let is_announced = opened.snapshot.has_staked_outside_chain(staker).await?;
         let unconfirmed_bonded_sat = opened.snapshot.unconfirmed_bonded_sat(staker);
         let reader = &mut opened.snapshot.reader;
-        let current = page.validators.pop();
         if current.is_none() && !is_announced && !reader.has_staked(staker).await? {
             return Err(HistoryError::UnknownValidator);
         }
-        let observation = Observation::new(explorer, &page, reader.sealed_range().await?.slot);
-        let mut history = histories.remove(&delegate).unwrap_or_default();
-        history.is_online = current
-            .as_ref()
-            .and_then(|details| observation.is_online(details, &history));
         page.turns.retain(|turn| turn.delegate == delegate);
         let registered_name = current.as_ref().and_then(|details| details.name.clone());
         let report = ValidatorReport {
@@ -186,6 +192,7 @@ impl History {
             slashed_sat: reader.slashed_sat(staker).await?,
             unattributed_slots: reader.unattributed_slots().await?,
             total_active_sat: page.totals.active_sat.to_sat(),
+            total_bonded_sat: page.totals.bonded_sat.to_sat(),
             turns: page.turns,
         };
         Ok((opened, report))
@@ -264,7 +271,14 @@ pub(crate) async fn add_histories(
     explorer: &Explorer,
     page: &mut ValidatorPage,
 ) -> Result<(), ExploreError> {
-    let mut snapshot = attributed_snapshot(explorer).await?;
+    complete(explorer, &mut attributed_snapshot(explorer).await?, page).await
+}
+
+async fn complete(
+    explorer: &Explorer,
+    snapshot: &mut Snapshot,
+    page: &mut ValidatorPage,
+) -> Result<(), ExploreError> {
     let delegates: Vec<KeyHashHex> = page
         .validators
         .iter()
@@ -273,12 +287,30 @@ pub(crate) async fn add_histories(
     let mut histories = snapshot.validator_histories(&delegates).await?;
     let tip_slot = snapshot.reader.sealed_range().await?.slot;
     let observation = Observation::new(explorer, page, tip_slot);
+    let attendance = Attendance::read(snapshot).await?;
+    page.counted_slots = attendance.slots().unwrap_or(page.counted_slots);
     for details in &mut page.validators {
         let mut history = histories.remove(&details.delegate).unwrap_or_default();
         history.is_online = observation.is_online(details, &history);
+        attendance.apply(details, &history);
         details.history = Some(history);
     }
     Ok(())
+}
+
+/// Returns a validator's weight, and that of all. Under `dpos` these are votes, which a candidate without a seat has too.
+pub(crate) fn weight(
+    details: &ValidatorDetails,
+    engine: &str,
+    total_active_sat: u64,
+    total_bonded_sat: u64,
+) -> (u64, u64) {
+    if engine == "dpos" {
+        let votes = details.bond_sat.to_sat() + details.delegated_sat.to_sat();
+        (votes, total_bonded_sat)
+    } else {
+        (details.active_sat.to_sat(), total_active_sat)
+    }
 }
 
 /// Takes a snapshot after asking the node whose the new empty slots were.

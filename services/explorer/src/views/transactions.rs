@@ -54,6 +54,22 @@ pub(crate) fn has_stake(explorer: &Explorer) -> bool {
         .is_some_and(|network| network.has_validators())
 }
 
+/// Returns the hash in hex that a timestamp publishes. A timestamp has those 32 bytes, and at most its change.
+pub(crate) fn timestamp_hash(view: &TxView) -> Option<String> {
+    let outputs = view.transaction.outputs();
+    if outputs.len() > 2 || TxKind::of(view, false) != TxKind::Payment {
+        return None;
+    }
+    let mut scripts = outputs.iter().map(|it| it.script_pubkey.as_bytes());
+    scripts.find_map(|script| match script {
+        // `OP_RETURN`, and a push of 32 bytes.
+        [0x6a, 32, hash @ ..] if hash.len() == 32 && !synod_references::is_data_script(script) => {
+            Some(hex::encode(hash))
+        }
+        _ => None,
+    })
+}
+
 /// The most senders, and the most recipients, that a summary lists.
 const MAX_PARTIES: usize = 20;
 
@@ -66,6 +82,10 @@ pub(crate) struct TransactionSummary {
     name: Option<String>,
     /// What it does.
     pub(crate) kind: TxKind,
+    /// The hash that it publishes, if it has the form of a timestamp: 32 bytes of data and at most one other output.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    timestamp_hash: Option<String>,
     /// Where it is.
     pub(crate) status: TransactionState,
     /// 0 unless it is confirmed.
@@ -217,6 +237,7 @@ impl TransactionSummary {
         Self {
             name: explorer.names.of(&txid),
             txid,
+            timestamp_hash: timestamp_hash(view),
             kind: TxKind::of(view, has_stake(explorer)),
             status,
             confirmations: height.map_or(0, |height| tip.saturating_sub(height) + 1),

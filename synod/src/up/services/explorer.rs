@@ -144,6 +144,19 @@ pub(in crate::up) async fn names(
     Ok(names)
 }
 
+/// Names the member key of a node that is about to be added.
+///
+/// # Errors
+/// The seed makes no key.
+pub(in crate::up) fn name_next_node(network: &Network) -> Result<()> {
+    if network.spec.consensus.engine.kind().has_members {
+        let key = members::public_key(&network.faucet_seed, network.nodes)?;
+        let name = node_control::node_name(network.nodes.into());
+        network.memory.explorer.name_node_key(&key, &name);
+    }
+    Ok(())
+}
+
 /// Connects the Network page to the services, all of which accept the network's token.
 ///
 /// # Errors

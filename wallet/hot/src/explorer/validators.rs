@@ -40,6 +40,9 @@ pub struct Validator {
     /// Whether its owner has renewed it since it was jailed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is_renewed: Option<bool>,
+    /// Whether it is about to lose its seat to keys with more stake.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_outvoted: bool,
     /// Its own bond.
     #[serde(default)]
     pub bond_sat: AmountSat,
@@ -110,6 +113,7 @@ impl Validator {
         let commission = self.increase().unwrap_or(commission);
         Some(match self.yield_percent {
             _ if self.is_offline() => format!("{commission}, no yield: it is offline"),
+            _ if self.is_outvoted => format!("{commission}, no yield: it is outvoted"),
             Some(percent) => format!("{commission}, yield {percent} % a year"),
             None => commission,
         })

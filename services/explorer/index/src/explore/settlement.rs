@@ -45,6 +45,8 @@ pub struct OutputSettlement {
 pub struct Settlement {
     /// Whether another transaction of the chain or the mempool spends one of its inputs.
     pub is_replaced: bool,
+    /// How much more fee a replacement pays that spends exactly the same coins; otherwise 0.
+    pub added_fee_sat: i64,
     /// One for each output.
     pub outputs: Vec<OutputSettlement>,
 }
@@ -240,6 +242,7 @@ impl Snapshot {
                     .collect();
                 return Ok(Settlement {
                     is_replaced: false,
+                    added_fee_sat: 0,
                     outputs,
                 });
             }
@@ -265,8 +268,13 @@ impl Snapshot {
                         .extend(share.into_iter().map(|sat| (sat, winner)));
                 }
             }
+            let own: HashSet<OutPoint> = coins(&view.transaction).collect();
+            let bump = winners
+                .first()
+                .filter(|_| explained == own && winners.len() == 1);
             Ok(Settlement {
                 is_replaced: !winners.is_empty(),
+                added_fee_sat: bump.map_or(0, |it| (it.fee_sat - view.fee_sat).max(0)),
                 outputs: match_outputs(&view.transaction, offered),
             })
         })

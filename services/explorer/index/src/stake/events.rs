@@ -8,6 +8,7 @@ use synod_seal::{DelegateHash, Evidence, OwnerHash, StakeKind, StakeProgram, fin
 use utoipa::ToSchema;
 
 use super::REGISTRATION;
+use crate::explore::TxView;
 use crate::store::TxNumber;
 
 /// The last witness item of a stake input. The ledger requires the same one in all stake inputs of a transaction.
@@ -115,6 +116,24 @@ pub(crate) fn stake_transactions(block: &Block, height: u32) -> Vec<(TxNumber, T
                 || stake_outputs(transaction).next().is_some()
         })
         .map(|(position, transaction)| (TxNumber::new(height, position), transaction.clone()))
+        .collect()
+}
+
+/// Lists the kind, validator and satoshis of a transaction's operations, as the histories of stake have them.
+pub fn operations_of(view: &TxView) -> Vec<(StakeEventKind, DelegateHash, i64)> {
+    let spent = view.transaction.inputs().iter().zip(&view.prevouts);
+    let inputs: Vec<StakeInput<'_>> = spent
+        .filter_map(|(input, prevout)| {
+            let prevout = prevout.as_ref()?;
+            Some(StakeInput {
+                witness: &input.witness,
+                program: program(prevout)?,
+                amount_sat: prevout.value.sat(),
+            })
+        })
+        .collect();
+    let sums = operations(&view.transaction, &inputs).into_iter();
+    sums.map(|((kind, _, delegate), sat)| (kind, delegate, sat))
         .collect()
 }
 

@@ -8,10 +8,10 @@ use synod_service::page::Page;
 
 use super::bulk::Bulk;
 use super::query::query;
-use super::stake_read::{number, page};
+use super::stake_read::{key_hash, number, page};
 use super::value::Value;
 use super::{Reader, StoreError, Writer};
-use crate::stake::{MissedSlot, Window};
+use crate::stake::{MissedSlot, PastTurn, Window};
 
 /// More gaps than a node remembers.
 const MAX_GAPS: u32 = 2048;
@@ -88,6 +88,32 @@ impl Reader {
         let sql = "SELECT CAST(coalesce(sum(slots), 0) AS BIGINT) AS slots FROM stake_gaps";
         let row = query(sql).fetch_optional(&mut self.tx).await?;
         row.map_or(Ok(0), |row| number(&row, "slots"))
+    }
+
+    /// Lists the sealed and missed slots among the last `count` up to the tip's, the oldest first.
+    pub async fn recent_turns(&mut self, count: u32) -> Result<Vec<PastTurn>, StoreError> {
+        let tip = self.sealed_range().await?;
+        // Speed: the tables are entered by height. A missed slot has that of the next block.
+        let sql = "WITH recent AS (SELECT height, slot, delegate FROM stake_blocks WHERE height > $1 AND slot + 0 > $2)
+                   SELECT slot, delegate, CAST(1 AS BIGINT) AS sealed FROM recent
+                   UNION ALL
+                   SELECT slot, delegate, CAST(0 AS BIGINT) AS sealed FROM stake_misses
+                   WHERE height >= (SELECT min(height) FROM recent) AND slot + 0 > $2
+                   ORDER BY slot";
+        let rows = query(sql)
+            .bind(i64::from(tip.height) - i64::from(count))
+            .bind(tip.slot.cast_signed() - i64::from(count))
+            .fetch_all(&mut self.tx)
+            .await?;
+        rows.iter()
+            .map(|row| {
+                Ok(PastTurn {
+                    slot: number(row, "slot")?,
+                    delegate: key_hash(row, "delegate")?,
+                    is_sealed: number::<i64>(row, "sealed")? == 1,
+                })
+            })
+            .collect()
     }
 
     /// Lists the slots that a validator missed, newest first.

@@ -68,7 +68,15 @@ impl<'r> Palette<'r> {
     /// Colors go to those with the most blocks, then to the rest of the roster. They are assigned in the order of the
     /// ids, so that they stay the same while blocks arrive.
     fn new(roster: &'r Roster, names: &'r Names, ids: impl Iterator<Item = (u32, String)>) -> Self {
-        let ids: BTreeMap<u32, String> = ids.collect();
+        // A miner that has changed its address is still one.
+        let mut by_name = BTreeMap::new();
+        let mut first_of_name = |id: String| match names.of(&id).filter(|_| roster.is_empty()) {
+            Some(name) => String::clone(by_name.entry(name).or_insert(id)),
+            None => id,
+        };
+        let ids: BTreeMap<u32, String> = ids
+            .map(|(height, id)| (height, first_of_name(id)))
+            .collect();
         let mut blocks: BTreeMap<String, u32> = roster.keys().map(|id| (id.clone(), 0)).collect();
         for id in ids.values() {
             *blocks.entry(id.clone()).or_default() += 1;

@@ -7,14 +7,13 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::hex;
-use synod_seal::{Certificate, Mode, Seal, SealKey, find_seal};
-use tokio::time::timeout;
+use synod_seal::{Mode, Seal, SealKey, find_seal};
 
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::parts::{Fact, fact, mono, rich};
 use crate::state::Explorer;
-use crate::state::consensus_health::NODE_TIMEOUT;
 use crate::texts::Texts;
+use crate::views::blocks::finalizers;
 use crate::views::blocks::proposer_ids::{fetch_roster, signer_id};
 
 /// Returns the facts of the seal in a block's coinbase, the proposer first; none where there is no seal.
@@ -39,51 +38,42 @@ pub(crate) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Te
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<ul class="items">{% for member in members %}<li>{{ member }}</li>{% endfor %}</ul>"#
+    source = r#"<ul class="items">{% for signer in signers %}<li>{{ signer }}</li>{% endfor %}</ul><span class="faint">{{ note }}</span>"#
 )]
-struct MemberList {
-    members: Vec<Html>,
+struct SignerList {
+    signers: Vec<Html>,
+    note: String,
 }
 
-/// Lists the members whose signatures prove an active block final; `None` while there are none.
-///
-/// No member has voted on the genesis block or a bootstrap block, although the node proves them with a later certificate.
-pub(crate) async fn certifiers(
+/// Lists the validators or members whose votes made a block final; `None` while there are none.
+pub(crate) async fn finalizers(
     explorer: &Explorer,
     snapshot: &mut Snapshot,
     record: &BlockRecord,
-    coinbase: Option<&TxView>,
     t: &Texts,
 ) -> Result<Option<Fact>, ExploreError> {
-    let seal = coinbase.and_then(|view| find_seal(&view.transaction).ok());
-    if !seal.is_some_and(|it| it.mode.has_members()) || record.stale.is_some() {
+    let Some(found) = finalizers::find(explorer, snapshot, record).await? else {
         return Ok(None);
-    }
-    let next = snapshot.coinbases_up_to(record.height + 1, 1).await?.pop();
-    let next = next.and_then(|(_, coinbase)| find_seal(&coinbase).ok());
-    let stored = next.as_ref().and_then(|it| it.sections.certificate());
-    let certificate = match stored.filter(|it| it.hash == record.hash) {
-        Some(certificate) => Some(certificate.clone()),
-        None => fetch_certificate(explorer, record).await,
     };
-    Ok(certificate.map(|certificate| {
-        let keys = certificate
-            .signatures
-            .iter()
-            .map(|(key, _)| key.to_string());
-        let members = keys.map(|key| match explorer.names.of(&key) {
-            Some(name) => html::labeled(&name, html::short(&key)),
-            None => html::short(&key),
+    let signers = found
+        .signers
+        .iter()
+        .map(|it| match (found.epoch, &it.name) {
+            (Some(_), name) => html::named_link("validator", &it.id, name.as_deref()),
+            (None, Some(name)) => html::labeled(name, html::short(&it.id)),
+            (None, None) => html::short(&it.id),
         });
-        let members = members.collect();
-        rich(t.explain.certified_by, Html::of(&MemberList { members }))
-    }))
-}
-
-/// Asks the node for a certificate that is not in the next block's seal, as that of the last block.
-async fn fetch_certificate(explorer: &Explorer, record: &BlockRecord) -> Option<Certificate> {
-    let found = timeout(NODE_TIMEOUT, explorer.node.finality_proof(record.hash)).await;
-    Certificate::decode(found.ok()?.ok()?.proof.as_bytes()).ok()
+    let (label, note) = match found.epoch {
+        Some(epoch) => (
+            t.explain.finalized_by,
+            t.explain
+                .finalized_text
+                .replace("{epoch}", &text::grouped(epoch)),
+        ),
+        None => (t.explain.certified_by, t.explain.certified_text.to_owned()),
+    };
+    let signers = signers.collect();
+    Ok(Some(rich(label, Html::of(&SignerList { signers, note }))))
 }
 
 /// Returns the facts of a seal under `pos` or `dpos`.

@@ -164,6 +164,7 @@ fn voting_power(quorum: Quorum, t: &Texts) -> Html {
     match quorum {
         Quorum::AllValidators => html::text(n.cause_all_validators),
         Quorum::AllVoters { absent } => counted(n.cause_all_voters, [("count", absent)]),
+        Quorum::AllSeated { sidelined } => counted(n.cause_all_seated, [("count", sidelined)]),
         Quorum::Stake { permille } => counted(n.cause_stake, [("count", permille as f64 / 10.0)]),
         Quorum::Delegates { online, total } => counted(
             n.cause_delegates,

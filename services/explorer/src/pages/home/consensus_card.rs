@@ -41,7 +41,8 @@ impl ConsensusCard {
         let rules = snapshot.reader.coinbase_rules().await?;
         let (href, title, step) = if page.has_validators {
             let seals = snapshot.seals(MAX_SQUARES).await?;
-            let step = timeout(NODE_TIMEOUT, stake::step(explorer, &seals, t)).await;
+            let turns = snapshot.reader.recent_turns(MAX_SQUARES).await?;
+            let step = timeout(NODE_TIMEOUT, stake::step(explorer, &seals, &turns, t)).await;
             ("/validators", t.validators, step.ok().and_then(Result::ok))
         } else if page.has_members {
             let seals = snapshot.seals(MAX_SQUARES).await?;

@@ -19,6 +19,7 @@ use crate::texts::Texts;
 use crate::views::filter::{Dates, UncheckedDates};
 use crate::views::paths::ROWS;
 use crate::views::transactions::filters::Filters;
+use crate::views::transactions::timestamp_hash;
 use crate::views::transactions::{Counterparty, TransactionSummary};
 
 impl Filters {
@@ -136,6 +137,7 @@ async fn show(
     let row = |view: &TxView| Row {
         link: html::link("tx", &view.transaction.txid().to_string()),
         kind: summary::coinbase_label(view, t)
+            .or_else(|| timestamp_hash(view).map(|_| t.explain.timestamp))
             .unwrap_or_else(|| kind_label(TxKind::of(view, filter.has_stake), t)),
         sender: summary::sender(view, &explorer.names, t),
         payment: summary::payment_without_payer(view, explorer, t),

@@ -1,5 +1,7 @@
 //! `GET /finality`.
 
+use std::collections::BTreeSet;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -8,12 +10,16 @@ use synod_api::AmountSat;
 use synod_api::node::{BlockRef, CheckpointWithHeight, EpochVotes, FinalityStatus};
 use synod_explorer_index::text;
 
+use super::keys::{KeyGroups, handover_keys, links};
 use super::{StakeError, node_unreachable_page, percent, share};
 use crate::pages::common::html::{self, Html};
 use crate::pages::common::page::{Page, Visit, respond};
 use crate::pages::common::table::{download, plain};
+use crate::pages::members::margin_words;
 use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::blocks::proposer_ids::{Roster, fetch_roster};
+use crate::views::members::{Margin, fetch_members};
 use crate::views::stake::has_validators;
 
 /// The votes for a checkpoint.
@@ -24,6 +30,7 @@ struct VoteRow {
     weight: String,
     share: u64,
     is_justified: bool,
+    missing: Vec<Html>,
 }
 
 /// What is final.
@@ -39,6 +46,10 @@ struct Finality {
     tip: Html,
     lag: String,
     published: String,
+    margin: String,
+    /// The voters that have not voted lately.
+    silent: Vec<Html>,
+    handover: Option<KeyGroups>,
     has_votes: bool,
     rows: Vec<VoteRow>,
 }
@@ -51,7 +62,7 @@ pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> 
         Err(StakeError::NoStake)
     };
     match found {
-        Ok(found) => respond(StatusCode::OK, &full(&explorer, &visit, &found)),
+        Ok(found) => respond(StatusCode::OK, &full(&explorer, &visit, &found).await),
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
         Err(StakeError::NodeUnreachable) => node_unreachable_page(&explorer, &visit),
     }
@@ -90,19 +101,38 @@ fn without(explorer: &Explorer, visit: &Visit) -> Finality {
         tip: Html::default(),
         lag: String::new(),
         published: String::new(),
+        margin: String::new(),
+        silent: Vec::new(),
+        handover: None,
         has_votes: false,
         rows: Vec::new(),
     }
 }
 
-fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Finality {
+async fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Finality {
     let t = visit.language.texts();
     // Else the blocks themselves are the votes, and the node reports how far they have come.
     let has_votes = found.engine == "pos";
     let published = found.published_lag;
+    let roster = fetch_roster(explorer).await.unwrap_or_default();
+    let (section, margin) = match fetch_members(explorer).await {
+        Ok(Some(status)) => ("members", Margin::of_members(&status)),
+        _ => ("validators", Margin::of_voters(found)),
+    };
+    let voters = found.voter_sets.iter().flat_map(|set| &set.voters);
+    let silent: BTreeSet<_> = voters
+        .filter(|it| !it.is_voting)
+        .map(|it| it.delegate)
+        .collect();
     Finality {
+        margin: margin_words(margin, t),
+        silent: links(&Vec::from_iter(silent), &roster),
+        handover: found
+            .handover
+            .as_ref()
+            .map(|it| handover_keys(it, &roster, t)),
         page: Page::new(explorer, visit, t.finality)
-            .in_section("validators")
+            .in_section(section)
             .api("/v1/finality".to_owned()),
         has_finality: true,
         rule: match found.engine.as_str() {
@@ -122,7 +152,11 @@ fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Finality 
             text::grouped(published.seconds)
         ),
         has_votes,
-        rows: found.epochs.iter().map(|it| VoteRow::of(it, t)).collect(),
+        rows: found
+            .epochs
+            .iter()
+            .map(|it| VoteRow::of(it, &roster, t))
+            .collect(),
     }
 }
 
@@ -142,15 +176,16 @@ fn checkpoint(it: &CheckpointWithHeight, t: &Texts) -> Html {
 }
 
 impl VoteRow {
-    fn of(it: &EpochVotes, t: &Texts) -> Self {
+    fn of(it: &EpochVotes, roster: &Roster, t: &Texts) -> Self {
         let (weight, total) = (it.weight_sat.to_sat(), it.total_sat.map(AmountSat::to_sat));
         Self {
             target: checkpoint(&it.target, t),
             source: checkpoint(&it.source, t),
-            votes: crate::pages::stake::step::votes(it),
+            votes: super::step::votes(it),
             weight: total.map_or_else(|| "–".to_owned(), |total| percent(weight, total)),
             share: total.map_or(0, |total| share(weight, total)),
             is_justified: it.is_justified,
+            missing: links(&it.missing, roster),
         }
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::stake::accused;
-use synod_explorer_index::stake::tag::{REDELEGATE, RENEW, SLASH, UNBOND, WITHDRAW};
+use synod_explorer_index::stake::tag::{RENEW, SLASH};
+use synod_explorer_index::stake::{StakeEventKind, accused, operations_of};
 use synod_primitives::{TxOut, Witness};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
@@ -28,23 +28,60 @@ pub(crate) fn describe(view: &TxView, names: &Names, t: &Texts) -> Vec<Html> {
     let tag = witness.and_then(Witness::last);
     // Redelegated stake is slashed for a key that its script no longer names.
     let offender = witness.filter(|_| tag == Some(SLASH)).and_then(accused);
-    let spent = |pattern| phrase(pattern, view.prevouts.iter().flatten(), offender, names, t);
-    let created = |pattern, kind| {
+    let bonded = |pattern| {
         let outputs = view.transaction.outputs().iter();
-        let outputs =
-            outputs.filter(|output| program(output).is_some_and(|stake| stake.kind == kind));
-        phrase(pattern, outputs, None, names, t)
+        phrase(
+            pattern,
+            stakes(outputs.filter(|it| is_bonded(it)), None),
+            names,
+            t,
+        )
     };
-    let bonded = |pattern| created(pattern, StakeKind::Bonded);
+    // These leave out what goes back to the same validator.
+    let operations = operations_of(view);
+    let moved = |pattern, kinds: &[StakeEventKind]| {
+        let found = operations.iter().filter(|(kind, ..)| kinds.contains(kind));
+        phrase(
+            pattern,
+            found.map(|(_, delegate, sat)| (*delegate, *sat)),
+            names,
+            t,
+        )
+    };
+    // Votes under `dpos` have no unbonding period.
+    let withdraws = match view.prevouts.iter().flatten().any(is_bonded) {
+        true => t.unbonds,
+        false => t.withdraws,
+    };
     let phrases = match tag {
-        Some(UNBOND) => [created(t.unbonds, StakeKind::Unbonding), bonded(t.stakes)],
-        Some(REDELEGATE) => [bonded(t.redelegates), None],
-        Some(SLASH) => [spent(t.slashes), bonded(t.stakes)],
-        Some(WITHDRAW) => [spent(t.withdraws), bonded(t.stakes)],
-        Some(RENEW) => [bonded(t.renews), None],
-        _ => [bonded(t.stakes), None],
+        Some(SLASH) => {
+            let spent = stakes(view.prevouts.iter().flatten(), offender);
+            vec![phrase(t.slashes, spent, names, t), bonded(t.stakes)]
+        }
+        Some(RENEW) => vec![bonded(t.renews)],
+        _ => vec![
+            moved(t.unbonds, &[StakeEventKind::Unbond]),
+            moved(withdraws, &[StakeEventKind::Withdraw]),
+            moved(t.redelegates, &[StakeEventKind::RedelegateIn]),
+            moved(t.stakes, &[StakeEventKind::Bond, StakeEventKind::Delegate]),
+        ],
     };
     phrases.into_iter().flatten().collect()
+}
+
+fn is_bonded(output: &TxOut) -> bool {
+    program(output).is_some_and(|stake| stake.kind == StakeKind::Bonded)
+}
+
+/// Iterates over the validator, or else the `offender`, and the satoshis of the stake among `outputs`.
+fn stakes<'v>(
+    outputs: impl Iterator<Item = &'v TxOut>,
+    offender: Option<DelegateHash>,
+) -> impl Iterator<Item = (DelegateHash, i64)> {
+    outputs.filter_map(move |output| {
+        let delegate = offender.unwrap_or(program(output)?.delegate);
+        Some((delegate, output.value.sat()))
+    })
 }
 
 /// Says whose stake an output is, and with which validator; `None` if it holds none, or the network has no stake.
@@ -74,22 +111,14 @@ pub(crate) fn name_output(
     Some(html::sentence(pattern, &values))
 }
 
-/// Fills in the sum and the validators of the stake among `outputs`; `None` if there is none.
-fn phrase<'v>(
+/// Fills in the sum and the validators of some stake; `None` if there is none.
+fn phrase(
     pattern: &str,
-    outputs: impl Iterator<Item = &'v TxOut>,
-    offender: Option<DelegateHash>,
+    stakes: impl Iterator<Item = (DelegateHash, i64)>,
     names: &Names,
     t: &Texts,
 ) -> Option<Html> {
-    let (delegates, amounts): (BTreeSet<DelegateHash>, Vec<i64>) = outputs
-        .filter_map(|output| {
-            Some((
-                offender.unwrap_or(program(output)?.delegate),
-                output.value.sat(),
-            ))
-        })
-        .unzip();
+    let (delegates, amounts): (BTreeSet<DelegateHash>, Vec<i64>) = stakes.unzip();
     let validator = match delegates.len() {
         0 | 1 => delegate_link(*delegates.first()?, names),
         count => html::sentence(

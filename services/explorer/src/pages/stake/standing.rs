@@ -4,6 +4,7 @@ use synod_api::node::{KeyState, ValidatorDetails};
 
 use crate::pages::common::html::{self, Html};
 use crate::texts::Texts;
+use crate::views::stake::has_renewed_since_jail;
 
 /// Returns whether finality counts on a key whose state suggests otherwise.
 fn is_still_needed(details: &ValidatorDetails) -> bool {
@@ -14,6 +15,7 @@ fn is_still_needed(details: &ValidatorDetails) -> bool {
 pub(super) fn badge(details: &ValidatorDetails, is_online: Option<bool>, t: &Texts) -> Html {
     let (mut class, state) = match details.state {
         KeyState::Pending => ("pending", t.standing_pending),
+        KeyState::Active if details.is_outvoted => ("pending", t.staking.outvoted),
         KeyState::Active => ("ok", t.standing_active),
         KeyState::Standby => ("quiet", t.standing_standby),
         KeyState::Jailed => ("pending", t.standing_jailed),
@@ -52,10 +54,17 @@ pub(super) fn explanation(
     let (words, state) = (&t.staking, details.state);
     let has_seat =
         details.seat.is_some() && !matches!(state, KeyState::Slashed | KeyState::Excluded);
-    let is_leaving = matches!(state, KeyState::Jailed | KeyState::Unbonding);
+    let is_leaving = details.is_outvoted || matches!(state, KeyState::Jailed | KeyState::Unbonding);
     let is_offline = is_online == Some(false);
     let sentences = [
+        (state == KeyState::Jailed, words.jailed_text),
+        (details.is_outvoted, words.outvoted_text),
         (!has_seat, words.no_seat_text),
+        (!has_seat && state == KeyState::Pending, words.pending_text),
+        (
+            has_seat && is_online.is_none() && has_renewed_since_jail(details),
+            words.returned_text,
+        ),
         (has_seat && is_offline, words.offline_text),
         (has_seat && !is_offline && is_leaving, words.last_seat_text),
         (

@@ -2,6 +2,7 @@
 
 use synod_api::ClientError;
 use synod_api::node::{EpochVotes, ValidatorPage};
+use synod_explorer_index::stake::PastTurn;
 use synod_explorer_index::text;
 use synod_seal::Seal;
 
@@ -14,8 +15,17 @@ use crate::texts::Texts;
 use crate::views::stake::named_validators;
 use crate::views::stake::roster::{FIRST_PAGE, roster};
 
-pub(super) fn schedule(explorer: &Explorer, found: &ValidatorPage, t: &Texts) -> Schedule {
+pub(super) fn schedule(
+    explorer: &Explorer,
+    found: &ValidatorPage,
+    turns: &[PastTurn],
+    t: &Texts,
+) -> Schedule {
+    let missed = turns.iter().filter(|it| !it.is_sealed);
     Schedule {
+        missed_by: missed
+            .map(|it| (it.slot, it.delegate.to_string()))
+            .collect(),
         open_slot: found.slot,
         epoch_slots: found.epoch_slots.max(1),
         period: if found.engine == "dpos" {
@@ -32,13 +42,14 @@ pub(super) fn schedule(explorer: &Explorer, found: &ValidatorPage, t: &Texts) ->
 pub(in crate::pages) async fn step(
     explorer: &Explorer,
     seals: &[(u32, Seal)],
+    past: &[PastTurn],
     t: &Texts,
 ) -> Result<(Vec<Fact>, Proposers), ClientError> {
     let found = named_validators(explorer, &FIRST_PAGE).await?;
     let finality = explorer.node.finality().await?;
     let schedule = Schedule {
         justified_height: finality.justified.and_then(|checkpoint| checkpoint.height),
-        ..schedule(explorer, &found, t)
+        ..schedule(explorer, &found, past, t)
     };
     let mut facts = vec![
         fact(t.slot, text::grouped(found.slot)),

@@ -12,7 +12,7 @@ use synod_primitives::{OutPoint, Txid};
 
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
-use super::validators::{SlotRow, amount, annual_yield, commission, unattributed_note, uptime};
+use super::validators::{SlotRow, amount, commission, rate, unattributed_note, uptime};
 use super::{history_error_page, owner_link, percent, standing};
 use crate::pages::common::failure::{PageQuery, not_found_page};
 use crate::pages::common::html::{self, Html};
@@ -22,7 +22,7 @@ use crate::pages::transaction::inputs_outputs::output_link;
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::filter::Dates;
-use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rules};
+use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rules, weight};
 
 /// Slots to come that are listed.
 const TURNS: usize = 16;
@@ -168,23 +168,25 @@ fn stake_facts(
 ) -> Vec<Fact> {
     let network = explorer.follower.network();
     let engine = network.as_ref().map_or("", |it| &it.engine);
-    let weight = if engine == "dpos" {
+    let weight_label = if engine == "dpos" {
         t.votes
     } else {
         t.voting_weight
     };
-    let active = report.total_active_sat;
+    let (own, total) = weight(
+        details,
+        engine,
+        report.total_active_sat,
+        report.total_bonded_sat,
+    );
     let mut facts = vec![
         fact(t.rank, details.rank),
         rich(t.bond, amount(details.bond_sat.to_sat())),
         rich(t.delegated, amount(details.delegated_sat.to_sat())),
-        rich(weight, amount(details.active_sat.to_sat())),
-        fact(
-            standing::share_label(engine, t),
-            percent(details.active_sat.to_sat(), active),
-        ),
+        rich(weight_label, amount(own)),
+        fact(standing::share_label(engine, t), percent(own, total)),
         fact(t.commission, commission(details, t)),
-        fact(t.annual_yield, annual_yield(details, &report.history)),
+        fact(t.annual_yield, rate(details.yield_percent)),
         rich(t.staking.income_1d, amount(report.history.income_1d_sat)),
         rich(t.staking.income_7d, amount(report.history.income_7d_sat)),
         rich(t.staking.income_31d, amount(report.history.income_31d_sat)),
@@ -241,7 +243,7 @@ fn work_facts(report: &ValidatorReport, t: &Texts) -> Vec<Fact> {
         return facts;
     };
     let numbers = [
-        (t.seat, details.seat.map(u64::from)),
+        (t.seat, details.seat.map(|seat| u64::from(seat) + 1)),
         (t.last_slot, history.last_slot),
         (t.last_vote, details.last_vote_epoch),
         (t.next_slot, details.next_slot),
@@ -250,6 +252,8 @@ fn work_facts(report: &ValidatorReport, t: &Texts) -> Vec<Fact> {
     for (name, number) in numbers {
         facts.extend(number.map(|number| fact(name, text::grouped(number))));
     }
+    let jailed = details.last_jailed_height.map(html::height_link);
+    facts.extend(jailed.map(|link| rich(words.last_jailed, link)));
     facts.extend(details.key.map(|key| mono(t.sealing_key, key)));
     facts
 }

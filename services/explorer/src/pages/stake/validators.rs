@@ -12,6 +12,7 @@ use synod_api::node::{
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::text;
 
+use super::keys::{KeyGroups, handover_keys};
 use super::{
     StakeError, compact, node_unreachable_page, percent, share, slot_time, standing, validator_link,
 };
@@ -26,7 +27,7 @@ use crate::views::paths::encode;
 use crate::views::stake::roster::{PAGE, roster};
 use crate::views::stake::{
     Order, RankingQuery, add_histories, apply_names, find_validators, has_validators,
-    ranked_validators,
+    ranked_validators, weight,
 };
 
 /// Slots to come that are listed.
@@ -86,8 +87,7 @@ struct Validators {
     has_validators: bool,
     summary: Summary,
     share_label: &'static str,
-    /// The keys that join, leave or are missed, each group with its label; `None` without a handover.
-    handover: Option<Vec<(&'static str, Vec<Html>)>>,
+    handover: Option<KeyGroups>,
     rows: Vec<Row>,
     turns: Vec<SlotRow>,
     /// The last slots, and whose they were.
@@ -176,7 +176,8 @@ async fn read_index(
     let mut snapshot = explorer.snapshot().await?;
     let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
     let unattributed = snapshot.reader.unattributed_slots().await?;
-    let schedule = crate::pages::stake::step::schedule(explorer, found, t);
+    let turns = snapshot.reader.recent_turns(proposers::MAX_SQUARES).await?;
+    let schedule = super::step::schedule(explorer, found, &turns, t);
     Ok(IndexedSlots {
         strip: proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip,
         unattributed,
@@ -215,7 +216,6 @@ fn full(
     order: Order,
 ) -> Validators {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let active = found.totals.active_sat.to_sat();
     let rows = found.validators.iter();
     let cursor = found.next_cursor.as_deref().map(encode);
     Validators {
@@ -223,31 +223,14 @@ fn full(
         has_validators: true,
         summary: Summary::of(explorer, found),
         share_label: standing::share_label(&found.engine, t),
-        handover: handover.map(|it| handover_keys(it, found, t)),
-        rows: rows.map(|it| Row::of(it, active, t)).collect(),
+        handover: handover.map(|it| handover_keys(it, &roster(found), t)),
+        rows: rows.map(|it| Row::of(it, found, t)).collect(),
         turns: turns(found, TURNS, now, t),
         slots: slots.strip,
         unattributed: unattributed_note(slots.unattributed, t),
         later: cursor.map(|cursor| format!("/validators?cursor={cursor}&sort={}", order.name())),
         order,
     }
-}
-
-fn handover_keys(
-    handover: &Handover,
-    found: &ValidatorPage,
-    t: &Texts,
-) -> Vec<(&'static str, Vec<Html>)> {
-    let groups = [
-        (t.staking.waiting_for, &handover.waiting_for),
-        (t.staking.joining, &handover.joining),
-        (t.staking.leaving, &handover.leaving),
-    ];
-    let link = |key: &KeyHashHex| validator_link(*key, name_of(found, *key));
-    let groups = groups.into_iter().filter(|(_, keys)| !keys.is_empty());
-    groups
-        .map(|(label, keys)| (label, keys.iter().map(link).collect()))
-        .collect()
 }
 
 fn name_of(found: &ValidatorPage, delegate: KeyHashHex) -> Option<&str> {
@@ -384,15 +367,6 @@ pub(super) fn unattributed_note(slots: u64, t: &Texts) -> Option<String> {
     })
 }
 
-/// The expected yield; none for an offline validator.
-pub(super) fn annual_yield(details: &ValidatorDetails, history: &ValidatorHistory) -> String {
-    rate(
-        details
-            .yield_percent
-            .filter(|_| history.is_online != Some(false)),
-    )
-}
-
 /// Satoshis of the wire as coins.
 pub(super) fn amount(sat: u64) -> Html {
     html::amount(i64::try_from(sat).unwrap_or(i64::MAX))
@@ -416,10 +390,11 @@ pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
 }
 
 impl Row {
-    fn of(details: &ValidatorDetails, active: u64, t: &Texts) -> Self {
+    fn of(details: &ValidatorDetails, page: &ValidatorPage, t: &Texts) -> Self {
         let stake = details.bond_sat.to_sat();
         let stake = stake.saturating_add(details.delegated_sat.to_sat());
-        let weight = details.active_sat.to_sat();
+        let (active, bonded) = (page.totals.active_sat, page.totals.bonded_sat);
+        let (weight, total) = weight(details, &page.engine, active.to_sat(), bonded.to_sat());
         let history = details.history.clone().unwrap_or_default();
         Self {
             rank: details.rank,
@@ -430,10 +405,10 @@ impl Row {
                 .then(|| html::short(&details.delegate.to_string())),
             standing: standing::badge(details, history.is_online, t),
             commission: commission(details, t),
-            annual_yield: annual_yield(details, &history),
+            annual_yield: rate(details.yield_percent),
             stake: compact(stake),
-            weight: percent(weight, active),
-            share: share(weight, active),
+            weight: percent(weight, total),
+            share: share(weight, total),
             slots: format!(
                 "{} / {}",
                 text::grouped(history.blocks),

@@ -36,7 +36,9 @@ impl Conflicts {
         let next = |index: usize| rivals.get(index + 1);
         let own = rivals.iter().position(|rival| rival.txid == txid);
         let link = |txid: synod_primitives::Txid| html::link("tx", &txid.to_string());
-        let fate = match (view.status, own.and_then(next)) {
+        // After several fee bumps, the last one is the one that pays.
+        let replacement = own.and_then(next).and(rivals.last());
+        let fate = match (view.status, replacement) {
             (TxStatus::Confirmed { .. } | TxStatus::Mempool { .. }, _) => None,
             (_, Some(by)) => Some(html::sentence(t.state_replaced, &[("by", link(by.txid))])),
             (_, None) => {

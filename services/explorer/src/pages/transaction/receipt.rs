@@ -13,7 +13,7 @@ use crate::pages::records::describe_write;
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::transactions::counterparties::change_and_paid;
-use crate::views::transactions::references;
+use crate::views::transactions::{references, timestamp_hash};
 
 /// The outputs that are shown; a link counts the others.
 const MAX_LINES: usize = 5;
@@ -35,6 +35,8 @@ struct Receipt<'a> {
     operations: Vec<Html>,
     /// Whether it writes records. Its outputs are then not presented as payments.
     is_write: bool,
+    /// The same for a timestamp.
+    is_timestamp: bool,
     sender: Option<Html>,
     lines: Vec<Line>,
     omitted: usize,
@@ -75,7 +77,7 @@ pub(crate) fn draw(
         let is_unpaid = settlement.outputs[vout].status == SettlementStatus::Unpaid;
         (
             is_change,
-            !is_unpaid,
+            is_unpaid == fate.went_to_fee,
             fate.is_double_spend() && !is_short(vout),
         )
     });
@@ -102,6 +104,7 @@ pub(crate) fn draw(
             _ => summary::operations(view, explorer, t),
         },
         is_write: describe_write(view, t).is_some(),
+        is_timestamp: timestamp_hash(view).is_some(),
         sender: match summary::coinbase_label(view, t) {
             Some(label) => Some(html::text(label)),
             None => summary::sender(view, &explorer.names, t),
@@ -119,11 +122,13 @@ pub(crate) struct Fate {
     has_unpaid: bool,
     has_reduced: bool,
     has_repeated: bool,
+    /// The replacement repeats some outputs, and adds the others to its fee, as a bump does with small change.
+    went_to_fee: bool,
 }
 
 impl Fate {
     pub(crate) fn of(view: &TxView, settlement: &Settlement, explorer: &Explorer) -> Self {
-        let mut fate = Self::default();
+        let (mut fate, mut unpaid_sat) = (Self::default(), 0);
         for (_, vout) in spendable(view, explorer)
             .into_iter()
             .filter(|(is_change, _)| !is_change)
@@ -131,14 +136,19 @@ impl Fate {
             let output = &settlement.outputs[vout];
             fate.has_unpaid |= output.status == SettlementStatus::Unpaid;
             fate.has_reduced |= output.status == SettlementStatus::Reduced;
-            fate.has_repeated |= output.amount_sat == view.transaction.outputs()[vout].value.sat();
+            let owed_sat = view.transaction.outputs()[vout].value.sat();
+            fate.has_repeated |= output.amount_sat == owed_sat;
+            unpaid_sat += (owed_sat - output.amount_sat).max(0);
         }
+        // Security: a payer who cheats in this way loses the amount all the same.
+        fate.went_to_fee =
+            fate.has_unpaid && fate.has_repeated && unpaid_sat <= settlement.added_fee_sat;
         fate
     }
 
     /// Returns whether the replacement does more than a fee bump, which reduces the change and repeats the other outputs.
     fn is_double_spend(self) -> bool {
-        self.has_unpaid || (self.has_reduced && !self.has_repeated)
+        (self.has_unpaid && !self.went_to_fee) || (self.has_reduced && !self.has_repeated)
     }
 }
 
@@ -157,6 +167,7 @@ pub(crate) fn outcome(output: &OutputSettlement, fate: Fate, t: &Texts) -> Html 
                 .reduced
                 .replace("{amount}", &html::sats(output.amount_sat)),
         ),
+        SettlementStatus::Unpaid if fate.went_to_fee => html::badge("quiet", t.lists.went_to_fee),
         SettlementStatus::Unpaid => html::badge("stale", t.not_paid),
     };
     match &output.txid {

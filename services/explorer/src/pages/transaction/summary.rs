@@ -22,7 +22,7 @@ use crate::state::Explorer;
 use crate::state::consensus_health::ConsensusHealth;
 use crate::texts::Texts;
 use crate::views::transactions::counterparties::{change_and_paid, payer, senders};
-use crate::views::transactions::has_stake;
+use crate::views::transactions::{has_stake, timestamp_hash};
 
 /// What the state of transactions follows from.
 pub(crate) struct Progress<'s> {
@@ -130,6 +130,10 @@ impl<'v> Effects<'v> {
         let write = describe_write(view, t);
         let is_write = write.is_some();
         operations.extend(write);
+        operations.extend(
+            timestamp_hash(view)
+                .map(|hash| html::sentence(t.explain.timestamps, &[("hash", html::short(&hash))])),
+        );
         Self {
             payer,
             operations,
@@ -157,9 +161,13 @@ impl<'v> Effects<'v> {
             // The other outputs of a write are usually the writer's change, and must not be summarized as a payment.
             _ if self.is_write => return None,
             (_, []) if !self.operations.is_empty() => return None,
+            // Without ordinary coins among the inputs, there is no change.
+            ([], paid) if !self.operations.is_empty() && spends_only_stake(view) => {
+                amount_to(t.pays, paid, names, t)
+            }
             ([], paid) if !self.operations.is_empty() => amount_to(t.pays_or_keeps, paid, names, t),
             ([], []) => html::text(t.pays_only_data),
-            // A timestamp has only its data and its change.
+            // Beside data, the only output is usually the change.
             ([], paid @ [_]) if has_data => amount_to(t.pays_or_keeps, paid, names, t),
             (change, []) => amount_to(t.pays_itself, change, names, t),
             (_, [first, second]) if receivers(&self.paid) == 2 => {
@@ -185,6 +193,11 @@ impl<'v> Effects<'v> {
             None => payment,
         }
     }
+}
+
+fn spends_only_stake(view: &TxView) -> bool {
+    let mut prevouts = view.prevouts.iter();
+    prevouts.all(|it| it.as_ref().and_then(operation::program).is_some())
 }
 
 fn join(clauses: impl Iterator<Item = Html>, t: &Texts) -> Option<Html> {
@@ -227,7 +240,7 @@ pub(crate) fn coinbase_label(view: &TxView, t: &Texts) -> Option<&'static str> {
     Some(origin_label(origin.unwrap_or(Origin::BlockReward), t))
 }
 
-/// Describes a transaction's stake operations and record writes.
+/// Describes a transaction's stake operations, record writes and timestamp.
 pub(crate) fn operations(view: &TxView, explorer: &Explorer, t: &Texts) -> Vec<Html> {
     Effects::new(view, explorer, t).operations
 }

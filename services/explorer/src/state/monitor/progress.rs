@@ -35,6 +35,10 @@ pub(crate) enum Quorum {
     AllVoters {
         absent: usize,
     },
+    /// Every key with a seat seals and votes, but this many others are jailed or stopped.
+    AllSeated {
+        sidelined: usize,
+    },
     Stake {
         permille: u64,
     },

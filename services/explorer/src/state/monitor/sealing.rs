@@ -37,7 +37,17 @@ pub(super) async fn assess(sample: &Sample, side: &[usize], node: &NodeSample) -
         able.contains(&it.delegate) && (it.is_voting || producer(sample, it.delegate).is_some())
     };
     let absent = seated.filter(|it| !signs(it)).count();
-    Some(by_votes(&sets, votes, absent, page.engine == "pos"))
+    let is_sidelined = |it: &&ValidatorDetails| {
+        it.state == KeyState::Jailed
+            || producer(sample, it.delegate).is_some_and(|own| !own.works_on(side))
+    };
+    let sidelined = page.validators.iter().filter(is_sidelined).count();
+    Some(match by_votes(&sets, votes, absent, page.engine == "pos") {
+        Progress::Finalizing(Quorum::AllValidators) if sidelined > 0 => {
+            Progress::Finalizing(Quorum::AllSeated { sidelined })
+        }
+        progress => progress,
+    })
 }
 
 fn producer(sample: &Sample, delegate: KeyHashHex) -> Option<&ProducerSample> {

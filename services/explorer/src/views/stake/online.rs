@@ -21,6 +21,11 @@ fn cycle_slots(page: &ValidatorPage) -> u64 {
     page.epoch_slots.max(seats).max(1)
 }
 
+/// Returns whether a key was jailed, and has been registered anew since.
+pub(crate) fn has_renewed_since_jail(details: &ValidatorDetails) -> bool {
+    details.last_jailed_height.is_some() && details.since_height > details.last_jailed_height
+}
+
 /// How far the network has come.
 pub(super) struct Observation {
     /// The tip's slot; the clock's while the chain is halted, when no block records missed slots.
@@ -53,6 +58,14 @@ impl Observation {
             || !matches!(details.state, KeyState::Active | KeyState::Unbonding)
         {
             return details.is_online;
+        }
+        // The slots that it missed before its jail term say nothing about a key that has come back.
+        let last_turn = history.last_slot.max(history.last_missed_slot);
+        if has_renewed_since_jail(details)
+            && !self.is_halted
+            && last_turn.is_none_or(|slot| self.epoch(self.slot + 1) > self.epoch(slot) + 1)
+        {
+            return None;
         }
         let voted = details.last_vote_epoch;
         let missed = history.last_missed_slot.map(|slot| self.epoch(slot));

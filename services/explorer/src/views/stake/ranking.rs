@@ -45,10 +45,7 @@ impl Order {
         let history = details.history.clone().unwrap_or_default();
         match self {
             Self::Stake => 0.0,
-            Self::Yield => details
-                .yield_percent
-                .filter(|_| history.is_online != Some(false))
-                .unwrap_or(-1.0),
+            Self::Yield => details.yield_percent.unwrap_or(-1.0),
             Self::Commission => -f64::from(
                 details
                     .commission_percent

@@ -142,7 +142,7 @@ async fn stake_operations_are_summarized_only_on_a_network_with_stake() {
         (
             3,
             p2wpkh(3),
-            "10.00000000 BTC withdrawn from stake; 9.00000000 BTC to bcrt1",
+            "10.00000000 BTC unbonded from key-1; 9.00000000 BTC to bcrt1",
         ),
         (4, bond(1).script(), "Registration of key-1 renewed"),
     ] {

@@ -1,5 +1,6 @@
 //! The diagram under `pos` and `dpos`: a row of slots for each epoch or round.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use synod_explorer_index::names::Names;
@@ -25,6 +26,8 @@ pub(in crate::pages) struct Schedule {
     pub(in crate::pages) period: &'static str,
     pub(in crate::pages) final_height: Option<u32>,
     pub(in crate::pages) justified_height: Option<u32>,
+    /// The ids of the validators that have missed slots, by slot, as far as they are known.
+    pub(in crate::pages) missed_by: BTreeMap<u64, String>,
 }
 
 impl Schedule {
@@ -69,9 +72,15 @@ pub(in crate::pages) fn slots(
         .map(|(height, seal)| (*height, signer_id(seal)));
     let palette = Palette::new(roster, names, ids);
     let block = |slot: u64| Some(seals.iter().find(|(_, seal)| seal.slot.0 == slot)?.0);
-    let missed = Proposer {
+    let missed = |slot: u64| Proposer {
         class: MISSED,
-        name: t.missed.to_owned(),
+        name: match schedule.missed_by.get(&slot) {
+            Some(id) => t
+                .staking
+                .missed_by
+                .replace("{validator}", &palette.proposer(id).name),
+            None => t.missed.to_owned(),
+        },
     };
     let columns = schedule.epoch_slots.min(MAX_COLUMNS) as usize;
     let notes_x = LABEL_WIDTH + columns * CELL + 8;
@@ -88,7 +97,7 @@ pub(in crate::pages) fn slots(
         for &slot in slots {
             let height = block(slot);
             let proposer =
-                height.map_or_else(|| missed.clone(), |height| palette.proposer_at(height));
+                height.map_or_else(|| missed(slot), |height| palette.proposer_at(height));
             let (column, subject) = (schedule.column(slot), format!("{} {slot}", t.slot));
             diagram
                 .shapes

@@ -1,0 +1,33 @@
+//! Groups of validators as links: those of a handover, and those whose votes are missing.
+
+use synod_api::KeyHashHex;
+use synod_api::node::Handover;
+
+use super::validator_link;
+use crate::pages::common::html::Html;
+use crate::texts::Texts;
+use crate::views::blocks::proposer_ids::Roster;
+
+/// Each group with its label.
+pub(super) type KeyGroups = Vec<(&'static str, Vec<Html>)>;
+
+/// Lists the keys that a handover waits for, that join and that leave.
+pub(super) fn handover_keys(handover: &Handover, roster: &Roster, t: &Texts) -> KeyGroups {
+    let groups = [
+        (t.staking.waiting_for, &handover.waiting_for),
+        (t.staking.joining, &handover.joining),
+        (t.staking.leaving, &handover.leaving),
+    ];
+    let groups = groups.into_iter().filter(|(_, keys)| !keys.is_empty());
+    groups
+        .map(|(label, keys)| (label, links(keys, roster)))
+        .collect()
+}
+
+pub(super) fn links(keys: &[KeyHashHex], roster: &Roster) -> Vec<Html> {
+    let link = |key: &KeyHashHex| {
+        let name = roster.get(&key.to_string()).and_then(Option::as_deref);
+        validator_link(*key, name)
+    };
+    keys.iter().map(link).collect()
+}
