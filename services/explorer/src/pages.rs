@@ -2,7 +2,7 @@
 
 mod accounts;
 mod block;
-pub(crate) mod common;
+mod common;
 mod home;
 mod lists;
 mod members;

@@ -60,7 +60,7 @@ pub(crate) struct Explorer {
     /// Overrides the difficulty adjustment schedule of the node.
     pub(crate) configured_retarget: Option<Retarget>,
     /// Set under `synod up`.
-    pub(crate) instance: Option<Arc<crate::NetworkInstance>>,
+    pub(crate) instance: Option<Arc<crate::instance::NetworkInstance>>,
     /// Names of addresses, transactions and keys.
     pub(crate) names: Arc<Names>,
     pub(crate) scanner: Scanner,

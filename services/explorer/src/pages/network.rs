@@ -27,13 +27,13 @@ use super::block::proposers::Proposers;
 use super::common::failure::{PageResult, page_or_error};
 use super::common::html::{self, Html};
 use super::common::page::{Page, Visit, respond};
-use super::common::status::ProgressLabel;
 use super::home::consensus_card::ConsensusCard;
 use super::home::{paced_blocks, recent_blocks};
 use super::reorgs::node_tips::Standing;
 use crate::state::Explorer;
 use crate::state::monitor::{ProducerSample, Sample};
 use crate::texts::Texts;
+use crate::views::network::progress::ProgressLabel;
 use crate::views::network::topology::{self, SeenNode, Topology};
 
 #[derive(Template)]

@@ -55,7 +55,7 @@ pub struct ExplorerConfig {
     /// The difficulty adjustment schedule; `None` to read it from the node.
     pub retarget: Option<Retarget>,
     /// The data directory of `synod up` that the explorer belongs to.
-    pub instance: Option<crate::NetworkInstance>,
+    pub instance: Option<crate::instance::NetworkInstance>,
     /// Names that pages show beside addresses, transactions and keys.
     pub names: Arc<Names>,
     /// Which hosts and origins are accepted.

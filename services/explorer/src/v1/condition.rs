@@ -5,10 +5,10 @@ use serde::Serialize;
 use synod_service::Json;
 use utoipa::ToSchema;
 
-use crate::pages::common::page::{Page, Visit};
 use crate::state::Explorer;
 use crate::state::consensus_health::{ConsensusHealth, Halt};
-use crate::texts::Language;
+use crate::texts::ENGLISH;
+use crate::views::network::condition::Condition;
 
 /// The state of consensus that the header of every page shows.
 #[derive(Serialize, ToSchema)]
@@ -44,12 +44,8 @@ fn halt_code(halt: Halt) -> &'static str {
     get, path = "/v1/network/condition", operation_id = "getNetworkCondition", tag = "synod",
     responses((status = 200, description = "The condition.", body = NetworkCondition)),
 )]
-pub(crate) async fn show(
-    State(explorer): State<Explorer>,
-    mut visit: Visit,
-) -> Json<NetworkCondition> {
-    visit.language = Language::English;
-    let status = Page::new(&explorer, &visit, "").status;
+pub(crate) async fn show(State(explorer): State<Explorer>) -> Json<NetworkCondition> {
+    let status = Condition::of(&explorer, &ENGLISH);
     let (state, cause) = match status.health {
         ConsensusHealth::Unknown => ("unknown", None),
         ConsensusHealth::NodeUnreachable => ("unknown", Some("node_unreachable")),
@@ -70,8 +66,8 @@ pub(crate) async fn show(
     Json(NetworkCondition {
         state,
         cause,
-        detail: status.notice.map(|notice| notice.to_text()),
-        is_halted: status.is_halted,
+        detail: status.whole_notice(&ENGLISH),
+        is_halted: status.health.is_halted(),
         is_partitioned: status.is_partitioned,
     })
 }

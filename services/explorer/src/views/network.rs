@@ -1,3 +1,5 @@
 //! The nodes, and the state of consensus.
 
+pub(crate) mod condition;
+pub(crate) mod progress;
 pub(crate) mod topology;

@@ -12,6 +12,7 @@ mod fees;
 mod finality;
 mod following;
 mod fresh;
+mod layers;
 mod load;
 mod long_reads;
 mod mempool;

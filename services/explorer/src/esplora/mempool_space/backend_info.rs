@@ -9,8 +9,8 @@ use synod_api::node::Allocation;
 use synod_explorer_index::snapshot::Snapshot;
 use utoipa::{IntoParams, ToSchema};
 
-use crate::NetworkInstance;
 use crate::esplora::reply::{CachePolicy, Reply};
+use crate::instance::NetworkInstance;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 

@@ -187,16 +187,7 @@ impl Page {
             Theme::Contrast => (Theme::Auto, t.theme_contrast),
         };
         let network = explorer.follower.network();
-        let engine = network.as_ref().map(|it| it.engine.as_str());
-        let mut status = Status::new(
-            engine,
-            explorer.consensus_health(),
-            explorer.monitor.latest().as_deref(),
-            t,
-        );
-        if explorer.follower.progress().borrow().held_at.is_some() {
-            status.note_node_behind(t);
-        }
+        let status = Status::new(explorer, t);
         Self {
             t,
             theme: visit.theme.name(),

@@ -8,8 +8,8 @@ use askama::Template;
 
 use super::NodeCard;
 use crate::pages::common::html::Html;
-use crate::pages::common::status::ProgressLabel;
 use crate::texts::Texts;
+use crate::views::network::progress::ProgressLabel;
 
 /// The space of a node with its margin; the template draws it around its center.
 const NODE_WIDTH: f64 = 200.0;

@@ -2,9 +2,9 @@
 
 use synod_explorer_index::text;
 
-use crate::pages::common::status::ProgressLabel;
 use crate::state::monitor::{NodeSample, Sample, Side};
 use crate::texts::Texts;
+use crate::views::network::progress::ProgressLabel;
 
 pub(super) struct SideCard {
     pub(super) names: String,

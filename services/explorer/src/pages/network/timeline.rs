@@ -5,10 +5,10 @@ use synod_api::control::NodeState;
 use synod_explorer_index::text;
 
 use crate::pages::common::html::{self, Html};
-use crate::pages::common::status::ProgressLabel;
 use crate::state::Explorer;
 use crate::state::monitor::Event;
 use crate::texts::Texts;
+use crate::views::network::progress::ProgressLabel;
 
 pub(super) struct TimelineRow {
     pub(super) when: Html,
@@ -77,7 +77,7 @@ fn values(event: &Event, t: &Texts) -> Vec<(&'static str, Html)> {
         Event::Service(name, _) | Event::Followed(name) => vec![named(name)],
         Event::Progress(nodes, progress) => vec![
             named(nodes.as_deref().unwrap_or(t.network_page.whole_network)),
-            ("cause", ProgressLabel::new(*progress, t).cause),
+            ("cause", html::text(&ProgressLabel::new(*progress, t).cause)),
         ],
         Event::Elected { node, term } => vec![named(node), number(*term)],
         Event::Reorganized { nodes, height } => {

@@ -20,7 +20,7 @@ pub(crate) struct Filters {
     /// `confirmed` (the default) lists the chain, `unconfirmed` the mempool.
     #[serde(default, alias = "state", deserialize_with = "unless_empty")]
     #[param(inline)]
-    pub(crate) status: Option<Source>,
+    status: Option<Source>,
     /// An address, or the SHA-256 of a script: only its transactions, or the payments to it.
     #[serde(default, deserialize_with = "unless_empty")]
     #[param(value_type = Option<String>)]
