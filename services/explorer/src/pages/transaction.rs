@@ -275,7 +275,7 @@ fn facts(snapshot: &Snapshot, view: &TxView, now: i64, t: &Texts) -> Vec<Fact> {
         }
     }
     let weight = view.transaction.weight();
-    if !view.transaction.is_coinbase() {
+    if !view.transaction.is_coinbase() && view.has_known_fee() {
         let rate = format!("{} sat/vB", text::rate(view.fee_rate()));
         facts.push(fact(t.fee_rate, rate));
     }
@@ -302,7 +302,11 @@ fn more(view: &TxView, dropped: Option<Dropped>, t: &Texts) -> Vec<Fact> {
         fact(t.lock_time, lock_time(transaction, t)),
     ];
     if !transaction.is_coinbase() {
-        facts.insert(0, rich(t.fee, html::amount(view.fee_sat)));
+        let fee = match view.has_known_fee() {
+            true => html::amount(view.fee_sat),
+            false => html::text(t.network_page.unknown),
+        };
+        facts.insert(0, rich(t.fee, fee));
         let words = if is_replaceable(transaction) {
             t.yes
         } else {

@@ -271,7 +271,7 @@ impl Snapshot {
             let own: HashSet<OutPoint> = coins(&view.transaction).collect();
             let bump = winners
                 .first()
-                .filter(|_| explained == own && winners.len() == 1);
+                .filter(|_| explained == own && winners.len() == 1 && view.has_known_fee());
             Ok(Settlement {
                 is_replaced: !winners.is_empty(),
                 added_fee_sat: bump.map_or(0, |it| (it.fee_sat - view.fee_sat).max(0)),

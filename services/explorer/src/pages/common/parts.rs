@@ -70,16 +70,16 @@ impl TxRow {
         status: impl Fn(&TxView) -> Html,
     ) -> Vec<Self> {
         let row = |view: &TxView| {
-            let is_coinbase = view.transaction.is_coinbase();
-            let unless_new = |text: String| match is_coinbase {
+            let lacks_fee = view.transaction.is_coinbase() || !view.has_known_fee();
+            let if_known = |text: String| match lacks_fee {
                 true => "–".to_owned(),
                 false => text,
             };
             Self {
                 link: html::link("tx", &view.transaction.txid().to_string()),
                 payment: summary::payment(view, explorer, t),
-                fee: unless_new(html::sats(view.fee_sat)),
-                rate: unless_new(text::rate(view.fee_rate())),
+                fee: if_known(html::sats(view.fee_sat)),
+                rate: if_known(text::rate(view.fee_rate())),
                 status: status(view),
             }
         };

@@ -111,7 +111,7 @@ pub(crate) fn draw(
         },
         lines: outputs.iter().take(MAX_LINES).map(line).collect(),
         omitted: outputs.len().saturating_sub(MAX_LINES),
-        fee: (!is_coinbase).then(|| html::sats(view.fee_sat)),
+        fee: (!is_coinbase && view.has_known_fee()).then(|| html::sats(view.fee_sat)),
         progress,
     })
 }

@@ -90,7 +90,7 @@ impl<'s> Progress<'s> {
             ("fee", html::text(&html::sats(view.fee_sat))),
             ("state", words),
         ];
-        let pattern = if view.transaction.is_coinbase() {
+        let pattern = if view.transaction.is_coinbase() || !view.has_known_fee() {
             self.t.in_short_no_fee
         } else {
             self.t.in_short
