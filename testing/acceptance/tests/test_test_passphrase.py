@@ -14,7 +14,7 @@ def salt(folder, name):
 
 def test_only_the_clients_passphrase_has_a_known_key_also_after_a_revert(tmp_path):
     with Network.up(tmp_path, "--test", "--no-ephemeral", "--nodes=1") as network:
-        network.snapshot("empty")
+        network.save_snapshot("empty")
         network.create_wallet("first")
         known = salt(tmp_path, "first")
         network.revert("empty")
