@@ -98,6 +98,8 @@ pub(crate) async fn resolve(
     }
     if outcome.hits.is_empty() {
         outcome.warning = outcome.warning.or(input::refusal(&input.id, t));
+        let label = explorer.names.of(&input.id);
+        labels.extend(label.map(|_| Hit::new(HitKind::Name, input.id.clone())));
     }
     let store = store.map(|_| Hit::new(HitKind::Store, input.id.clone()));
     outcome.is_certain = !outcome.hits.is_empty() || store.is_some();

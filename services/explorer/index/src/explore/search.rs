@@ -120,6 +120,7 @@ impl Snapshot {
             let scripts = self.reader.lost_terms(TermKind::Script, range, limit + 1);
             lost.extend(scripts.await?);
         }
+        self.reader.charge(self.pool.len() / 4).await?;
         let outputs = self.pool.entries().flat_map(|it| it.transaction.outputs());
         let unconfirmed = outputs.map(|output| output.script_pubkey.as_bytes());
         for script in unconfirmed.chain(lost.iter().map(Vec::as_slice)) {

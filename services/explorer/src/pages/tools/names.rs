@@ -18,7 +18,7 @@ use crate::pages::common::table::{download, untrusted};
 use crate::state::Explorer;
 use crate::state::access::WithRole;
 use crate::texts::Texts;
-use crate::views::paths::ROWS;
+use crate::views::paths::{ROWS, encode};
 
 /// Which part of the list is asked for.
 #[derive(Deserialize)]
@@ -46,10 +46,13 @@ struct NamesPage {
 
 /// The page of something that has a name.
 pub(crate) fn link_to(name: &NamedRef, t: &Texts) -> (&'static str, Html) {
+    // Search knows whose a key is, and a name can outlive its transaction.
+    let search = format!("/search?q={}", encode(&name.reference));
+    let found = html::linked(&search, html::short(&name.reference));
     match name.kind.as_str() {
         "addr" => (t.address, html::link("address", &name.reference)),
-        "tx" => (t.transaction, html::link("tx", &name.reference)),
-        _ => (t.member_key, html::link("validator", &name.reference)),
+        "tx" => (t.transaction, found),
+        _ => (t.member_key, found),
     }
 }
 
