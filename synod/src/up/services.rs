@@ -19,6 +19,7 @@ use synod_explorer::Operator;
 use synod_service::{DataDir, Shutdown};
 use synod_wallet_service::{SuspendedWallets, Wallets};
 use tokio::time::{Instant, timeout};
+use tokio_util::task::AbortOnDropHandle;
 
 use self::explorer::ExplorerContext;
 use self::group::{FirstEnded, Group};
@@ -68,6 +69,8 @@ pub(super) struct Services {
     pub(super) wallets: Arc<Wallets>,
     /// The payout of blocks.
     pub(super) payout: Payout,
+    /// The task of [`force_with`], which would otherwise outlive each restart.
+    _forcing: AbortOnDropHandle<()>,
 }
 
 impl Services {
@@ -151,7 +154,7 @@ impl Services {
             anyhow::Ok((nodes, wallet, shown_lightning, producers))
         };
         let started = starting.await;
-        force_with(&groups, shutdown);
+        let forcing = force_with(&groups, shutdown);
         if started.is_err() {
             // The first error is the one to report.
             let _ = stop_groups(&mut groups, &wallets).await;
@@ -172,6 +175,7 @@ impl Services {
             ended,
             wallets,
             payout,
+            _forcing: forcing,
         })
     }
 
@@ -350,15 +354,15 @@ impl Services {
 }
 
 /// Ends all services at once when the process has to end now.
-fn force_with(groups: &[Group], shutdown: &Shutdown) {
+fn force_with(groups: &[Group], shutdown: &Shutdown) -> AbortOnDropHandle<()> {
     let stops: Vec<Shutdown> = groups.iter().map(|group| group.stop.clone()).collect();
     let shutdown = shutdown.clone();
-    tokio::spawn(async move {
+    AbortOnDropHandle::new(tokio::spawn(async move {
         shutdown.forced().await;
         for stop in stops {
             stop.force();
         }
-    });
+    }))
 }
 
 /// Stops the groups in order, and closes the wallets while the last one, the nodes, stops.
