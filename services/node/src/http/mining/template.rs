@@ -1,5 +1,6 @@
 //! `GET /v1/mining/template`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
@@ -65,28 +66,30 @@ pub(crate) async fn get_template(
     }
     let listed = template.chosen.transactions.len();
     let is_long = query.transactions.unwrap_or(false) && listed > MAX_INLINE_ITEMS;
+    let tip_time = state.chain.view().header.time;
+    // Correctness: this precedes the wait for a turn, after which it could displace the templates of a newer tip.
+    let issued = state.templates.insert(&query.payout, template);
     let (turns, state) = (&state.long_reads.excerpts, state.clone());
-    let respond = async move { issue(&state, &query, template, &longpoll_id) };
-    turns.run_if(is_long, respond).await
+    let response = async move { respond(&state, &query, &issued, tip_time, &longpoll_id) };
+    turns.run_if(is_long, response).await
 }
 
-fn issue(
+fn respond(
     state: &AppState,
     query: &TemplateQuery,
-    template: BlockTemplate,
+    issued: &Arc<IssuedTemplate>,
+    tip_time: u32,
     longpoll_id: &str,
 ) -> Result<Response, ApiError> {
-    let tip_time = state.chain.view().header.time;
-    let issued = state.templates.insert(&query.payout, template);
     let write = || {
-        let mut body = body(&issued, longpoll_id.to_owned())?;
+        let mut body = body(issued, longpoll_id.to_owned())?;
         body.chain_tip_time = tip_time;
         body.bits_is_limit = state.limit_bits() == issued.template.bits;
         Ok::<_, ApiError>(body)
     };
     let written = if query.transactions.unwrap_or(false) {
         let templates = &state.templates;
-        templates.full_response(&issued, longpoll_id, || {
+        templates.full_response(issued, longpoll_id, || {
             with_list(&write()?, &transaction_list(state, &issued.template)?)
         })?
     } else {
