@@ -10,6 +10,7 @@ use synod_service::{ApiError, Json, Query};
 use tokio_util::sync::CancellationToken;
 use utoipa::IntoParams;
 
+use super::effects;
 use super::problems::{ControlProblem, check_range};
 use super::state::ControlState;
 use crate::control::mine;
@@ -49,7 +50,8 @@ pub(super) async fn mine(
         true => disconnected,
         false => CancellationToken::new(),
     };
-    let settle = || state.publish_events().boxed();
+    // Wallets send again only at the end of the step, so that the result is the same under every engine.
+    let settle = || effects::publish(&state).boxed();
     let job = mine::Job {
         request: &request,
         until_final: options.until_final,

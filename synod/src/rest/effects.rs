@@ -78,7 +78,7 @@ async fn send_and_publish(state: &ControlState, may_have_lost_payments: bool) {
 }
 
 /// Waits until webhook messages are queued, and wallet events published.
-async fn publish(state: &ControlState) {
+pub(super) async fn publish(state: &ControlState) {
     if state.wallets().is_ok() {
         tokio::join!(
             within_limit(state, state.explorer().queue_webhooks()),
