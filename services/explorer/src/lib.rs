@@ -7,6 +7,8 @@
 //! Electrum protocol. Every response comes from one snapshot of index and mempool. At shutdown it
 //! finishes open requests and closes the index; the next start resumes from there.
 //!
+//! ARCHITECTURE.md describes its layers: `state`, `views`, `actions`, and on top one module for each interface.
+//!
 //! May depend on: `synod-explorer-index`, `synod-api`, `synod-service`, `synod-primitives`, `synod-script`, `synod-seal`.
 //! Must never know: the node's database, ledger rules, keys.
 
