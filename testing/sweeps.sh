@@ -157,6 +157,9 @@ sweep kubernetes 'the Helm chart and its manual on a real cluster, whose pods fa
 sweep themes 'every page of the explorer in every theme' \
     'services/explorer/assets/ services/explorer/templates/ services/explorer/src/pages/ services/explorer/src/texts/ testing/acceptance/node/browser.js testing/acceptance/tests/browsed.py' \
     'SYNOD_ALL_THEMES=1 acceptance test_browser.py -k theme'
+sweep explorer-states 'the pages, JSON, CSV files and commands of every engine, in each state of payments, validators and members' \
+    'services/explorer/src/views services/explorer/src/pages/stake services/node/src/http/validators testing/acceptance/tests/displays.py' \
+    'acceptance test_explorer_states.py'
 sweep firefox 'the main pages and the forms of the explorer in Firefox, from another network namespace' \
     'services/explorer/assets/ services/explorer/templates/ testing/acceptance/node/forms.js' \
     'testing/install.sh --firefox; SYNOD_FIREFOX=${SYNOD_FIREFOX:-firefox-esr} acceptance test_remote_browser.py -k firefox'

@@ -1,0 +1,262 @@
+"""Networks of each engine go through their states. In each, a page, its JSON, its CSV file and the command line agree."""
+
+import contextlib
+import pathlib
+import re
+from collections.abc import Callable, Iterator
+
+import pytest
+from browsed import operate
+from displays import CHAIN_FIGURES, Displays, Row, facts, linked_validators, part, words
+from network import SOMEBODY, Network, bearer, get, post, wait_for
+from test_stake_amendment import COIN, Stakers
+
+STAKE_ENGINES = ["pos", "dpos"]
+
+
+@contextlib.contextmanager
+def running(folder: pathlib.Path, engine: str, *options: str) -> Iterator[Displays]:
+    epochs = ["--epoch-slots=4"] * (engine == "pos")
+    network = Network(folder, f"--engine={engine}", "--mine=manual", "--wallet=bob=200btc", *epochs, *options)
+    try:
+        yield Displays(network, "bob")
+    finally:
+        assert network.stop() == 0
+
+
+def restarted(shown: Displays) -> Displays:
+    assert shown.network.stop() == 0
+    shown.network.start()
+    return Displays(shown.network, "bob")
+
+
+def mine_until(shown: Displays, key: str, condition: Callable[[Row], bool]) -> None:
+    for _ in range(300):
+        if condition(shown.json(f"/v1/validators/{key}")["current"]):
+            return
+        shown.network.control.mine(1)
+    pytest.fail(f"not within 300 blocks: {shown.json(f'/v1/validators/{key}')}")
+
+
+def stake(shown: Displays, verb: str, wallet: str = "bob", **body: object) -> str:
+    """Sends a stake operation, mines it, and returns its txid."""
+    service = shown.network.endpoints["wallet"]
+    sent = post(f"{service['url']}/v1/wallets/{wallet}/stake/{verb}", body, headers=bearer(service["token"]))
+    assert sent.status == 201, sent.text
+    shown.network.control.mine(1)
+    return sent.json["txid"]
+
+
+@pytest.mark.ci_engines("dpos")
+@pytest.mark.parametrize("engine", STAKE_ENGINES)
+def test_a_restart_changes_no_figure_of_a_validator_that_missed_slots(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--validators=4") as shown:
+        shown.network.control.mine(24)
+        key = shown.validators()["validator-4"]["delegate"]
+        operate(shown.network, action="stop-producer", producer="validator-4")
+        mine_until(shown, key, lambda it: it["missed"] >= 3)
+        assert shown.validators()["validator-4"]["yield_percent"] is None or engine == "pos"
+        assert "Missed by validator-4" in shown.page("/validators")
+        operate(shown.network, action="start-producer", producer="validator-4")
+        shown.network.control.mine(80)
+        before = shown.validators()
+        lazy = before["validator-4"]
+        uptime = lazy["sealed"] / (lazy["sealed"] + lazy["missed"])
+        assert uptime < 1
+        assert lazy["yield_percent"] == pytest.approx(before["validator-1"]["yield_percent"] * uptime, rel=0.05)
+
+        after = restarted(shown).validators()
+        for name, it in before.items():
+            assert [after[name][figure] for figure in CHAIN_FIGURES] == [it[figure] for figure in CHAIN_FIGURES], name
+
+
+@pytest.mark.parametrize("engine", STAKE_ENGINES)
+def test_a_stake_operation_is_described_by_what_moves(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--validators=2", "--ephemeral") as shown:
+        listed = shown.validators()
+        first, second = (listed[f"validator-{number}"]["delegate"] for number in (1, 2))
+        assert shown.operation(stake(shown, "delegate", delegate=first, amount_sat=40 * COIN)) == "40.00000000 BTC staked with validator-1"
+        txid = stake(shown, "unbond", delegate=first, amount_sat=10 * COIN)
+        assert re.fullmatch(r"(10\.000|9\.999)\d+ BTC unbonded from validator-1", shown.operation(txid))
+        assert "may be change" not in shown.page(f"/tx/{txid}")
+        txid = stake(shown, "redelegate", delegate=second, amount_sat=12 * COIN, **{"from": first})
+        assert re.fullmatch(r"(12\.000|11\.999)\d+ BTC redelegated to validator-2", shown.operation(txid))
+        assert re.fullmatch(r"(18\.000|17\.999)\d+ BTC unbonded from validator-1", shown.operation(stake(shown, "unbond", delegate=first)))
+        shown.validators()
+
+
+def test_a_stopped_delegate_is_jailed_and_waits_for_its_seat_once_it_is_renewed(tmp_path: pathlib.Path) -> None:
+    with running(tmp_path, "dpos", "--nodes=1", "--validators=4", "--ephemeral") as shown:
+        shown.network.control.mine(8)
+        key = shown.validators()["validator-4"]["delegate"]
+        operate(shown.network, action="stop-producer", producer="validator-4")
+        mine_until(shown, key, lambda it: it["state"] == "jailed" and it["seat"] is None and not it["is_voter"])
+        jailed = shown.validators()["validator-4"]
+        assert jailed["history"]["missed_slots"] >= 12
+        assert "validators that are stopped or jailed: 1" in shown.page("/network")
+        assert "It was jailed" in shown.page(f"/validator/{key}")
+
+        operate(shown.network, action="start-producer", producer="validator-4")
+        stake(shown, "renew", wallet="faucet", delegate=key)
+
+        def has_sealed(it: Row) -> bool:
+            standing = part(shown.page(f"/validator/{key}"), "standing")
+            assert "Offline" not in standing and "stopped signing" not in standing, it
+            return it["sealed"] > jailed["sealed"]
+
+        mine_until(shown, key, has_sealed)
+        assert shown.validators()["validator-4"]["history"]["is_online"]
+        assert words(facts(shown.page(f"/validator/{key}"))["Last jailed after block"]) == str(jailed["last_jailed_height"])
+
+
+def test_a_candidate_has_votes_and_takes_over_a_seat_without_changing_yields(tmp_path: pathlib.Path) -> None:
+    with running(tmp_path, "dpos", "--nodes=1", "--validators=4", "--terms=seats=4", "--wallet=carol=100btc", "--ephemeral") as shown:
+        shown.network.control.mine(8)
+        before, key = shown.validators(), Stakers(shown.network).key
+        least = min(it["bond_sat"] for it in before.values())
+        stake(shown, "bond", amount_sat=least - COIN, delegate=key["key"], anchor=key["anchor"], name="candidate")
+        assert shown.validators()["candidate"]["state"] == "standby"
+        assert words(facts(shown.page(f"/validator/{key['delegate']}"))["Votes"]) == f"{least // COIN - 1}.00000000 BTC"
+
+        stake(shown, "delegate", wallet="carol", delegate=key["key"], amount_sat=20 * COIN)
+        mine_until(shown, key["delegate"], lambda it: it["seat"] is not None)
+        during = shown.validators()
+        assert sum(it["state"] == "active" for it in during.values()) == 5
+        (outvoted,) = (name for name, it in during.items() if it.get("is_outvoted"))
+        assert during[outvoted]["yield_percent"] is None
+        assert part(shown.page("/validators"), "list").count("Outvoted") == 1
+        for name in before.keys() - {outvoted}:
+            assert during[name]["yield_percent"] == pytest.approx(before[name]["yield_percent"], rel=0.01)
+
+
+def test_a_block_names_the_votes_that_made_it_final_and_finality_those_that_are_missing(tmp_path: pathlib.Path) -> None:
+    with running(tmp_path, "pos", "--nodes=1", "--validators=4", "--ephemeral") as shown:
+        control = shown.network.control
+        control.mine(16)
+        keys = {name: it["delegate"] for name, it in shown.validators().items()}
+        assert shown.margin("/finality") == "1"
+        operate(shown.network, action="stop-producer", producer="validator-4")
+        (block,) = control.mine(1)
+        assert "finalized_by" not in shown.json(f"/v1/blocks/{block}")
+        control.mine(16)
+        stopped = keys.pop("validator-4")
+        signers = shown.json(f"/v1/blocks/{block}")["finalized_by"]["signers"]
+        assert {it["name"]: it["id"] for it in signers} == keys
+        assert linked_validators(facts(shown.page(f"/block/{block}"))["Made final by"]) == set(keys.values())
+        finality = shown.json("/v1/finality")
+        assert [it["missing"] for it in finality["epochs"] if it["is_justified"]] == [[stopped]]
+        assert stopped in linked_validators(part(shown.page("/finality"), "votes"))
+        assert (shown.margin("/finality"), finality["spare_voters"]) == ("0", 0)
+
+
+@pytest.mark.ci_engines("pos")
+@pytest.mark.parametrize("engine", STAKE_ENGINES)
+def test_an_equivocation_appears_as_evidence_and_as_a_slashing(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--validators=4", "--ephemeral") as shown:
+        stakers, node = Stakers(shown.network), shown.network.endpoints["nodes"][0]
+        key = stakers.key["delegate"]
+        stake(shown, "bond", amount_sat=50 * COIN, delegate=stakers.key["key"], anchor=stakers.key["anchor"])
+        stakers.mine(4)
+        assert post(f"{node['url']}/v1/evidence", stakers.double_vote(), headers=bearer(node["token"])).status < 300
+        stakers.mine(2)
+        (evidence,), (line,) = shown.json("/v1/evidence")["evidence"], shown.csv("/evidence.csv")
+        assert (evidence["delegate"], evidence["status"]) == (line["delegate"], line["status"]) == (key, "included")
+        listed = part(shown.page("/evidence"), "list")
+        assert linked_validators(listed) == {key}
+        (txid,) = re.findall(r'href="/tx/(\w+)"', listed)
+        assert re.fullmatch(r"Slashing of .*, with 50\.00000000 BTC at stake", shown.operation(txid))
+        slashed = shown.validators()[key]
+        lost = shown.json(f"/v1/validators/{key}")["slashed_sat"]
+        assert (slashed["state"], lost) == ("slashed", shown.person.json("stake", "status")["slashed_sat"])
+        assert words(facts(shown.page(f"/validator/{key}"))["Lost to slashing"]) == f"{lost / COIN:.8f} BTC"
+        assert lost > 0
+
+
+@pytest.mark.ci_engines("dpos")
+@pytest.mark.parametrize("engine", STAKE_ENGINES)
+def test_validators_that_lose_their_only_node_have_no_figures_until_it_returns(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--validators=2") as shown:
+        network = shown.network
+        network.control.mine(12)
+        before = shown.validators()
+        network.control.set_node("node-1", "stopped")
+        for path in "/validators", "/v1/validators", "/validators.csv", f"/validator/{before['validator-1']['delegate']}", "/finality":
+            assert get(network.pages + path).status == 503, path
+        assert "all validators are online" not in shown.page("/network")
+        status = f"{network.endpoints['validators'][0]['url']}/v1/status"
+        wait_for("the validator to notice", lambda: not any(it["healthy"] for it in get(status).json["nodes"]))
+        services = {it["name"]: it for it in shown.synod("status")["services"]}
+        assert (services["validator-1"]["sealed"], services["validator-1"]["missed"]) == (None, None)
+
+        network.control.set_node("node-1", "running")
+        network.control.mine(12)
+        assert sum(it["history"]["blocks"] for it in shown.validators().values()) == 24
+
+
+@pytest.mark.ci_engines("bft")
+@pytest.mark.parametrize(("engine", "nodes"), [("bft", 4), ("raft", 3), ("paxos", 3)])
+def test_the_margin_of_members_shrinks_with_each_that_stops(tmp_path: pathlib.Path, engine: str, nodes: int) -> None:
+    with running(tmp_path, engine, f"--nodes={nodes}", "--ephemeral") as shown:
+        control = shown.network.control
+        (block,) = control.mine(1)
+        certified = words(facts(shown.page(f"/block/{block}"))["Certified by"])
+        assert "one quorum" in certified and len(re.findall(r"node-\d", certified)) >= shown.json("/v1/members")["quorum"]
+        assert not re.search(r'href="/(validators|evidence)"', shown.page("/finality"))
+        assert (shown.silent_members(), shown.margin("/members")) == (0, "1")
+        for stopped, margin in (1, "0"), (2, "No quorum"):
+            control.set_node(f"node-{nodes + 1 - stopped}", "stopped")
+            # The pages are as new as the last sample of the network, which this one takes.
+            shown.page("/network")
+            assert (shown.silent_members(), shown.margin("/members")) == (stopped, margin)
+
+
+@pytest.mark.ci_engines("raft")
+@pytest.mark.parametrize("engine", ["bft", "raft", "paxos"])
+def test_an_added_member_has_the_name_of_its_node(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--ephemeral") as shown:
+        shown.network.control.add_node()
+        key = next(it["ref"] for it in shown.csv("/names.csv") if it["name"] == "node-2")
+        if len(shown.csv("/members.csv")) == 1:
+            shown.synod("members", "add", key)
+        assert sorted(it["name"] for it in shown.csv("/members.csv")) == ["node-1", "node-2"]
+        assert "node-2" in words(part(shown.page("/members"), "members"))
+
+
+@pytest.mark.ci_engines()
+@pytest.mark.parametrize("engine", ["pow", "pos", "dpos", "bft", "raft", "paxos"])
+def test_payments_are_pending_replaced_and_confirmed_on_all_displays(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=1", "--ephemeral") as shown:
+        wallet, amount = shown.person, 200 * COIN - 1_000
+        first = wallet.json("send", SOMEBODY, f"{amount}sat", "--fee-rate=1", "--yes")["txid"]
+        assert len(shown.json(f"/v1/transactions/{first}")["outputs"]) == 2
+        second = wallet.json("bump", first, "--fee-rate=3", "--yes")["txid"]
+        # This fee leaves less change than is worth an output.
+        last = wallet.json("bump", second, "--fee-rate=8", "--yes")["txid"]
+        assert [it["txid"] for it in shown.csv("/transactions.csv?status=unconfirmed")] == [last]
+        shown.network.control.mine(1)
+        assert len(shown.json(f"/v1/transactions/{last}")["outputs"]) == 1
+        for txid in first, second:
+            paid = next(it["settlement"] for it in shown.json(f"/v1/transactions/{txid}")["outputs"] if it["address"] == SOMEBODY)
+            assert paid == {"status": "paid", "txid": last, "amount_sat": amount}
+            receipt = part(shown.page(f"/tx/{txid}"), "receipt")
+            assert set(re.findall(r'href="/tx/(\w+)"', receipt)) == {last}
+            assert re.findall(r'class="badge (\w+)"', receipt) == ["ok", "quiet"]
+
+        shown.network.faucet(wallet.json("address")["address"], COIN)
+        shown.network.control.mine(1)
+        (tmp_path / "contract.txt").write_text("signed")
+        txid = wallet.json("stamp", "contract.txt", "--yes")["txid"]
+        assert shown.json(f"/v1/transactions/{txid}")["timestamp_hash"][:6] in shown.operation(txid)
+        assert shown.operation(txid).startswith("Timestamp of the hash")
+        assert "Timestamp" in words(shown.page("/transactions?status=unconfirmed"))
+
+
+def test_a_miner_stays_one_over_a_restart(tmp_path: pathlib.Path) -> None:
+    with running(tmp_path, "pow", "--nodes=1") as before:
+        before.network.control.mine(2)
+        shown = restarted(before)
+        shown.network.control.mine(2)
+        (miner,) = (it for it in shown.json("/v1/miners")["items"] if it["name"] == "miner")
+        assert [int(it["blocks"]) for it in shown.csv("/miners.csv") if it["name"] == "miner"] == [miner["blocks"]]
+        assert words(shown.page("/miners")).split().count("miner") == 1
+        assert re.findall(r'class="legend proposers".*?</ul>', shown.page("/"), re.DOTALL)[0].count(">miner<") == 1
