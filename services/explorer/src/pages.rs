@@ -2,7 +2,7 @@
 
 mod accounts;
 mod block;
-mod common;
+mod frame;
 mod home;
 mod lists;
 mod members;
@@ -22,7 +22,7 @@ use synod_service::erase;
 
 use self::accounts::{address, address_tables, statement, wallet};
 use self::block::block_parts;
-use self::common::{assets, failure, preferences, table_query};
+use self::frame::{assets, failure, preferences, table_query};
 use self::lists::{payments, transactions};
 use self::mempool::projected;
 use self::reorgs::{node_tips, reorg_payments};

@@ -21,10 +21,10 @@ use synod_primitives::{BlockHash, hex};
 
 use self::audit::AuditPart;
 use self::block_map::MappedTransaction;
-use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::parts::{Fact, Tile, TxRow, depth, fact, legend, mono, rich};
+use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::parts::{Fact, Tile, TxRow, depth, fact, legend, mono, rich};
 use super::transaction::inputs_outputs::owner;
 use super::transaction::summary::origin_label;
 use crate::state::Explorer;

@@ -13,10 +13,10 @@ use synod_explorer_index::store::{BlockRecord, ReorgRecord};
 use synod_explorer_index::{statistics, text};
 
 use self::consensus_card::ConsensusCard;
-use super::common::failure::{PageResult, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::parts::{Tile, TxRow, fill, legend, level};
+use super::frame::failure::{PageResult, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::parts::{Tile, TxRow, fill, legend, level};
 use super::reorgs::ReorgRow;
 use super::stake::compact;
 use super::transaction::summary::Progress;

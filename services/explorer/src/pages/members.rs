@@ -12,11 +12,11 @@ use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
 use super::block::proposers;
-use super::common::failure::{PageResult, error_page, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::parts::{Fact, fact, rich};
-use super::common::table::{download, name_of, optional, plain, variant};
+use super::frame::failure::{PageResult, error_page, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::parts::{Fact, fact, rich};
+use super::frame::table::{download, name_of, optional, plain, variant};
 use crate::state::Explorer;
 use crate::state::consensus_health::reachable_members;
 use crate::texts::Texts;

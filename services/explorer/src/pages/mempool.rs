@@ -12,10 +12,10 @@ use synod_explorer_index::pool::PoolView;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
-use super::common::failure::{PageQuery, PageResult, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::parts::{TxRow, legend, level};
+use super::frame::failure::{PageQuery, PageResult, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::parts::{TxRow, legend, level};
 use super::home::{ProjectedTile, size};
 use crate::state::Explorer;
 use crate::texts::Texts;

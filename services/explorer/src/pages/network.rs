@@ -24,9 +24,9 @@ use self::sides::SideCard;
 use self::timeline::TimelineRow;
 use self::wallets::ShownWallets;
 use super::block::proposers::Proposers;
-use super::common::failure::{PageResult, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
+use super::frame::failure::{PageResult, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
 use super::home::consensus_card::ConsensusCard;
 use super::home::{paced_blocks, recent_blocks};
 use super::reorgs::node_tips::Standing;
@@ -200,7 +200,7 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         nodes.push(card);
     }
     let page = NetworkPage {
-        omitted: crate::pages::common::parts::omitted(omitted_count, page.t),
+        omitted: crate::pages::frame::parts::omitted(omitted_count, page.t),
         diagram: diagram::draw(&nodes, &links, t),
         page,
         consensus,

@@ -12,10 +12,10 @@ use synod_api::records::{Record, RecordStore};
 use synod_explorer_index::kv::key_of_cursor;
 
 pub(super) use self::write::{WriteCard, describe_write};
-use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::parts::{Fact, fact, rich};
+use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::parts::{Fact, fact, rich};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::{ROWS, encode};

@@ -17,10 +17,10 @@ use synod_explorer_index::store::ReorgRecord;
 use synod_explorer_index::text;
 
 use self::node_tips::TipRow;
-use super::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
-use super::common::table::{BATCH, Columns, last_of_full, plain, stream};
+use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
+use super::frame::table::{BATCH, Columns, last_of_full, plain, stream};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::filter::Dates;

@@ -7,9 +7,9 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 
-use super::common::failure::{PageQuery, error_page};
-use super::common::html::{self, Html};
-use super::common::page::{Page, Visit, respond};
+use super::frame::failure::{PageQuery, error_page};
+use super::frame::html::{self, Html};
+use super::frame::page::{Page, Visit, respond};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::encode;

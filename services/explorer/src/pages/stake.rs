@@ -29,9 +29,9 @@ pub(super) use self::step::step;
 pub(super) use self::tables::operation_label;
 pub(super) use self::validator::validator;
 pub(super) use self::validators::{slots_table, table as validators_table, validators};
-use super::common::failure::{error_page, not_found_page};
-use super::common::html::{self, Html};
-use super::common::page::Visit;
+use super::frame::failure::{error_page, not_found_page};
+use super::frame::html::{self, Html};
+use super::frame::page::Visit;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 use crate::texts::Texts;
@@ -108,7 +108,7 @@ fn slot_time(unix: i64, now: i64, t: &Texts) -> Html {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>{{ crate::pages::common::html::unit() }}</abbr></span>"#
+    source = r#"<span class="amount" title="{{ sats }} sat">{{ coins }} <abbr>{{ crate::pages::frame::html::unit() }}</abbr></span>"#
 )]
 struct CompactAmount<'a> {
     sats: String,

@@ -15,11 +15,11 @@ use synod_script::{Address, Asm};
 
 use super::coins::{self, Coins};
 use super::qr::qr;
-use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::naming::Naming;
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::parts::{Fact, height_with_finality, mono};
+use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::naming::Naming;
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::parts::{Fact, height_with_finality, mono};
 use crate::pages::statistics::chart;
 use crate::pages::transaction::inputs_outputs::type_facts;
 use crate::state::Explorer;

@@ -9,10 +9,10 @@ use synod_explorer_index::text;
 use synod_primitives::OutPoint;
 use synod_references::spreadsheet::Marking;
 
-use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use crate::pages::common::page::Visit;
-use crate::pages::common::references::{ReferenceQuery, cell, columns, of_outputs};
-use crate::pages::common::table::{BATCH, Columns, coins, last_of_full, optional, plain, stream};
+use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::references::{ReferenceQuery, cell, columns, of_outputs};
+use crate::pages::frame::table::{BATCH, Columns, coins, last_of_full, optional, plain, stream};
 use crate::state::Explorer;
 use crate::views::filter::{Dates, ScriptId};
 

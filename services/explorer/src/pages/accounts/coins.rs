@@ -5,9 +5,9 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
 use super::address::{cursor_of, parse_cursor};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::height_with_finality;
-use crate::pages::common::references::of_outputs;
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::height_with_finality;
+use crate::pages::frame::references::of_outputs;
 use crate::pages::transaction::inputs_outputs::output_link;
 use crate::state::Explorer;
 use crate::texts::Texts;

@@ -3,7 +3,7 @@
 use askama::Template;
 use qrcode::{Color, QrCode};
 
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::texts::Texts;
 
 /// A QR code as one path.

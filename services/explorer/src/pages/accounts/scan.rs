@@ -6,9 +6,9 @@ use axum::response::Response;
 use synod_explorer_index::explore::ScanReport;
 use synod_explorer_index::text;
 
-use crate::pages::common::failure::refusal_page;
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::Visit;
+use crate::pages::frame::failure::refusal_page;
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::Visit;
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::wallet_scan::GapLimit;

@@ -17,11 +17,11 @@ use synod_references::spreadsheet::Marking;
 use synod_service::page::Paged;
 
 use super::{scan, wallet};
-use crate::pages::common::failure::{PageQuery, PageResult, page_or_error, refusal_page};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::references::{ReferenceQuery, cell, columns};
-use crate::pages::common::table::{BATCH, Columns, optional, plain, stream};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error, refusal_page};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::references::{ReferenceQuery, cell, columns};
+use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream};
 use crate::pages::stake::{history_error_page, operation_label};
 use crate::state::Explorer;
 use crate::views::filter::{Dates, ScriptId, unless_empty};

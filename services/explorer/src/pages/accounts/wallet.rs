@@ -9,11 +9,11 @@ use synod_explorer_index::explore::{ImmatureCoin, WalletAddress, WalletScan};
 use synod_explorer_index::text;
 
 use super::scan::{self, branch_and_index};
-use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::parts::omitted;
-use crate::pages::common::table::{coins, download, name_of, optional, plain, untrusted};
+use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::parts::omitted;
+use crate::pages::frame::table::{coins, download, name_of, optional, plain, untrusted};
 use crate::pages::transaction::inputs_outputs::owner_with_address;
 use crate::pages::transaction::summary::{self, Progress};
 use crate::state::Explorer;

@@ -6,7 +6,7 @@ use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::Txid;
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 use crate::views::paths::ROWS;
 

@@ -7,8 +7,8 @@ use std::fmt::Write as _;
 use askama::Template;
 use synod_explorer_index::text;
 
-use crate::pages::common::html::Html;
-use crate::pages::common::parts::{legend_with, level};
+use crate::pages::frame::html::Html;
+use crate::pages::frame::parts::{legend_with, level};
 use crate::texts::Texts;
 
 /// The most squares that are links with tooltips. More are drawn as one path for each color, which keeps the page small.

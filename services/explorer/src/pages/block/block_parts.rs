@@ -7,9 +7,9 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 
-use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use crate::pages::common::page::Visit;
-use crate::pages::common::table::{BATCH, Columns, coins, download, plain, stream};
+use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::table::{BATCH, Columns, coins, download, plain, stream};
 use crate::state::Explorer;
 use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
 use crate::views::blocks::find;

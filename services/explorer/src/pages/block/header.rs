@@ -4,8 +4,8 @@ use askama::Template;
 use synod_explorer_index::text;
 use synod_primitives::{BlockHash, Header, hex};
 
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::digits;
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::digits;
 use crate::texts::Texts;
 
 /// A field of the header.

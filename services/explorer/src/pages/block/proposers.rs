@@ -16,7 +16,7 @@ use self::diagram::Diagram;
 pub(in crate::pages) use self::epochs::{Schedule, slots};
 pub(in crate::pages) use self::leaders::rounds;
 pub(in crate::pages) use self::mining::{MAX_BARS, miners};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, proposer_id, proposer_name};

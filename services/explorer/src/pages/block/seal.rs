@@ -9,8 +9,8 @@ use synod_explorer_index::text;
 use synod_primitives::hex;
 use synod_seal::{Mode, Seal, SealKey, find_seal};
 
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::{Fact, fact, mono, rich};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::{Fact, fact, mono, rich};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::blocks::finalizers;

@@ -9,9 +9,9 @@ use synod_explorer_index::text;
 use tokio::time::timeout;
 
 use crate::pages::block::proposers::{self, MAX_BARS, MAX_SQUARES, Proposers};
-use crate::pages::common::html::Html;
-use crate::pages::common::page::Page;
-use crate::pages::common::parts::{Fact, fact, rich};
+use crate::pages::frame::html::Html;
+use crate::pages::frame::page::Page;
+use crate::pages::frame::parts::{Fact, fact, rich};
 use crate::pages::{members, stake};
 use crate::state::Explorer;
 use crate::state::consensus_health::NODE_TIMEOUT;

@@ -7,11 +7,11 @@ use axum::response::Response;
 use serde::Deserialize;
 use synod_explorer_index::text;
 
-use crate::pages::common::failure::{PageQuery, PageResult, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::references::{ReferenceQuery, cell, columns};
-use crate::pages::common::table::{BATCH, Columns, optional, plain, stream, untrusted};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::references::{ReferenceQuery, cell, columns};
+use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream, untrusted};
 use crate::state::Explorer;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;

@@ -9,10 +9,10 @@ use synod_explorer_index::explore::{TxFilter, TxKind, TxView};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
-use crate::pages::common::failure::{PageQuery, PageResult, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::table::{BATCH, Columns, optional, plain, stream};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream};
 use crate::pages::transaction::summary::{self, Progress};
 use crate::state::Explorer;
 use crate::texts::Texts;

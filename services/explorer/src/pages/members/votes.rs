@@ -5,7 +5,7 @@ use synod_api::node::{MemberStatus, MemberVote, VotingRound};
 use synod_explorer_index::text;
 
 use crate::pages::block::proposers::{Proposer, Proposers};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 
 /// The votes of one kind.

@@ -13,8 +13,8 @@ use synod_api::wallet::{PaymentBody, TransactionState};
 use synod_service::ApiError;
 
 use super::{experiments, wallet_actions};
-use crate::pages::common::form::{self, Form};
-use crate::pages::common::page::Visit;
+use crate::pages::frame::form::{self, Form};
+use crate::pages::frame::page::Visit;
 use crate::state::Explorer;
 use crate::state::access::{Role, WithRole};
 use crate::state::console::Console;

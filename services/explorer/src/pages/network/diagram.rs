@@ -7,7 +7,7 @@ use std::f64::consts::{FRAC_PI_2, PI, TAU};
 use askama::Template;
 
 use super::NodeCard;
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::texts::Texts;
 use crate::views::network::progress::ProgressLabel;
 

@@ -4,7 +4,7 @@ use synod_api::HashHex;
 use synod_api::control::NodeState;
 use synod_explorer_index::text;
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::state::Explorer;
 use crate::state::monitor::Event;
 use crate::texts::Texts;

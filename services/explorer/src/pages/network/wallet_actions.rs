@@ -11,7 +11,7 @@ use synod_service::ApiError;
 
 use super::actions::{Outcome, invalid};
 use crate::actions::faucet::request_coins;
-use crate::pages::common::form::Form;
+use crate::pages::frame::form::Form;
 use crate::state::Explorer;
 use crate::state::console::Console;
 use crate::state::wallet_names::{self, DEMO_WALLETS, is_demo_wallet};

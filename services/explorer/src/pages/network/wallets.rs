@@ -14,8 +14,8 @@ use synod_explorer_index::pool::PoolView;
 use synod_primitives::Txid;
 use tokio::time::timeout;
 
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::Page;
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::Page;
 use crate::pages::stake::operation;
 use crate::state::Explorer;
 use crate::state::console::Console;

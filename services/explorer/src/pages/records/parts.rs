@@ -7,7 +7,7 @@ use synod_api::records::RecordState;
 use synod_explorer_index::ADDRESSES;
 use synod_script::Address;
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::encode;

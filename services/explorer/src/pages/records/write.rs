@@ -8,8 +8,8 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_records::{Change, Condition, Payload};
 
 use super::parts;
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::{Fact, fact, rich};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::{Fact, fact, rich};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::ROWS;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use askama::Template;
 use synod_explorer_index::store::{ReorgRecord, StaleRef};
 
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::texts::Texts;
 
 /// Distances between two blocks of a branch, and between two branches.

@@ -9,8 +9,8 @@ use synod_explorer_index::store::Tip;
 use synod_explorer_index::text;
 use tokio::time::timeout;
 
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::table::{download, optional, untrusted};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::table::{download, optional, untrusted};
 use crate::state::Explorer;
 use crate::state::consensus_health::NODE_TIMEOUT;
 use crate::texts::Texts;

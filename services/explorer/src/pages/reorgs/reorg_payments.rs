@@ -6,9 +6,9 @@ use synod_explorer_index::explore::DroppedTxStatus;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
-use crate::pages::common::failure::{PageResult, not_found_page, page_or_error};
-use crate::pages::common::page::Visit;
-use crate::pages::common::table::{BATCH, Columns, last_of_full, optional, plain, stream};
+use crate::pages::frame::failure::{PageResult, not_found_page, page_or_error};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::table::{BATCH, Columns, last_of_full, optional, plain, stream};
 use crate::state::Explorer;
 
 struct Row {

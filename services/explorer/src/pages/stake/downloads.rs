@@ -10,9 +10,9 @@ use synod_explorer_index::stake::{
 use synod_explorer_index::text::iso_time;
 
 use super::history_error_page;
-use crate::pages::common::failure::{PageQuery, not_found_page};
-use crate::pages::common::page::Visit;
-use crate::pages::common::table::{BATCH, Columns, download, optional, plain, stream, variant};
+use crate::pages::frame::failure::{PageQuery, not_found_page};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::table::{BATCH, Columns, download, optional, plain, stream, variant};
 use crate::state::Explorer;
 use crate::views::filter::Dates;
 use crate::views::stake::{History, HistoryError, commission_rules};

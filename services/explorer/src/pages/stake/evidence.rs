@@ -9,9 +9,9 @@ use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
 use super::{StakeError, node_unreachable_page, validator_link};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::table::{download, name_of, plain, variant};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::table::{download, name_of, plain, variant};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::stake::has_validators;

@@ -12,9 +12,9 @@ use synod_explorer_index::text;
 
 use super::keys::{KeyGroups, handover_keys, links};
 use super::{StakeError, node_unreachable_page, percent, share};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::table::{download, plain};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::table::{download, plain};
 use crate::pages::members::margin_words;
 use crate::state::Explorer;
 use crate::texts::Texts;

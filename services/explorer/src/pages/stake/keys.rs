@@ -4,7 +4,7 @@ use synod_api::KeyHashHex;
 use synod_api::node::Handover;
 
 use super::validator_link;
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::Roster;
 

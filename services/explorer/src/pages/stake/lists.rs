@@ -9,7 +9,7 @@ use synod_explorer_index::text;
 use synod_service::page::Page;
 
 use super::tables::Table;
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::pages::statistics::chart;
 use crate::texts::Texts;
 use crate::views::filter::Dates;
@@ -145,7 +145,7 @@ impl Sections {
                 format!(
                     "{} {}",
                     crate::pages::stake::trimmed_coins(text::whole(sat)),
-                    crate::pages::common::html::unit()
+                    crate::pages::frame::html::unit()
                 )
             })
         };

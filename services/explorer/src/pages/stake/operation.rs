@@ -10,7 +10,7 @@ use synod_primitives::{TxOut, Witness};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
 use super::{delegate_link, owner_link};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::state::Explorer;
 use crate::texts::Texts;
 

@@ -2,7 +2,7 @@
 
 use synod_api::node::{KeyState, ValidatorDetails};
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 use crate::views::stake::has_renewed_since_jail;
 

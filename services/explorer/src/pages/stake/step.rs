@@ -8,8 +8,8 @@ use synod_seal::Seal;
 
 use super::validators::turns;
 use crate::pages::block::proposers::{self, Proposers, Schedule};
-use crate::pages::common::html;
-use crate::pages::common::parts::{Fact, fact, rich};
+use crate::pages::frame::html;
+use crate::pages::frame::parts::{Fact, fact, rich};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::stake::named_validators;

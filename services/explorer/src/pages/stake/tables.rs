@@ -13,7 +13,7 @@ use synod_service::page::Page;
 
 use super::validators::{amount, rate};
 use super::{owner_link, standing, validator_link};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::pages::transaction::inputs_outputs::output_link;
 use crate::state::Explorer;
 use crate::texts::Texts;

@@ -17,10 +17,10 @@ use super::{
     StakeError, compact, node_unreachable_page, percent, share, slot_time, standing, validator_link,
 };
 use crate::pages::block::proposers;
-use crate::pages::common::failure::{PageQuery, error_page};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::table::{Columns, coins, download, optional, plain, untrusted, variant};
+use crate::pages::frame::failure::{PageQuery, error_page};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::table::{Columns, coins, download, optional, plain, untrusted, variant};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::encode;

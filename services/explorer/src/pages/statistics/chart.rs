@@ -3,7 +3,7 @@
 use askama::Template;
 use synod_explorer_index::text::{utc_time, whole};
 
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 use crate::texts::Texts;
 
 const WIDTH: f64 = 600.0;

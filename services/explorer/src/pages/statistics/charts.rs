@@ -9,11 +9,11 @@ use synod_explorer_index::store::MempoolPoint;
 use synod_explorer_index::text::{self, whole};
 
 use super::chart;
-use crate::pages::common::failure::{PageQuery, PageResult, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::period;
-use crate::pages::common::table::{download, optional, plain};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::period;
+use crate::pages::frame::table::{download, optional, plain};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::blocks::series::read_series;

@@ -7,12 +7,12 @@ use axum::response::Response;
 use synod_explorer_index::store::MinerShare;
 use synod_explorer_index::text;
 
-use crate::pages::common::failure::{PageQuery, PageResult, page_or_error};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::parts::omitted;
-use crate::pages::common::period;
-use crate::pages::common::table::{coins, download, name_of, optional, plain};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::parts::omitted;
+use crate::pages::frame::period;
+use crate::pages::frame::table::{coins, download, name_of, optional, plain};
 use crate::pages::transaction::inputs_outputs::script_owner;
 use crate::state::Explorer;
 use crate::views::blocks::miner_shares::shares;

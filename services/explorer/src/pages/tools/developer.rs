@@ -10,9 +10,9 @@ use synod_explorer_index::store::Webhook;
 use synod_service::ApiError;
 
 use self::transaction::Preview;
-use crate::pages::common::failure::{PageResult, page_or_error};
-use crate::pages::common::form::{FieldError, Form, parse_address, reason};
-use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::frame::failure::{PageResult, page_or_error};
+use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
+use crate::pages::frame::page::{Page, Visit, respond};
 use crate::state::Explorer;
 use crate::state::access::WithRole;
 use crate::views::scripts::address_of;

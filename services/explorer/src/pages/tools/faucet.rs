@@ -13,10 +13,10 @@ use synod_primitives::Txid;
 use synod_service::Token;
 
 use crate::actions::faucet::request_coins;
-use crate::pages::common::failure::{PageQuery, not_found_page, page_or_error};
-use crate::pages::common::form::{FieldError, Form, parse_address, reason};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
+use crate::pages::frame::failure::{PageQuery, not_found_page, page_or_error};
+use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
 use crate::state::Explorer;
 use crate::state::faucet::dust_limit_sat;
 use crate::texts::Texts;

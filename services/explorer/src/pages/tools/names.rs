@@ -9,12 +9,12 @@ use synod_explorer_index::names;
 use synod_explorer_index::store::NamedRef;
 
 use crate::actions::names::keep;
-use crate::pages::common::failure::PageQuery;
-use crate::pages::common::form::{FieldError, Form, parse_address, reason};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::{Page, Visit, respond};
-use crate::pages::common::preferences::is_own_path;
-use crate::pages::common::table::{download, untrusted};
+use crate::pages::frame::failure::PageQuery;
+use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::preferences::is_own_path;
+use crate::pages::frame::table::{download, untrusted};
 use crate::state::Explorer;
 use crate::state::access::WithRole;
 use crate::texts::Texts;

@@ -4,7 +4,7 @@ use synod_explorer_index::explore::{ChannelStep, ExploreError, Outspend};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Transaction;
 
-use crate::pages::common::parts::{Fact, fact};
+use crate::pages::frame::parts::{Fact, fact};
 use crate::texts::Texts;
 
 /// The outputs whose spenders are looked at for a channel that they closed.

@@ -4,7 +4,7 @@ use synod_explorer_index::explore::{Conflict, ExploreError, TxStatus, TxView};
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 
 /// One of them, in the order of time.

@@ -4,7 +4,7 @@ use askama::Template;
 use synod_explorer_index::explore::TxView;
 use synod_explorer_index::text;
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 
 /// Bands of inputs, and of outputs; what is more is one band.

@@ -10,8 +10,8 @@ use synod_script::{Asm, esplora_type};
 use synod_seal::{StakeKind, StakeProgram};
 
 use super::signers;
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::{Fact, fact, mono, rich};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::{Fact, fact, mono, rich};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::{ROWS, end_path, output_path};

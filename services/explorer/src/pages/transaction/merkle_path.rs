@@ -6,7 +6,7 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use synod_primitives::{BlockHash, Txid, merkle};
 
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 
 /// One of the two hashes of a row, written as transaction ids are.

@@ -8,7 +8,7 @@ use synod_references::Reference;
 
 use super::inputs_outputs::holder;
 use super::summary;
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::pages::records::describe_write;
 use crate::state::Explorer;
 use crate::texts::Texts;

@@ -8,8 +8,8 @@ use synod_explorer_index::pool::PoolEntry;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::level;
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::level;
 use crate::texts::Texts;
 
 /// Relatives of each side in the picture; the table has all.

@@ -10,8 +10,8 @@ use synod_primitives::{TxIn, sha256};
 use synod_script::{Instructions, Template as Form, hash160, is_push_only, solve};
 
 use super::inputs_outputs::shown_hex;
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::parts::{Fact, digits, rich};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::parts::{Fact, digits, rich};
 use crate::texts::Texts;
 use crate::views::scripts::address_of;
 

@@ -15,7 +15,7 @@ use synod_explorer_index::text;
 use synod_primitives::TxOut;
 
 use super::inputs_outputs::{owner, script_owner};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::pages::records::describe_write;
 use crate::pages::stake::operation;
 use crate::state::Explorer;

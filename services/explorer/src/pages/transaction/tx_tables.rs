@@ -9,10 +9,10 @@ use synod_references::Reference;
 use synod_references::spreadsheet::Marking;
 
 use super::inputs_outputs::op_return_data;
-use crate::pages::common::failure::{PageQuery, PageResult, not_found_page, page_or_error};
-use crate::pages::common::page::Visit;
-use crate::pages::common::references::{ReferenceQuery, cell, columns};
-use crate::pages::common::table::{Columns, coins, download, name_of, optional, plain, untrusted};
+use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::references::{ReferenceQuery, cell, columns};
+use crate::pages::frame::table::{Columns, coins, download, name_of, optional, plain, untrusted};
 use crate::state::Explorer;
 use crate::views::scripts::address_of;
 use crate::views::transactions::{find, references};

@@ -3,7 +3,7 @@
 use askama::Template;
 
 use super::Proposer;
-use crate::pages::common::html::Html;
+use crate::pages::frame::html::Html;
 
 /// The pitch of rows and columns, and the side of a square in them.
 pub(super) const CELL: usize = 22;

@@ -9,7 +9,7 @@ use synod_seal::Seal;
 
 use super::diagram::{CELL, Diagram, LABEL_WIDTH, MAX_ROWS, NOTE_WIDTH, Shape};
 use super::{MAX_SQUARES, MISSED, Palette, Proposer, Proposers};
-use crate::pages::common::html::{self, Html};
+use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, signer_id};
 

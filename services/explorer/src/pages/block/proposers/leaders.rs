@@ -5,7 +5,7 @@ use synod_seal::{Mode, Seal};
 
 use super::diagram::{CELL, Diagram, LABEL_WIDTH, MAX_ROWS, NOTE_WIDTH, SIDE, Shape};
 use super::{Palette, Proposers};
-use crate::pages::common::html;
+use crate::pages::frame::html;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, signer_id};
 

@@ -8,7 +8,7 @@ use synod_primitives::Transaction;
 
 use super::diagram::{Diagram, Label, Shape};
 use super::{Palette, Proposers};
-use crate::pages::common::html;
+use crate::pages::frame::html;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, miner_id};
 

@@ -8,11 +8,11 @@ use synod_primitives::hex;
 
 use super::{Posted, show};
 use crate::actions::broadcast;
-use crate::pages::common::failure::{PageResult, page_or_error};
-use crate::pages::common::form::{FieldError, Form};
-use crate::pages::common::html::{self, Html};
-use crate::pages::common::page::Visit;
-use crate::pages::common::parts::{Fact, fact, mono};
+use crate::pages::frame::failure::{PageResult, page_or_error};
+use crate::pages::frame::form::{FieldError, Form};
+use crate::pages::frame::html::{self, Html};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::parts::{Fact, fact, mono};
 use crate::pages::transaction::inputs_outputs::{InputItem, OutputItem};
 use crate::pages::transaction::summary::payment;
 use crate::state::Explorer;

@@ -6,10 +6,10 @@ use synod_service::ApiError;
 
 use super::{Posted, show};
 use crate::actions::webhooks;
-use crate::pages::common::failure::page_or_error;
-use crate::pages::common::form::{FieldError, Form, parse_address, reason};
-use crate::pages::common::page::Visit;
-use crate::pages::common::table::{download, untrusted};
+use crate::pages::frame::failure::page_or_error;
+use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
+use crate::pages::frame::page::Visit;
+use crate::pages::frame::table::{download, untrusted};
 use crate::state::Explorer;
 use crate::state::access::{WithRole, WithToken};
 

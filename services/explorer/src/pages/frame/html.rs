@@ -98,7 +98,7 @@ pub(crate) fn sentence(pattern: &str, values: &[(&str, Html)]) -> Html {
 #[derive(Template)]
 #[template(
     ext = "html",
-    source = r#"<span class="amount" title="{{ sats }}">{{ solid }}<span class="faint">{{ zeros }}</span> <abbr>{{ crate::pages::common::html::unit() }}</abbr></span>"#
+    source = r#"<span class="amount" title="{{ sats }}">{{ solid }}<span class="faint">{{ zeros }}</span> <abbr>{{ crate::pages::frame::html::unit() }}</abbr></span>"#
 )]
 struct Amount<'a> {
     sats: String,
