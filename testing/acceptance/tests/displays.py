@@ -74,7 +74,8 @@ class Displays:
             totals = [history["blocks"], history["missed_slots"]]
             self.compare_pages(it, row)
             line = in_file[key]
-            assert [int(line[name]) for name in ("sealed", "missed", "total_blocks", "total_missed")] == [it["sealed"], it["missed"], *totals]
+            counts = [int(line[name]) for name in ("sealed", "missed", "total_blocks", "total_missed")]
+            assert counts == [it["sealed"], it["missed"], *totals]
             assert (line["state"], float(line["yield_percent"]) if line["yield_percent"] else None) == (it["state"], it["yield_percent"])
             assert [in_wallet[key][name] for name in ("state", "yield_percent", "history")] == [it["state"], it["yield_percent"], history]
             if service := services.get(it["name"]):
@@ -85,7 +86,8 @@ class Displays:
         """Compares a validator's entry in the JSON list with its row, its page and the JSON of that page."""
         key, history = listed["delegate"], listed["history"]
         report, page = self.json(f"/v1/validators/{key}"), self.page(f"/validator/{key}")
-        assert {**report["current"], "history": report["history"]}.items() >= {name: listed[name] for name in (*CHAIN_FIGURES, "history")}.items()
+        assert [report["current"][name] for name in CHAIN_FIGURES] == [listed[name] for name in CHAIN_FIGURES]
+        assert report["history"] == history
         assert f"{history['blocks']} / {history['blocks'] + history['missed_slots']} {percent(listed['yield_percent'])}" in words(row)
         shown = {name: words(value) for name, value in facts(page).items()}
         assert (shown["Sealed"], shown["Missed"]) == (str(history["blocks"]), str(history["missed_slots"]))
@@ -101,7 +103,8 @@ class Displays:
     def silent_members(self) -> int:
         """Returns how many members are unreachable, after comparing all displays."""
         listed = self.json("/v1/members")["members"]
-        assert [(row["key"], row["role"] == "silent") for row in self.csv("/members.csv")] == [(it["key"], it["role"] == "silent") for it in listed]
+        in_file = [(row["key"], row["role"] == "silent") for row in self.csv("/members.csv")]
+        assert in_file == [(it["key"], it["role"] == "silent") for it in listed]
         assert [it["key"] for it in self.synod("members")["members"]] == [it["key"] for it in listed]
         silent = sum(it["role"] == "silent" for it in listed)
         assert part(self.page("/members"), "members").count("Unreachable") == silent
