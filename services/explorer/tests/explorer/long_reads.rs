@@ -124,6 +124,7 @@ async fn cached_hashes_and_charts_follow_new_blocks_and_reorganizations() {
                 hash: chain.hash(0),
             },
             new_work: Work::ZERO,
+            is_node_change: false,
         });
         chain = chain.fork_at(fork_height);
         chain.mine_with(p2wpkh(1), Vec::new(), &fork_height.to_le_bytes());

@@ -98,7 +98,7 @@ impl Connection<'_> {
             let mut output = Output::default();
             match self {
                 Self::Sqlite(connection) => {
-                    output.add_sqlite(connection, sql, values, place).await?
+                    output.add_sqlite(connection, sql, values, place).await?;
                 }
                 Self::Postgres(connection) => {
                     let arguments = Value::arguments(values)?;
