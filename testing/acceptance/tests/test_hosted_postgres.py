@@ -92,7 +92,7 @@ def test_an_unsuitable_pooler_is_refused_with_the_cure_and_left_unchanged(server
 
 @needs_pgbouncer
 def test_explorers_share_a_pooler_in_session_mode(server, database, site, stack, receiver):  # noqa: F811
-    pooler, node = PgBouncer(stack, server, pool_mode="session", default_pool_size=24, **IGNORED), site.node()
+    pooler, node = PgBouncer(stack, server, pool_mode="session", default_pool_size=60, **IGNORED), site.node()
     explorers = [start_explorer(site, node.url, pooler.url(database)) for _ in range(2)]
     subscribe(explorers[0], receiver.url)
     for height in 1, 2, 3:
