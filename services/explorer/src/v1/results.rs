@@ -58,9 +58,7 @@ pub(crate) async fn search(
         .await
         .map_err(read_error)?;
     let warning = outcome.warning;
-    let selected = page.select(outcome.hits.into_iter(), ALL, |hit| {
-        format!("{} {}", hit.page, hit.id)
-    })?;
+    let selected = page.select(outcome.hits, ALL, |hit| format!("{} {}", hit.page, hit.id))?;
     Ok(Json(
         selected.into_body(|items| SearchResults { items, warning }),
     ))
