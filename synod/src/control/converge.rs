@@ -1,4 +1,4 @@
-//! Lets the nodes agree before and after a step changes their connections.
+//! Lets the nodes agree before and after a step that removes payments or changes connections.
 //!
 //! Only the explorer's node and its peers take part, and none whose link a test has made slow or lossy. Nothing here fails a
 //! step: nodes may stay apart on purpose.

@@ -31,7 +31,8 @@ impl Effects {
     pub(super) async fn before(self, state: &ControlState) {
         // An explorer that is behind its node would first see a payment in the block that this step mines.
         send_and_publish(state, false).await;
-        if self == Self::Reconnects
+        // A payment that is still being relayed would escape the step on some nodes.
+        if matches!(self, Self::Removes | Self::Reconnects)
             && let Ok(nodes) = state.nodes().map(|it| it.list())
         {
             within_limit(state, converge::mempools(&state.network(), &nodes)).await;
