@@ -49,6 +49,8 @@ const PARALLEL_REQUESTS: usize = 4;
 const FEE_TARGET_BLOCKS: usize = 6;
 /// Confirmed transactions that the explorer gives at once; fewer are the last.
 const CHAIN_PAGE: usize = 25;
+/// How often the history of a script is read again because of a reorganization.
+const MAX_HISTORY_RESTARTS: u32 = 3;
 /// Where the explorer is unless another is named.
 pub const DEFAULT_URL: &str = "http://127.0.0.1:9332/api";
 
@@ -266,13 +268,19 @@ impl Explorer {
         limit: usize,
     ) -> Result<Vec<Tx>, ExplorerError> {
         let mut found = Vec::new();
-        let (base, mut last) = (script_path(script), None);
+        let (base, mut last, mut restarts) = (script_path(script), None, 0);
         loop {
             let path = match last {
                 Some(last) => format!("{base}/txs/chain/{last}"),
                 None => format!("{base}/txs"),
             };
-            let page: Vec<Tx> = self.http.get(&path).await?.json()?;
+            let response = self.http.get(&path).await?;
+            // A reorganization has removed the transaction that the last page ended with.
+            if response.status == 422 && last.is_some() && restarts < MAX_HISTORY_RESTARTS {
+                (found, last, restarts) = (Vec::new(), None, restarts + 1);
+                continue;
+            }
+            let page: Vec<Tx> = response.json()?;
             let mut confirmed = page.iter().filter(|tx| tx.status.confirmed);
             let is_last = confirmed.clone().count() < CHAIN_PAGE;
             last = confirmed.next_back().map(|tx| tx.txid);

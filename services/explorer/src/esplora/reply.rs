@@ -125,7 +125,7 @@ pub(crate) struct AfterTxidGone;
 impl IntoResponses for AfterTxidGone {
     fn responses() -> BTreeMap<String, RefOr<OpenApiResponse>> {
         let response = text_response(
-            "The transaction to continue after was replaced or reorganized, or is not in this history. Start again from the first page.",
+            "The transaction to continue after is unknown, or was replaced or reorganized. Start again from the first page.",
         );
         BTreeMap::from([("422".to_owned(), response.into())])
     }

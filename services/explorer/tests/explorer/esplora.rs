@@ -308,12 +308,14 @@ async fn a_scripts_history_comes_in_pages_of_25() {
     seen.sort();
     seen.dedup();
     assert_eq!(seen.len(), 60);
-    for last in ["11".repeat(32), chain.coinbase(0).txid().to_string()] {
-        for route in ["txs?after_txid=", "txs/chain/", "txs/summary/"] {
-            let path = format!("/api/scripthash/{hash}/{route}{last}");
-            let expected = (422, "after_txid not found".to_owned());
-            assert_eq!(explorer.refusal(&path).await, expected, "{path}");
-        }
+    for route in ["txs?after_txid=", "txs/chain/", "txs/summary/"] {
+        let path = format!("/api/scripthash/{hash}/{route}");
+        let unknown = explorer
+            .refusal(&format!("{path}{}", "11".repeat(32)))
+            .await;
+        assert_eq!(unknown, (422, "after_txid not found".to_owned()));
+        let foreign = format!("{path}{}", chain.coinbase(0).txid());
+        assert_eq!(explorer.json(&foreign).await, json!([]), "{foreign}");
     }
     let path = format!("/api/scripthash/{hash}/txs/chain");
     assert_eq!(ids(&explorer.json(&path).await), first);

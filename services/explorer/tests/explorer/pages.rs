@@ -363,7 +363,7 @@ async fn an_address_with_much_history_is_paged_by_cursor() {
         .split("?before=")
         .nth(1)
         .and_then(|it| it.split('"').next());
-    assert_eq!(place, Some("61.0"), "after blocks 110 to 61");
+    assert_eq!(place, Some("61.0#history"), "after blocks 110 to 61");
     let (_, second) = page(&explorer, &format!("/address/{address}?before=61.0")).await;
     let second = second.split("id=\"unspent\"").next().expect("the history");
     assert!(second.contains("href=\"/block/60\"") && !second.contains("href=\"/block/61\""));
@@ -389,10 +389,13 @@ async fn many_unconfirmed_payments_of_an_address_come_in_pages_before_its_histor
     };
     let (_, first) = page(&explorer, &format!("/address/{address}")).await;
     assert_eq!(rows(&first), 50);
-    assert!(first.contains("?pending=50\""));
+    assert!(first.contains("?pending=50#history\""));
     let (_, second) = page(&explorer, &format!("/address/{address}?pending=50")).await;
     assert_eq!(rows(&second), 1 + 50, "the last one, and what is confirmed");
-    assert!(second.contains("?before=3.0\""), "after blocks 52 to 3");
+    assert!(
+        second.contains("?before=3.0#history\""),
+        "after blocks 52 to 3"
+    );
     explorer.stop().await.expect("a clean stop");
 }
 

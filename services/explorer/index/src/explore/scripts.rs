@@ -118,7 +118,7 @@ impl Snapshot {
     /// Wallets rely on the first page having the newest confirmed transactions, however many are unconfirmed.
     ///
     /// # Errors
-    /// [`ExploreError::AfterTxidGone`] if `after` is not in the history, or a reorganization has moved it to the mempool.
+    /// [`ExploreError::AfterTxidGone`] if `after` is unknown, or a reorganization has moved it to the mempool.
     pub async fn script_txs(
         &mut self,
         script: &[u8; 32],
@@ -157,7 +157,7 @@ impl Snapshot {
             return Ok(views);
         }
         let mut views = self.script_chain_txs(script, after, chain_limit).await?;
-        if views.len() < chain_limit as usize {
+        if views.len() < chain_limit as usize && self.place_before(script, after).await?.is_some() {
             views.extend(unconfirmed(pool_limit));
         }
         Ok(views)
@@ -166,7 +166,7 @@ impl Snapshot {
     /// Lists a script's confirmed transactions after one of them, the newest first.
     ///
     /// # Errors
-    /// [`ExploreError::AfterTxidGone`] if `after` is not in the history any more.
+    /// [`ExploreError::AfterTxidGone`] if `after` is unknown, or a reorganization has moved it to the mempool.
     pub async fn script_chain_txs(
         &mut self,
         script: &[u8; 32],
@@ -181,8 +181,8 @@ impl Snapshot {
         self.txs_at(&numbers).await
     }
 
-    /// Finds where to go on in a script's confirmed history after one of its transactions; `None` after an unconfirmed one,
-    /// which BDK sends for a script that has no others.
+    /// Finds where to go on in a script's confirmed history after one of its transactions; `None` after another script's,
+    /// or after an unconfirmed one, which BDK sends for a script that has no others.
     ///
     /// Correctness: clients read an empty page as the end, so an id that a reorganization has removed is an error.
     async fn place_before(
@@ -193,10 +193,9 @@ impl Snapshot {
         let Some(txid) = after else {
             return Ok(Some(None));
         };
-        if let Some(number) = self.reader.number_of(txid).await?
-            && self.reader.is_in_history(script, number).await?
-        {
-            return Ok(Some(Some(number)));
+        if let Some(number) = self.reader.number_of(txid).await? {
+            let is_own = self.reader.is_in_history(script, number).await?;
+            return Ok(is_own.then_some(Some(number)));
         }
         let is_unconfirmed = (self.pool.get(&txid)).is_some_and(|it| it.scripts.contains(script));
         if is_unconfirmed
