@@ -51,7 +51,7 @@ pub(super) async fn mine(
         false => CancellationToken::new(),
     };
     // Wallets send again only at the end of the step, so that the result is the same under every engine.
-    let settle = || effects::publish(&state).boxed();
+    let settle = || effects::send_and_publish(&state, false).boxed();
     let job = mine::Job {
         request: &request,
         until_final: options.until_final,

@@ -63,7 +63,7 @@ pub(super) async fn date_arrivals(state: &ControlState) {
 }
 
 /// Lets the wallets send what they have to, and publishes the events of all that has happened.
-async fn send_and_publish(state: &ControlState, may_have_lost_payments: bool) {
+pub(super) async fn send_and_publish(state: &ControlState, may_have_lost_payments: bool) {
     // A paused node would keep a broadcast waiting.
     if has_running_node(state) {
         let send = move |wallets: Arc<Wallets>| async move {
@@ -79,7 +79,7 @@ async fn send_and_publish(state: &ControlState, may_have_lost_payments: bool) {
 }
 
 /// Waits until webhook messages are queued, and wallet events published.
-pub(super) async fn publish(state: &ControlState) {
+async fn publish(state: &ControlState) {
     if state.wallets().is_ok() {
         tokio::join!(
             within_limit(state, state.explorer().queue_webhooks()),
