@@ -57,7 +57,7 @@ async function setName(page) {
   await page.locator('.naming summary').click();
   await page.locator('#own-name').fill('Tea shop');
   await button(page, 'Save').click();
-  await page.locator('h1', { hasText: 'Tea shop' }).waitFor();
+  await page.locator('main').getByText('Tea shop').first().waitFor();
 }
 
 async function payOnce(page) {

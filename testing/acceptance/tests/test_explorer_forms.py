@@ -202,10 +202,12 @@ def test_the_developer_page_says_what_is_known_of_a_transaction(site):
         response = site.send("/developer/transaction", raw=raw, action=action)
         return response.status, words(response)
 
+    user, wallet = Newcomer(site.folder), "wallet --data data --password-file pass"
+    user.run(f"{wallet} create signer")
+    site.control.faucet(user.run(f"{wallet} -w signer address new"), 10**8)
     site.control.mine()
-    user = Newcomer(site.folder)
-    user.run(f"wallet -w alice psbt create --to {SOMEBODY}:0.1btc -o pay.psbt --data data")
-    user.run("wallet -w alice psbt sign pay.psbt -o signed.psbt --yes --data data")
+    user.run(f"{wallet} -w signer psbt create --to {SOMEBODY}:0.1btc -o pay.psbt")
+    user.run(f"{wallet} -w signer psbt sign pay.psbt -o signed.psbt --yes")
     stored = [(site.folder / name).read_bytes() for name in ("pay.psbt", "signed.psbt")]
     unsigned, signed = (it if it.startswith(b"psbt") else base64.b64decode(it) for it in stored)
     for text in "\r\n".join(textwrap.wrap(base64.b64encode(signed).decode(), 64)), signed.hex():
