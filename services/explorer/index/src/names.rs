@@ -1,6 +1,6 @@
 //! Names of addresses, transactions and keys, as BIP329 labels: from the operator's file, and set by visitors.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
@@ -181,7 +181,22 @@ impl Names {
         self.matching(|_| true)
     }
 
-    /// Lists some names in the same order.
+    /// Lists some of the addresses that have a label or are in a named wallet, whether or not they are used.
+    pub fn addresses(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
+        let wallets = self.wallets.load();
+        let derived = wallets.iter().flat_map(|wallet| wallet.addresses());
+        let mut found = BTreeSet::from_iter(derived.filter(|it| is_wanted(it)).cloned());
+        let labeled = self.matching(|it| it.kind == "addr" && is_wanted(&it.reference));
+        found.extend(labeled.into_iter().map(|it| it.reference));
+        found
+    }
+
+    /// Lists the owners of the named wallets' stake, whether or not they have any.
+    pub fn stake_owners(&self) -> BTreeSet<String> {
+        self.stake_owners.load().keys().cloned().collect()
+    }
+
+    /// Lists some names in the order of what they are for.
     pub fn matching(&self, is_wanted: impl Fn(&NamedRef) -> bool) -> Vec<NamedRef> {
         let (given, added) = (self.given.load(), self.added.load());
         let of_file = added

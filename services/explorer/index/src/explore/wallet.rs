@@ -108,6 +108,11 @@ impl NamedWallet {
         })
     }
 
+    /// Goes through the derived addresses in no order.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &String> {
+        self.addresses.iter()
+    }
+
     /// Returns whether an address is among the derived ones.
     pub fn has_address(&self, address: &str) -> bool {
         self.addresses.contains(address)

@@ -39,6 +39,7 @@ pub(super) async fn find(
         // A hash may begin with digits that are a height too.
         let (hits, is_truncated) = find_part(snapshot, part, has_stake(explorer)).await?;
         outcome.hits.extend(hits);
+        outcome.hits.extend(find_named(explorer, part));
         outcome.warning = is_truncated.then_some(t.lists.partial_search);
     }
     if let Ok(key) = input.id.parse::<bitcoin::PublicKey>()
@@ -145,6 +146,21 @@ fn scripts_of_key(text: &str) -> Vec<ScriptBuf> {
         ScriptBuf::new_p2pk(&key),
     ];
     witness.into_iter().chain(nested).chain(others).collect()
+}
+
+/// Finds addresses and owners that pages show before any transaction has them.
+fn find_named(explorer: &Explorer, part: &Part) -> Vec<Hit> {
+    let names = &explorer.names;
+    let addresses = names.addresses(|it| part.fits(it)).into_iter();
+    let addresses = addresses.filter(|it| Address::parse(it, ADDRESSES).is_ok());
+    let addresses = addresses
+        .take(MAX_HITS + 1)
+        .map(|it| Hit::new(HitKind::Address, it));
+    let owners = names.stake_owners().into_iter();
+    let owners = owners.filter(|it| part.fits(it) && has_stake(explorer));
+    addresses
+        .chain(owners.map(|it| Hit::new(HitKind::Owner, it)))
+        .collect()
 }
 
 /// Lists the pages whose ids have a part, and returns whether there were too many candidates to compare them all.

@@ -99,8 +99,11 @@ impl Part {
 
     /// Returns whether it is a part of a whole text.
     pub(crate) fn fits(&self, whole: &str) -> bool {
-        let whole = whole.to_ascii_lowercase();
-        whole.starts_with(&self.head) && whole.ends_with(&self.tail)
+        let is_same =
+            |own: Option<&str>, part: &str| own.is_some_and(|it| it.eq_ignore_ascii_case(part));
+        let tail_start = whole.len().saturating_sub(self.tail.len());
+        is_same(whole.get(..self.head.len()), &self.head)
+            && is_same(whole.get(tail_start..), &self.tail)
     }
 }
 
