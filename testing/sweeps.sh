@@ -161,7 +161,7 @@ sweep explorer-states 'the pages, JSON, CSV files and commands of every engine, 
     'services/explorer/src/views services/explorer/src/pages/stake services/node/src/http/validators testing/acceptance/tests/displays.py' \
     'acceptance test_explorer_states.py'
 sweep firefox 'the main pages and the forms of the explorer in Firefox, from another network namespace' \
-    'services/explorer/assets/ services/explorer/templates/ testing/acceptance/node/forms.js' \
+    'services/explorer/assets/ services/explorer/templates/ testing/acceptance/tests/marionette.py' \
     'testing/install.sh --firefox; SYNOD_FIREFOX=${SYNOD_FIREFOX:-firefox-esr} acceptance test_remote_browser.py -k firefox'
 sweep large-network 'every read of the node, the explorer and JSON-RPC on a network with 100,000 blocks and payments, against one with 1,000' \
     'services/explorer/index/src/store migrations/explorer crates/node/sqlite/src/reader testing/acceptance/tests/large_network/' \

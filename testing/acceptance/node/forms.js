@@ -1,11 +1,10 @@
 // A user on another machine signs in once, uses every form that needs it, signs out, and sees the network stop.
 //
-// Reads { browser: "chromium" | "firefox", path, url, token, address, pages, pictures } from standard input. The network has
-// the wallets alice and bob. `pages` are opened too. With a folder in `pictures`, the forms are drawn there. Fails with an exception.
+// Reads { chromium, url, token, address, pictures } from standard input. The network has the wallets alice and bob.
+// With a folder in `pictures`, the forms are drawn there. Fails with an exception.
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
-import { firefox } from 'playwright-core';
-import { launch, newTab, press } from './operator.js';
+import { launch, newTab } from './operator.js';
 
 const task = JSON.parse(await text(process.stdin));
 const { url, token, address } = task;
@@ -16,7 +15,7 @@ const button = (page, name) => page.getByRole('button', { name, exact: true }).f
 const waiting = async () => (await read('/api/mempool')).count;
 
 async function draw(page, name) {
-  if (task.pictures) await page.screenshot({ path: `${task.pictures}/${task.browser}-${name}.png`, fullPage: true });
+  if (task.pictures) await page.screenshot({ path: `${task.pictures}/forms-${name}.png`, fullPage: true });
 }
 
 /** Clicks twice at the same place, as a hand does. */
@@ -73,9 +72,13 @@ async function payOnce(page) {
   await page.locator('#pay .refusal:not(:empty)').waitFor();
   await draw(page, 'network');
   await page.locator('#pay input').fill('0.125');
-  await button(page, 'Pay').click();
-  await page.locator('#outcome.done').waitFor();
-  await press(page, 'Pay');
+  // The second click comes when the first has been answered.
+  await button(page, 'Pay').evaluate(async pay => {
+    for (let clicks = 0; clicks < 2; clicks++) {
+      pay.click();
+      await new Promise(resolve => addEventListener('operated', resolve, { once: true }));
+    }
+  });
   await page.locator('.journeys > li', { hasText: 'alice → bob 0.125' }).waitFor();
   assert.equal(await waiting(), before + 2);
 }
@@ -106,16 +109,6 @@ async function signOutInAnotherTab(page, other) {
   assert.equal((await fetch(`${url}/network/actions`, request)).status, 401);
 }
 
-async function openPages(page) {
-  for (const path of task.pages) {
-    await page.goto(url + path);
-    await page.locator('.live.on').waitFor();
-    const [content, window] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.clientWidth]);
-    assert.ok(content <= window, `${path} is ${content} px wide`);
-    await draw(page, path.replace(/\W+/g, '-').slice(0, 40));
-  }
-}
-
 async function loseNetwork(page) {
   await page.bringToFront();
   await fetch(`${url}/control/v1/stop`, { method: 'POST', headers: { authorization: `Bearer ${token}` } });
@@ -124,15 +117,13 @@ async function loseNetwork(page) {
   await draw(page, 'disconnected');
 }
 
-// Playwright drives a stock Firefox by WebDriver BiDi.
-const browser = await (task.browser === 'firefox' ? firefox.launch({ channel: 'moz-firefox', executablePath: task.path }) : launch(task.path));
+const browser = await launch(task.chromium);
 try {
   const page = await newTab(browser, { viewport: { width: 390, height: 800 } });
   page.on('pageerror', it => errors.push(it.message));
   await signIn(page);
   await addWebhook(page);
   await setName(page);
-  await openPages(page);
   await payOnce(page);
   const other = await page.context().newPage();
   await authorizeSwagger(other);
