@@ -70,7 +70,7 @@ def test_many_blocks_take_few_requests_and_include_a_payment_that_is_sent_again_
         requests = requests_of(lambda: blocks.extend(network.mine(30)), tmp_path)
         assert requests["/v1/blocks/at/N"] == 0
         assert requests["/dev/v1/time"] <= 10, requests
-        assert network.wait(txid=txid, timeout_s=0.001).confirmations == 29
+        assert network.wait(txid=txid, confirmations=0).confirmations == 29
         assert blocks == [network.explorer.call("GET", f"/api/block-height/{height + 1 + it}") for it in range(30)]
 
 
