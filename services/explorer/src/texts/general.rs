@@ -15,7 +15,7 @@ catalogue! {
     explorer: "Explorer", "区块浏览器";
     skip: "Skip to content", "跳到正文";
     search: "Search", "搜索";
-    search_hint: "Height, hash, address, name or payment reference", "高度、哈希、地址、名称或付款附言";
+    search_hint: "Height, hash, address, name or reference", "高度、哈希、地址、名称或付款附言";
     blocks: "Blocks", "区块";
     mempool: "Mempool", "内存池";
     reorgs: "Reorganizations", "链重组";

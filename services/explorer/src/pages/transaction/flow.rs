@@ -54,7 +54,7 @@ fn label_width(curves: &[Curve]) -> usize {
             .sum()
     };
     let labels = curves.iter().map(|it| width(&it.label) + width(&it.amount));
-    labels.max().unwrap_or(0) + 2
+    labels.max().unwrap_or(0) + 1
 }
 
 /// Draws a transaction; nothing where it has no value to show.
