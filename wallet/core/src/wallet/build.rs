@@ -230,7 +230,7 @@ pub enum BuildError {
     #[error(
         "stake output {0} cannot be spent this way: bonds are unbonded and then withdrawn, votes \
          redelegated or withdrawn, registrations of candidates renewed; with the stake amendment \
-         (docs/consensus.md), stake is also unbonded in part, and redelegated and renewed under pos"
+         (docs/upgrading.md), stake is also unbonded in part, and redelegated and renewed under pos"
     )]
     StakeWay(OutPoint),
     /// Less stake than the network counts.
