@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::texts::ENGLISH;
-use crate::views::transactions::{Counterparty, TransactionSummary, find, references};
+use crate::views::transactions::{Counterparty, TransactionSummary, find, references, replacement};
 
 synod_service::problems! {
     /// Why a transaction cannot be shown.
@@ -26,7 +26,7 @@ synod_service::problems! {
 pub(crate) struct TransactionDetails {
     #[serde(flatten)]
     summary: TransactionSummary,
-    /// The transaction that replaced a stale or dropped one; otherwise null.
+    /// The transaction that replaced a stale or dropped one, or the last of several; otherwise null.
     replaced_by: Option<String>,
     /// The block in which an unconfirmed transaction is expected; 0 is the next one.
     projected_block: Option<usize>,
@@ -106,14 +106,10 @@ pub(crate) async fn show(
         TransactionSummary::complete(&explorer, &mut snapshot, std::slice::from_ref(&view))
             .await
             .map_err(read_error)?;
-    let replacement = conflicts
-        .iter()
-        .skip_while(|conflict| conflict.txid != txid)
-        .nth(1);
     let pool = &snapshot.pool;
     Ok(Json(TransactionDetails {
         summary: summaries.remove(0),
-        replaced_by: replacement.map(|conflict| conflict.txid.to_string()),
+        replaced_by: replacement(&view, &conflicts).map(|txid| txid.to_string()),
         projected_block: pool
             .get(&txid)
             .and_then(|_| pool.projection().block_of(&txid)),

@@ -8,7 +8,7 @@ pub(crate) mod payments;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use synod_explorer_index::explore::{ExploreError, TxKind, TxStatus, TxView};
+use synod_explorer_index::explore::{Conflict, ExploreError, TxKind, TxStatus, TxView};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
@@ -38,6 +38,14 @@ pub(crate) async fn find(
     // Correctness: it may have left the mempool after this reader began and before it took the view.
     snapshot.reader.restart().await?;
     snapshot.gone_tx(txid, None).await
+}
+
+/// Finds what has replaced a transaction that is gone, among its `rivals` in the order of time. After several fee bumps
+/// that is the last one, which pays.
+pub(crate) fn replacement(view: &TxView, rivals: &[Conflict]) -> Option<Txid> {
+    let is_gone = matches!(view.status, TxStatus::Stale | TxStatus::Left { .. });
+    let last = rivals.last()?.txid;
+    (is_gone && last != view.transaction.txid()).then_some(last)
 }
 
 /// Returns the references of a transaction by output index.
@@ -96,10 +104,10 @@ pub(crate) struct TransactionSummary {
     pub(crate) block: Option<TransactionBlock>,
     /// The Unix time of its block, or else of its arrival in the mempool; null if it is stale.
     pub(crate) time: Option<i64>,
-    /// Its fee.
-    pub(crate) fee_sat: i64,
-    /// Its own fee rate, without ancestors and descendants.
-    fee_rate_sat_vb: f64,
+    /// Its fee; null only if it is stale, and a coin that it spends has left the chain too.
+    pub(crate) fee_sat: Option<i64>,
+    /// Its own fee rate, without ancestors and descendants; null if the fee is.
+    fee_rate_sat_vb: Option<f64>,
     /// Virtual bytes.
     vsize: u64,
     /// Only in `/v1/wallet`: what it adds to that wallet; negative for what it takes, including the fee.
@@ -244,8 +252,8 @@ impl TransactionSummary {
             is_final: height.is_some_and(|height| coinbases.is_final(height)),
             block,
             time: view.time(),
-            fee_sat: view.fee_sat,
-            fee_rate_sat_vb: view.fee_rate(),
+            fee_sat: view.has_known_fee().then_some(view.fee_sat),
+            fee_rate_sat_vb: view.has_known_fee().then(|| view.fee_rate()),
             vsize: view.transaction.weight().vsize(),
             net_sat: None,
             sender_count: senders.len(),

@@ -269,6 +269,38 @@ async fn a_stale_block_has_no_confirmations_and_its_payment_names_the_replacemen
 }
 
 #[tokio::test]
+async fn the_fee_of_a_stale_payment_is_unknown_once_its_parent_has_left_the_chain() {
+    let mut chain = Chain::genesis();
+    chain.mine_many(1, &p2wpkh(1));
+    let mut branch = chain.clone();
+    let parent = pay(&[chain.coin(1)], &[(p2wpkh(2), 1_000)]);
+    let child = pay(&[parent.outpoint(0)], &[(p2wpkh(3), 700)]);
+    chain.mine(p2wpkh(1), vec![parent]);
+    let stale = chain.mine(p2wpkh(1), vec![child.clone()]);
+    let node = FakeNode::serve(chain).await;
+    let explorer = start(&node).await;
+    let path = format!("/v1/transactions/{}", child.txid());
+    assert_eq!(explorer.json(&path).await["fee_sat"], 300);
+    branch.mine_many(2, &p2wpkh(4));
+    let tip = branch.mine(p2wpkh(4), Vec::new());
+    node.set_chain(branch);
+    explorer.wait_tip(&tip.to_string()).await;
+    let tx = explorer.json(&path).await;
+    assert!(
+        tx["fee_sat"].is_null() && tx["fee_rate_sat_vb"].is_null(),
+        "{tx}"
+    );
+    let file = explorer
+        .text(&format!("/block/{stale}/transactions.csv"))
+        .await;
+    let row = format!("{},1,1,0.00000700,,{},\r\n", child.txid(), tx["vsize"]);
+    assert!(file.ends_with(&row), "{file}");
+    let page = explorer.text(&format!("/tx/{}", child.txid())).await;
+    assert!(!page.contains("sat/vB"), "{page}");
+    explorer.stop().await.expect("a clean stop");
+}
+
+#[tokio::test]
 async fn each_search_result_and_its_page_lead_to_json() {
     let mut chain = Chain::genesis();
     chain.mine_many(1, &p2wpkh(1));

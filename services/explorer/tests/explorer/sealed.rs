@@ -225,7 +225,7 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
         "{slots}"
     );
     let votes = explorer.text("/finality.csv").await;
-    assert!(votes.ends_with(",3,4500000000,true\r\n"), "{votes}");
+    assert!(votes.ends_with(",3,4500000000,true,\r\n"), "{votes}");
     let evidence = page(&explorer, "/evidence").await;
     assert!(evidence.contains("Two blocks for slot 17") && evidence.contains(&"77".repeat(32)));
     for path in PAGES {

@@ -9,7 +9,7 @@ use synod_explorer_index::text;
 
 use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use crate::pages::frame::page::Visit;
-use crate::pages::frame::table::{BATCH, Columns, coins, download, plain, stream};
+use crate::pages::frame::table::{BATCH, Columns, coins, download, optional, plain, stream};
 use crate::state::Explorer;
 use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
 use crate::views::blocks::find;
@@ -59,12 +59,15 @@ macro_rules! transaction_columns {
                 plain(view.transaction.outputs().len())
             }),
             ("outputs_btc", &|(_, view)| coins(view.output_sat())),
-            ("fee_sat", &|(_, view)| plain(view.fee_sat)),
+            ("fee_sat", &|(_, view)| {
+                optional(view.has_known_fee().then_some(view.fee_sat))
+            }),
             ("vsize", &|(_, view)| {
                 plain(view.transaction.weight().vsize())
             }),
             ("rate_sat_vb", &|(_, view)| {
-                format!("{:.3}", view.fee_rate())
+                let rate = view.has_known_fee().then(|| view.fee_rate());
+                optional(rate.map(|rate| format!("{rate:.3}")))
             }),
         ]
     };

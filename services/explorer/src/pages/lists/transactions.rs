@@ -225,7 +225,7 @@ const COLUMNS: Columns<'_, TransactionSummary> = &[
                 .sum::<i64>(),
         )
     }),
-    ("fee_sat", &|row| plain(row.fee_sat)),
+    ("fee_sat", &|row| optional(row.fee_sat)),
     ("recipients", &|row| amounts(&row.recipients)),
 ];
 

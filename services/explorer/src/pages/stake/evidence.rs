@@ -11,7 +11,7 @@ use synod_explorer_index::text;
 use super::{StakeError, node_unreachable_page, validator_link};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::pages::frame::table::{download, name_of, plain, variant};
+use crate::pages::frame::table::{download, name_of, optional, plain, variant};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::stake::has_validators;
@@ -82,6 +82,8 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
             ("first_at", &|row| plain(row.first_at)),
             ("second_at", &|row| plain(row.second_at)),
             ("status", &|row| variant(row.status)),
+            ("included_height", &|row| optional(row.included_height)),
+            ("included_txid", &|row| optional(row.included_txid)),
         ],
     )
 }

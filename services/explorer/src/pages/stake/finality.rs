@@ -85,6 +85,9 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
             ("votes", &|row| plain(row.votes)),
             ("weight_sat", &|row| plain(row.weight_sat.to_sat())),
             ("justified", &|row| plain(row.is_justified)),
+            ("missing", &|row| {
+                Vec::from_iter(row.missing.iter().map(plain)).join(" ")
+            }),
         ],
     )
 }

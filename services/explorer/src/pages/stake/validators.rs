@@ -321,6 +321,7 @@ const COLUMNS: Columns<'_, ValidatorDetails> = &[
     ("income_1d_sat", &|row| plain(history(row).income_1d_sat)),
     ("income_7d_sat", &|row| plain(history(row).income_7d_sat)),
     ("income_31d_sat", &|row| plain(history(row).income_31d_sat)),
+    ("is_outvoted", &|row| plain(row.is_outvoted)),
 ];
 
 async fn write_table(explorer: &Explorer, order: Order) -> Result<Response, StakeError> {

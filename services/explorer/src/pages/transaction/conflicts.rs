@@ -6,6 +6,7 @@ use synod_explorer_index::text;
 
 use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
+use crate::views::transactions::replacement;
 
 /// One of them, in the order of time.
 pub(crate) struct ConflictRow {
@@ -34,26 +35,28 @@ impl Conflicts {
         let txid = view.transaction.txid();
         let rivals = snapshot.rivals(view).await?;
         let next = |index: usize| rivals.get(index + 1);
-        let own = rivals.iter().position(|rival| rival.txid == txid);
         let link = |txid: synod_primitives::Txid| html::link("tx", &txid.to_string());
-        // After several fee bumps, the last one is the one that pays.
-        let replacement = own.and_then(next).and(rivals.last());
-        let fate = match (view.status, replacement) {
+        let fate = match (view.status, replacement(view, &rivals)) {
             (TxStatus::Confirmed { .. } | TxStatus::Mempool { .. }, _) => None,
-            (_, Some(by)) => Some(html::sentence(t.state_replaced, &[("by", link(by.txid))])),
+            (_, Some(by)) => Some(html::sentence(t.state_replaced, &[("by", link(by))])),
             (_, None) => {
                 let parent = snapshot.lost_parent(view).await?;
                 parent.map(|by| html::sentence(t.state_dropped_with, &[("by", link(by))]))
             }
         };
+        let if_known =
+            |rival: &Conflict, text: String| match rival.txid != txid || view.has_known_fee() {
+                true => text,
+                false => "–".to_owned(),
+            };
         let rows = rivals.iter().enumerate().map(|(index, rival)| ConflictRow {
             when: age(rival, now, t),
             link: match rival.txid == txid {
                 true => html::badge("quiet", t.this_one),
                 false => link(rival.txid),
             },
-            fee: html::sats(rival.fee_sat),
-            rate: text::rate(rival.fee_rate()),
+            fee: if_known(rival, html::sats(rival.fee_sat)),
+            rate: if_known(rival, text::rate(rival.fee_rate())),
             state: state(rival, next(index).is_some(), t),
         });
         let rows = match rivals.len() {
