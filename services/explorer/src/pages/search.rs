@@ -13,7 +13,7 @@ use super::frame::page::{Page, Visit, respond};
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::paths::encode;
-use crate::views::search::input::unquoted;
+use crate::views::search::input::{trimmed, unquoted};
 use crate::views::search::{Hit, HitKind, Outcome, PaymentState, resolve};
 use crate::views::secrets::{SecretRemoved, contains_secret};
 
@@ -95,8 +95,7 @@ pub(crate) async fn search(
         "/".clone_into(&mut visit.path);
         return show(&explorer, &visit, "", Outcome::of_secret(t));
     }
-    let query = unquoted(&typed);
-    if query.is_empty() {
+    if unquoted(&typed).is_empty() {
         return redirect("/");
     }
     let outcome = match resolve(&explorer, &typed, t).await {
@@ -106,7 +105,7 @@ pub(crate) async fn search(
     if let Some(path) = outcome.destination() {
         return redirect(path);
     }
-    show(&explorer, &visit, &query, outcome)
+    show(&explorer, &visit, &trimmed(&typed), outcome)
 }
 
 fn show(explorer: &Explorer, visit: &Visit, query: &str, outcome: Outcome) -> Response {
@@ -127,7 +126,7 @@ fn show(explorer: &Explorer, visit: &Visit, query: &str, outcome: Outcome) -> Re
         warning: outcome.warning,
         hits,
         payments,
-        all_payments: format!("/payments?reference={}", encode(query)),
+        all_payments: format!("/payments?reference={}", encode(&outcome.reference)),
     };
     respond(status, &page)
 }

@@ -33,6 +33,8 @@ pub(crate) struct Outcome {
     pub(crate) hits: Vec<Hit>,
     /// What is wrong with the input, or that the list is incomplete.
     pub(crate) warning: Option<&'static str>,
+    /// The reference of the payments among the matches.
+    pub(crate) reference: String,
     /// Whether the only match is surely what the visitor means.
     is_certain: bool,
 }
@@ -79,19 +81,22 @@ pub(crate) async fn resolve(
     if let Some(wallet) = input::wallet(&input) {
         return Ok(Outcome {
             hits: vec![Hit::new(HitKind::Wallet, wallet)],
-            warning: None,
             is_certain: true,
+            ..Outcome::default()
         });
     }
-    let (mut outcome, store, records, payments) = {
-        let snapshot = &mut explorer.snapshot().await?;
-        (
-            ids::find(explorer, snapshot, &input, t).await?,
-            records::find(snapshot, &input.id).await?,
-            find_records(snapshot, &input.text).await?,
-            references::find(explorer, snapshot, &input.text).await?,
-        )
-    };
+    let mut snapshot = explorer.snapshot().await?;
+    let mut outcome = ids::find(explorer, &mut snapshot, &input, t).await?;
+    let store = records::find(&mut snapshot, &input.id).await?;
+    let (mut records, mut payments) = (Vec::new(), Vec::new());
+    for text in input.literal_texts() {
+        records.extend(find_records(&mut snapshot, text).await?);
+        if payments.is_empty() {
+            payments = references::find(explorer, &mut snapshot, text).await?;
+            text.clone_into(&mut outcome.reference);
+        }
+    }
+    drop(snapshot);
     let mut labels = Vec::new();
     if outcome.hits.is_empty() || input.may_be_name() {
         labels = add_keys_and_names(explorer, &input, &mut outcome, t).await?;

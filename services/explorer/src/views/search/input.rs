@@ -16,7 +16,9 @@ const MAX_NAME: usize = 80;
 
 /// What a visitor has typed, in the forms that are searched for.
 pub(super) struct Input {
-    /// As it was typed, for names, the keys of records and references.
+    /// As it was typed, without the spaces around it.
+    typed: String,
+    /// Without quotes around it, for names.
     pub(super) text: String,
     /// Without what surrounds an id in a link, and without the index of an output.
     pub(super) id: String,
@@ -37,12 +39,20 @@ impl Input {
         // With a leading zero, it is a part of a hash or a reference.
         let height = digits.parse::<u64>().ok();
         Self {
+            typed: trimmed(typed),
             text: unquoted(typed),
             vout: output.map(|(_, vout)| vout),
             height: height.filter(|it| it.to_string() == digits && output.is_none()),
             part: Part::parse(id),
             id: id.to_owned(),
         }
+    }
+
+    /// Lists what a reference or the key of a record may be. Quotes at the ends may belong to it.
+    pub(super) fn literal_texts(&self) -> Vec<&str> {
+        let mut texts = vec![self.typed.as_str(), self.text.as_str()];
+        texts.dedup();
+        texts
     }
 
     /// Returns false for a whole hash, which no search for a name should delay.
@@ -105,6 +115,11 @@ impl Part {
         is_same(whole.get(..self.head.len()), &self.head)
             && is_same(whole.get(tail_start..), &self.tail)
     }
+}
+
+/// Removes the spaces around pasted input.
+pub(crate) fn trimmed(text: &str) -> String {
+    text.trim().chars().take(MAX_INPUT).collect()
 }
 
 /// Removes the spaces and quotes around pasted input.
