@@ -133,7 +133,10 @@
 
   const reportFailure = () => report(words.failed, "error");
   addEventListener("click", (event) => {
-    if (/** @type {Element} */ (event.target).closest("#sign-out")) changeSession("").catch(reportFailure);
+    const target = /** @type {Element} */ (event.target);
+    // A live update may have put the next step under a double click's second half. Only mining is worth repeating.
+    if (event.detail > 1 && target.closest("form:is([method=post], [data-action]):not([data-action=mine]) button")) event.preventDefault();
+    if (target.closest("#sign-out")) changeSession("").catch(reportFailure);
   });
   outcome.addEventListener("click", () => { outcome.textContent = ""; });
   addEventListener("keydown", (event) => {
