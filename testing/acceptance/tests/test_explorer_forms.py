@@ -92,6 +92,7 @@ def test_seed_words_become_no_name(site):
 @pytest.mark.parametrize(("path", "query", "field"), [
     ("/transactions", {"kind": "payment", "address": MISTYPED}, "address"),
     ("/payments", {"address": MISTYPED, "from": "2026-01-01"}, "address"),
+    ("/payments", {"reference": "订单" * 6}, "reference"),
     ("/blocks", {"from": "2026-02-01", "to": "2026-01-01"}, "to"),
     ("/reorgs", {"from": "yesterday"}, "from"),
     ("/statement", {"wallet": "demo-alice", "owner": "abc"}, "owner"),
@@ -102,6 +103,15 @@ def test_a_refused_filter_is_shown_again(site, path, query, field):
     assert (response.status, *refused_field(response)[:2]) == (400, field, query[field])
     assert f'action="{path}"' in response.text
     assert all(f'name="{name}" value="{value}"' in response.text for name, value in query.items())
+
+
+@pytest.mark.parametrize(("path", "field"), [("/wallet", "q"), ("/statement", "wallet")])
+def test_a_refused_wallet_is_shown_again_only_if_its_keys_are_public(site, path, field):
+    cut_off = site.control.wallet("bob").call("GET", "")["external_descriptor"][:-30]
+    for typed, kept in (cut_off, cut_off), ("5e" * 32, ""), (f"{cut_off},{'5e' * 32}", ""), ("legal winner thank year", ""):
+        response = get(f"{site.pages}{path}?{urllib.parse.urlencode({field: typed})}")
+        assert (response.status, *refused_field(response)[:2]) == (404, field, kept)
+        assert "5e5e5e" not in response.text and "winner" not in response.text
 
 
 @pytest.mark.parametrize("path", ["/block/1", "/blocks", "/transactions", "/faucet", "/names", "/developer", f"/address/{SOMEBODY}"])

@@ -11,7 +11,7 @@ pub(crate) mod parts;
 pub(crate) mod period;
 pub(crate) mod preferences;
 pub(crate) mod references;
-mod refused_filter;
+pub(crate) mod refused_filter;
 pub(crate) mod status;
 pub(crate) mod table;
 pub(crate) mod table_query;

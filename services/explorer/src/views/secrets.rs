@@ -37,6 +37,15 @@ pub(crate) fn is_secret_target(path_and_query: &str) -> bool {
     })
 }
 
+/// Returns whether a text has an extended public key, whole or not, and nothing else of the length of a key.
+pub(crate) fn has_only_public_keys(text: &str) -> bool {
+    /// The longest word of a descriptor that is no key, with room to spare.
+    const MAX_WORD: usize = 20;
+    let words = text.split(|it: char| !it.is_ascii_alphanumeric());
+    let mut keys = words.filter(|word| word.len() > MAX_WORD).peekable();
+    keys.peek().is_some() && keys.all(|key| key.get(1..4) == Some("pub"))
+}
+
 /// Numbers and punctuation between the words are ignored, and one word may be mistyped or missing.
 fn contains_seed_words(text: &str) -> bool {
     let mut text = Cow::Owned(text.to_lowercase());

@@ -16,11 +16,12 @@ use synod_explorer_index::text;
 use synod_references::spreadsheet::Marking;
 use synod_service::page::Paged;
 
-use super::{scan, wallet};
+use super::scan;
 use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error, refusal_page};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::references::{ReferenceQuery, cell, columns};
+use crate::pages::frame::refused_filter::invalid_wallet;
 use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream};
 use crate::pages::stake::{history_error_page, operation_label};
 use crate::state::Explorer;
@@ -220,7 +221,7 @@ pub(crate) async fn statement(
     }
     let outcome = async {
         match OpenStatement::new(&explorer, &subject, &dates, t).await? {
-            Err(reason) => Ok(wallet::invalid_page(&explorer, &visit, &reason)),
+            Err(reason) => Ok(invalid_wallet(&explorer, &visit, "wallet", &reason)),
             Ok(open) if visit.path.starts_with("/statement.csv") => {
                 open.download(&explorer, &visit, references.marking()).await
             }

@@ -9,10 +9,11 @@ use synod_explorer_index::explore::{ImmatureCoin, WalletAddress, WalletScan};
 use synod_explorer_index::text;
 
 use super::scan::{self, branch_and_index};
-use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
+use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::parts::omitted;
+use crate::pages::frame::refused_filter::invalid_wallet;
 use crate::pages::frame::table::{coins, download, name_of, optional, plain, untrusted};
 use crate::pages::transaction::inputs_outputs::owner_with_address;
 use crate::pages::transaction::summary::{self, Progress};
@@ -120,13 +121,6 @@ pub(crate) async fn table(
     page_or_error(&explorer, &visit, outcome)
 }
 
-/// Security: the query may be a secret. It is not repeated, so that no picture or saved page has it.
-pub(crate) fn invalid_page(explorer: &Explorer, visit: &Visit, reason: &str) -> Response {
-    let mut frame = visit.clone();
-    "/".clone_into(&mut frame.path);
-    not_found_page(explorer, &frame, visit.language.texts().wallet, reason)
-}
-
 async fn render(
     explorer: &Explorer,
     visit: &Visit,
@@ -136,7 +130,7 @@ async fn render(
     let t = visit.language.texts();
     let mut found = match wallet_scan::scan(explorer, &asked.q, asked.gap_limit, t).await? {
         Ok(found) => found,
-        Err(reason) => return Ok(invalid_page(explorer, visit, &reason)),
+        Err(reason) => return Ok(invalid_wallet(explorer, visit, "q", &reason)),
     };
     let WalletScan { addresses, report } = &found.wallet;
     match (is_table, report.is_complete) {

@@ -85,6 +85,10 @@ impl Form {
         }
     }
 
+    pub(crate) fn clear(&mut self, name: &str) {
+        self.fields.remove(name);
+    }
+
     pub(crate) fn has_secret(&self) -> bool {
         self.fields.values().any(|text| contains_secret(text))
     }
