@@ -105,7 +105,7 @@ def test_a_refused_filter_is_shown_again(site, path, query, field):
     assert all(f'name="{name}" value="{value}"' in response.text for name, value in query.items())
 
 
-@pytest.mark.parametrize(("path", "field"), [("/wallet", "q"), ("/statement", "wallet")])
+@pytest.mark.parametrize(("path", "field"), [("/wallet", "q"), ("/statement", "wallet"), ("/statement", "q")])
 def test_a_refused_wallet_is_shown_again_only_if_its_keys_are_public(site, path, field):
     cut_off = site.control.wallet("bob").call("GET", "")["external_descriptor"][:-30]
     for typed, kept in (cut_off, cut_off), ("5e" * 32, ""), (f"{cut_off},{'5e' * 32}", ""), ("legal winner thank year", ""):

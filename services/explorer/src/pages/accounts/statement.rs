@@ -194,10 +194,10 @@ pub(crate) async fn statement(
     PageQuery(references): PageQuery<ReferenceQuery>,
 ) -> Response {
     let t = visit.language.texts();
-    let wallet = if query.ignores_q() {
-        query.wallet
+    let (field, wallet) = if query.ignores_q() {
+        ("wallet", query.wallet)
     } else {
-        query.q
+        ("q", query.q)
     };
     let subject = match (query.address, wallet, query.owner, query.validator) {
         (Some(script), None, None, None) => Subject::Script(script),
@@ -221,7 +221,7 @@ pub(crate) async fn statement(
     }
     let outcome = async {
         match OpenStatement::new(&explorer, &subject, &dates, t).await? {
-            Err(reason) => Ok(invalid_wallet(&explorer, &visit, "wallet", &reason)),
+            Err(reason) => Ok(invalid_wallet(&explorer, &visit, field, &reason)),
             Ok(open) if visit.path.starts_with("/statement.csv") => {
                 open.download(&explorer, &visit, references.marking()).await
             }
