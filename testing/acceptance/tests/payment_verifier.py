@@ -1,4 +1,4 @@
-"""Verifies the proof of a payment as docs/payment-proofs.md describes it, with only the standard library."""
+"""Verifies the proof of a payment as wallet/FORMATS.md describes it, with only the standard library."""
 
 import hashlib
 import io
