@@ -1,4 +1,4 @@
-"""Each command against each state of an invoice: the table in docs/lightning.md, before and after a restart."""
+"""Each command against each state of an invoice: the table in docs/reference/lightning.md, before and after a restart."""
 
 import hashlib
 import json
