@@ -1,4 +1,4 @@
-"""A wallet just past each limit that it reaches with age (docs/old-wallets.md). What would take long to reach is written into its files."""
+"""A wallet just past each limit that it reaches with age (docs/reference/limits.md). What takes long to reach is written into its files."""
 
 import contextlib
 import http.server
