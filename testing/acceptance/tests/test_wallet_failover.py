@@ -1,4 +1,4 @@
-"""The three steps of docs/wallet-restore.md, on a model of a replicated volume. test_exchange_features.py takes them at random."""
+"""The standby machine of docs/wallet-restore.md, on a model of a replicated volume. test_exchange_features.py takes its steps at random."""
 
 import contextlib
 

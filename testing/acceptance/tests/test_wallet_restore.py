@@ -1,4 +1,4 @@
-"""The cases of docs/wallet-restore.md that its example lacks."""
+"""The cases of docs/wallet-restore.md and docs/reference/restore-errors.md that the example lacks."""
 
 import contextlib
 import re

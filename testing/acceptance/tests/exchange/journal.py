@@ -57,7 +57,7 @@ class Spend:
     replaces: str | None = None
     # Whether a restore has come after it.
     is_restored: bool = False
-    # Whether an old machine that still runs may have paid it, which docs/wallet-restore.md names as a limit.
+    # Whether an old machine that still runs may have paid it, which docs/wallet-restore.md lists as unknowable.
     is_unprotected: bool = False
     responses: list[Response] = dataclasses.field(default_factory=list)
 
