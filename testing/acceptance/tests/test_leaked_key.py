@@ -1,4 +1,4 @@
-"""The steps of "A leaked key" in docs/validator.md, on the real clock."""
+"""The steps of "A leaked key" in docs/stake.md, on the real clock."""
 
 import contextlib
 import re
