@@ -1,4 +1,4 @@
-"""docs/private-network.md closes a consortium. Its blocks are typed with a folder in the place of each machine's /etc/synod."""
+"""docs/access.md closes a consortium. Its blocks are typed with a folder in the place of each machine's /etc/synod."""
 
 import json
 import os
