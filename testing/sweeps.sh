@@ -135,10 +135,10 @@ sweep reindex 'reindexes of long and pruned chains, and beside rival ones' \
     'services/node/src/tools/reindex services/node/src/amendments' \
     'SYNOD_OPERATOR_SEEDS=1 acceptance test_reindex_guard.py -k "pruned or rival"'
 sweep recoveries "the manual's procedures for lost machines and keys" \
-    "$operations docs/replace-machine.md" \
+    "$operations docs/recovery.md" \
     'SYNOD_RECOVERIES=1 acceptance test_replace_machine.py test_recovery_procedures.py test_founded_networks.py test_closed_network.py -n 2'
 sweep outages 'each machine of a deployment killed, unplugged and left behind; needs root' \
-    'packaging/ testing/acceptance/machines/ crates/support/service/src/upstreams docs/deployment.md' \
+    'packaging/ testing/acceptance/machines/ crates/support/service/src/upstreams docs/deployment.md docs/recovery.md' \
     'SYNOD_OUTAGE_SECONDS=$(scaled 20) acceptance test_machines.py'
 sweep dead-peers 'a dead peer whose connection stays open' \
     'crates/node/gossip/ services/node/src/peers' \

@@ -1,4 +1,4 @@
-"""Machines on a LAN, on which docs/deployment.md is typed.
+"""Machines on a LAN, on which docs/deployment.md is typed, with its backup and restore in docs/recovery.md.
 
 They are namespaces with their files in memory (../machines/boot.sh), and change neither this machine's network nor its files."""
 
@@ -19,7 +19,7 @@ import pytest
 from containers import own_network, run
 from network import PATIENCE_S, ROOT, Answer, program
 
-GUIDE = (ROOT / "docs/deployment.md").read_text()
+GUIDE = "".join((ROOT / page).read_text() for page in ["docs/deployment.md", "docs/recovery.md"])
 SYSTEM_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 TOOLS = ["ip", "unshare", "nsenter", "setpriv", "runuser", "useradd", "openssl", "curl", "nginx", "prometheus", "pg_createcluster"]
 ENVIRONMENT = {

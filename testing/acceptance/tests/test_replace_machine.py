@@ -1,4 +1,4 @@
-"""The guide "Replace a machine" on real processes and the real clock, and the other ways in which a validator's key comes back.
+"""The section "Replace a machine" of docs/recovery.md on real processes and the real clock, and the other ways in which a validator's key comes back.
 
 SYNOD_RECOVERIES=1 runs all cases; with -s they print the slots that they cost.
 """
@@ -21,6 +21,7 @@ from reader import Reader
 
 extended = pytest.mark.skipif("SYNOD_RECOVERIES" not in os.environ, reason="set SYNOD_RECOVERIES=1")
 STAKED = ["pos", "dpos"]
+GUIDE = [it for name in ["machine-backup", "replace-machine"] for it in documented.typed_in(documented.part(name))]
 
 
 def run(name, *arguments, code=0):
@@ -55,7 +56,7 @@ class Machine:
         return output
 
     def follow(self, *sections):
-        blocks = [[it.text for it in documented.typed_in(documented.part("replace-machine")) if it.section == name] for name in sections]
+        blocks = [[it.text for it in GUIDE if it.section == name] for name in sections]
         assert all(blocks), sections
         return "".join(self.type(text) for block in blocks for text in block)
 
@@ -69,7 +70,7 @@ class Machine:
 
     def start_validator(self, options=""):
         """Starts it without the wait for doppelgangers."""
-        [start] = [it.text for it in documented.typed_in(documented.part("replace-machine")) if it.section == "Start the validator"]
+        [start] = [it.text for it in GUIDE if it.section == "Start the validator"]
         self.type(start.replace(" run ", f" run --watch-slots 0 {options} "))
 
     def signatures(self):
