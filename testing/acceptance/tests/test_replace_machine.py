@@ -1,4 +1,4 @@
-"""The section "Replace a machine" of docs/recovery.md on real processes and the real clock, and the other ways in which a validator's key comes back.
+"""The steps of "Replace a machine" on real processes and the real clock, and the other ways in which a validator's key comes back.
 
 SYNOD_RECOVERIES=1 runs all cases; with -s they print the slots that they cost.
 """
