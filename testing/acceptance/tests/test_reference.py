@@ -79,11 +79,11 @@ def test_every_guarantee_names_tests_that_exist():
     sources = [file for folder in folders for file in (ROOT / folder).rglob("*.rs")]
     sources += (ROOT / "testing/acceptance/tests").glob("test_*.py")
     defined = {name for file in sources for name in re.findall(r"(?:fn|def) (\w+)\(", file.read_text())}
-    page = (DOCS / "guarantees.md").read_text()
-    guarantees = re.findall(r"^### (.*)\n((?:(?!#).*\n)*)", page, re.M)
-    rows = re.findall(r"^\| (.*) \|(.*)(?<!\| tests )\|$", page, re.M)
-    assert guarantees and rows
-    for claim, tests in [(heading, text.partition("\nTests: ")[2]) for heading, text in guarantees] + rows:
+    page = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", (DOCS / "guarantees.md").read_text())
+    claims = re.findall(r"^### (.*)", page, re.M) + re.findall(r"^\| (?!case )(.*?) \|", page, re.M)
+    rows = re.findall(r"^\| (.*) \| (?!tests )(.*) \|$", (ROOT / "testing/guarantees.md").read_text(), re.M)
+    assert claims and [claim for claim, _ in rows] == claims
+    for claim, tests in rows:
         named = set(re.findall(r"`(\w+)`", tests))
         assert named and not named - defined, claim
 
