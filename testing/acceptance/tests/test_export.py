@@ -1,4 +1,4 @@
-"""The chain as Parquet files: the queries of docs/parquet.md run on them, and their sums are the explorer's."""
+"""The chain as Parquet files: the queries of docs/explorer.md run on them, and their sums are the explorer's."""
 
 import re
 import subprocess
@@ -9,7 +9,7 @@ import pytest
 from network import PATIENCE_S, ROOT, Network, get, program, wait_for
 from test_outside_wallets import SHOP
 
-QUERIES = re.findall(r"```sql\n(.*?)```", (ROOT / "docs" / "parquet.md").read_text(), re.S)
+QUERIES = re.findall(r"```sql\n(.*?)```", (ROOT / "docs" / "explorer.md").read_text(), re.S)
 
 
 @pytest.fixture
