@@ -12,7 +12,7 @@ from network import PATIENCE_S, ROOT
 pytestmark = pytest.mark.skipif(not os.environ.get("SYNOD_INSTALL"), reason="builds for many minutes; set SYNOD_INSTALL=1")
 
 
-@pytest.mark.parametrize("page", ["docs/start.md", "README.md", "docs/install.md"])
+@pytest.mark.parametrize("page", ["docs/testing.md", "README.md", "docs/introduction.md"])
 def test_the_installed_program_brings_up_a_network(page, tmp_path):
     line = re.search(r"cargo install [^`#\n]+", (ROOT / page).read_text())[0].replace('"file://$PWD"', ROOT.as_uri())
     subprocess.run([*line.split(), "--root", tmp_path], cwd=ROOT, check=True)
