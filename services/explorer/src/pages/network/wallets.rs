@@ -111,7 +111,12 @@ async fn moves_stake(explorer: &Explorer, txid: HashHex) -> Option<bool> {
 }
 
 impl Report {
-    async fn read(wallets: &WalletClient, wallet: &str, page: &Page) -> Result<Self, ClientError> {
+    async fn read(
+        wallets: &WalletClient,
+        wallet: &str,
+        has_node: bool,
+        page: &Page,
+    ) -> Result<Self, ClientError> {
         use WalletPaymentState::{Confirmed, Pending, Unsent};
         let balance = wallets.balance(wallet).await?;
         let mut payments = wallets
@@ -119,8 +124,8 @@ impl Report {
             .await?
             .items;
         payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
-        // The balance is shown even if the stake cannot be read.
-        let stake = match page.has_validators {
+        // The balance is shown even if the stake cannot be read. Without a node, the wallet's retries would delay the page.
+        let stake = match page.has_validators && has_node {
             true => wallets.stake(wallet).await.ok(),
             false => None,
         };
@@ -144,7 +149,9 @@ impl ShownWallets {
     pub(super) async fn read(explorer: &Explorer, console: &Console, page: &Page) -> Self {
         let names = console.wallet_names();
         let names = names.filter(|name| page.is_operator() || is_public(explorer, name));
-        let reads = Vec::from_iter(names.map(|name| Report::read(&console.wallets, name, page)));
+        let has_node = explorer.follower.is_connected();
+        let reads = names.map(|name| Report::read(&console.wallets, name, has_node, page));
+        let reads = Vec::from_iter(reads);
         let reads = async {
             let mut reports = Vec::new();
             for report in join_all(reads).await {
