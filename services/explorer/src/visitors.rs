@@ -51,14 +51,18 @@ pub(crate) fn conceal_secrets(router: Router) -> Router {
 
 async fn conceal(mut request: Request, next: Next) -> Response {
     const REFUSAL: &str = "The URL contains a private key or seed words.";
-    /// These repeat no query, and a record may have any key.
+    /// These repeat no value of the query, and a record may have any key.
     const SAFE_QUERIES: [&str; 3] = ["/v1/search", "/v1/wallet", "/v1/stores/"];
     let (path, query) = (
         request.uri().path(),
         request.uri().query().unwrap_or_default(),
     );
-    let is_safe_query = SAFE_QUERIES.iter().any(|it| path.starts_with(it));
-    if is_secret_target(path) || (!is_safe_query && is_secret_target(query)) {
+    let has_safe_values = SAFE_QUERIES.iter().any(|it| path.starts_with(it));
+    let mut repeated = query.split('&').map(|pair| match pair.split_once('=') {
+        Some((name, _)) if has_safe_values => name,
+        _ => pair,
+    });
+    if is_secret_target(path) || repeated.any(is_secret_target) {
         if path.starts_with("/v1/") {
             return ApiError::bad_request(REFUSAL).into_response();
         }
