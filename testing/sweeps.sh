@@ -160,6 +160,9 @@ sweep themes 'every page of the explorer in every theme' \
 sweep explorer-states 'the pages, JSON, CSV files and commands of every engine, in each state of payments, validators and members' \
     'services/explorer/src/views services/explorer/src/pages/stake services/node/src/http/validators testing/acceptance/tests/displays.py' \
     'acceptance test_explorer_states.py'
+sweep explorer-search 'the links of up to 300 pages of each kind under every engine, and a search for all that they show' \
+    'services/explorer/src/views/search services/explorer/index/src/explore/search services/explorer/templates/ testing/acceptance/tests/crawled.py' \
+    'acceptance test_explorer_search.py -k every_link'
 sweep firefox 'the main pages and the forms of the explorer in Firefox, from another network namespace' \
     'services/explorer/assets/ services/explorer/templates/ testing/acceptance/tests/marionette.py' \
     'testing/install.sh --firefox; SYNOD_FIREFOX=${SYNOD_FIREFOX:-firefox-esr} acceptance test_remote_browser.py -k firefox'

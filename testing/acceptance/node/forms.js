@@ -83,6 +83,19 @@ async function payOnce(page) {
   assert.equal(await waiting(), before + 2);
 }
 
+/** The second half of a double click comes when the page already offers to raise the fee of the replacement. */
+async function bumpOnce(page) {
+  const form = page.locator('[data-action=bump]');
+  const first = await form.locator('[name=txid]').inputValue();
+  await form.getByRole('button').click();
+  await form.locator(`[name=txid]:not([value="${first}"])`).waitFor({ state: 'attached' });
+  await form.evaluate(it => it.addEventListener('submit', () => { it.ownerDocument.body.dataset.submitted = 'again'; }));
+  await form.getByRole('button').hover();
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+  assert.equal(await page.locator('body').getAttribute('data-submitted'), null);
+}
+
 async function authorizeSwagger(page) {
   await page.goto(`${url}/docs/`);
   await button(page, 'Authorize').click();
@@ -125,6 +138,7 @@ try {
   await addWebhook(page);
   await setName(page);
   await payOnce(page);
+  await bumpOnce(page);
   const other = await page.context().newPage();
   await authorizeSwagger(other);
   await signOutInAnotherTab(page, other);
