@@ -12,7 +12,7 @@ from network import Network, Person, get
 Row = dict[str, Any]
 UNKNOWN = "–"
 # What the chain alone determines, so that a restart must not change it.
-CHAIN_FIGURES = ("state", "rank", "seat", "bond_sat", "delegated_sat", "sealed", "missed", "last_slot", "yield_percent")
+CHAIN_FIGURES = ("state", "rank", "seat", "bond_sat", "delegated_sat", "sealed", "missed", "last_slot", "rewards_sat", "yield_percent")
 
 
 def words(markup: str) -> str:
@@ -38,6 +38,11 @@ def linked_validators(markup: str) -> set[str]:
 
 def percent(value: float | None) -> str:
     return UNKNOWN if value is None else f"{value:.2f}".rstrip("0").rstrip(".") + " %"
+
+
+def satoshis(coins: str) -> int:
+    """Reads an amount with eight decimals."""
+    return int(re.sub(r"[^-\d]", "", coins.replace("\u2212", "-")))
 
 
 class Displays:
@@ -77,6 +82,7 @@ class Displays:
             counts = [int(line[name]) for name in ("sealed", "missed", "total_blocks", "total_missed")]
             assert counts == [it["sealed"], it["missed"], *totals]
             assert (line["state"], float(line["yield_percent"]) if line["yield_percent"] else None) == (it["state"], it["yield_percent"])
+            assert (line["is_outvoted"] == "true") == it.get("is_outvoted", False) == in_wallet[key].get("is_outvoted", False)
             assert [in_wallet[key][name] for name in ("state", "yield_percent", "history")] == [it["state"], it["yield_percent"], history]
             if service := services.get(it["name"]):
                 assert [service["sealed"], service["missed"]] == totals
@@ -95,6 +101,19 @@ class Displays:
         for markup in row, part(page, "standing"):
             assert ("Offline" in markup) == (history["is_online"] is False)
             assert ("Outvoted" in markup) <= listed.get("is_outvoted", False)
+
+    def wallet(self, name: str) -> dict[str, int]:
+        """Returns what each transaction did to the selected wallet, after comparing all its displays."""
+        report, page, balance = self.json(f"/v1/wallet?q={name}"), self.page(f"/wallet?q={name}"), self.person.json("balance")
+        changes = {it["txid"]: it["net_sat"] for it in report["transactions"]}
+        assert changes.items() <= {it["txid"]: it["net_sat"] for it in self.person.json("history")}.items()
+        rows = re.findall(r'<td class="s1"><a [^>]*?href="/tx/(\w+)".*?<td class="num s2">(.*?)</td>', part(page, "history"))
+        assert {txid: satoshis(words(amount)) for txid, amount in rows} == changes
+        assert sum(satoshis(it["balance_btc"]) for it in self.csv(f"/wallet.csv?q={name}")) == report["confirmed_sat"]
+        assert satoshis(words(facts(page)["Confirmed"])) == report["confirmed_sat"]
+        immature = re.search(r'href="#immature">(.*?)</a>', page)
+        assert (satoshis(words(immature[1])) if immature else 0) == report["immature_sat"] == balance["immature_sat"]
+        return changes
 
     def margin(self, path: str) -> str:
         """Returns how many more faults a page says that finality survives."""

@@ -12,6 +12,7 @@ from network import SOMEBODY, Network, bearer, get, post, wait_for
 from test_stake_amendment import COIN, Stakers
 
 STAKE_ENGINES = ["pos", "dpos"]
+SUBSIDY = 1000
 
 
 @contextlib.contextmanager
@@ -30,12 +31,17 @@ def restarted(shown: Displays) -> Displays:
     return Displays(shown.network, "bob")
 
 
-def mine_until(shown: Displays, key: str, condition: Callable[[Row], bool]) -> None:
+def mine_until(shown: Displays, key: str, condition: Callable[[Row], bool], is_absent: bool = False) -> None:
+    """The clock skips the slots of an absent key, since `mine` would wait five seconds for each."""
     for _ in range(300):
-        if condition(shown.json(f"/v1/validators/{key}")["current"]):
+        page = shown.json("/v1/validators")
+        if condition(next(it for it in page["validators"] if it["delegate"] == key)):
             return
-        shown.network.control.mine(1)
-    pytest.fail(f"not within 300 blocks: {shown.json(f'/v1/validators/{key}')}")
+        if is_absent and any((it["slot"], it["delegate"]) == (page["slot"] + 1, key) for it in page["turns"]):
+            shown.network.control.advance_time(page["slot_s"])
+        else:
+            shown.network.control.mine(1)
+    pytest.fail(f"not within 300 slots: {shown.json(f'/v1/validators/{key}')}")
 
 
 def stake(shown: Displays, verb: str, wallet: str = "bob", **body: object) -> str:
@@ -53,16 +59,14 @@ def test_a_restart_changes_no_figure_of_a_validator_that_missed_slots(tmp_path: 
     with running(tmp_path, engine, "--nodes=1", "--validators=4") as shown:
         shown.network.control.mine(24)
         key = shown.validators()["validator-4"]["delegate"]
-        operate(shown.network, action="stop-producer", producer="validator-4")
-        mine_until(shown, key, lambda it: it["missed"] >= 3)
+        mine_until(shown, key, lambda it: it["missed"] >= 3, is_absent=True)
         assert shown.validators()["validator-4"]["yield_percent"] is None or engine == "pos"
         assert "Missed by validator-4" in shown.page("/validators")
-        operate(shown.network, action="start-producer", producer="validator-4")
         shown.network.control.mine(80)
         before = shown.validators()
         lazy = before["validator-4"]
         uptime = lazy["sealed"] / (lazy["sealed"] + lazy["missed"])
-        assert uptime < 1
+        assert uptime < 1 and lazy["rewards_sat"] == lazy["sealed"] * SUBSIDY
         assert lazy["yield_percent"] == pytest.approx(before["validator-1"]["yield_percent"] * uptime, rel=0.05)
 
         after = restarted(shown).validators()
@@ -78,10 +82,12 @@ def test_a_stake_operation_is_described_by_what_moves(tmp_path: pathlib.Path, en
         assert shown.operation(stake(shown, "delegate", delegate=first, amount_sat=40 * COIN)) == "40.00000000 BTC staked with validator-1"
         txid = stake(shown, "unbond", delegate=first, amount_sat=10 * COIN)
         assert re.fullmatch(r"(10\.000|9\.999)\d+ BTC unbonded from validator-1", shown.operation(txid))
-        assert "may be change" not in shown.page(f"/tx/{txid}")
-        txid = stake(shown, "redelegate", delegate=second, amount_sat=12 * COIN, **{"from": first})
-        assert re.fullmatch(r"(12\.000|11\.999)\d+ BTC redelegated to validator-2", shown.operation(txid))
-        assert re.fullmatch(r"(18\.000|17\.999)\d+ BTC unbonded from validator-1", shown.operation(stake(shown, "unbond", delegate=first)))
+        # Under `pos` an ordinary coin pays the fee, and has change.
+        assert ("may be change" in shown.page(f"/tx/{txid}")) == (engine == "pos")
+        txid = stake(shown, "redelegate", delegate=second, **{"from": first})
+        assert re.fullmatch(r"(30\.000|29\.999)\d+ BTC redelegated to validator-2", shown.operation(txid))
+        txid = stake(shown, "unbond", delegate=second)
+        assert re.fullmatch(r"(30\.000|29\.999)\d+ BTC unbonded from validator-2", shown.operation(txid))
         shown.validators()
 
 
@@ -90,14 +96,14 @@ def test_a_stopped_delegate_is_jailed_and_waits_for_its_seat_once_it_is_renewed(
         shown.network.control.mine(8)
         key = shown.validators()["validator-4"]["delegate"]
         operate(shown.network, action="stop-producer", producer="validator-4")
-        mine_until(shown, key, lambda it: it["state"] == "jailed" and it["seat"] is None and not it["is_voter"])
+        mine_until(shown, key, lambda it: it["state"] == "jailed" and it["seat"] is None and not it["is_voter"], is_absent=True)
         jailed = shown.validators()["validator-4"]
         assert jailed["history"]["missed_slots"] >= 12
         assert "validators that are stopped or jailed: 1" in shown.page("/network")
         assert "It was jailed" in shown.page(f"/validator/{key}")
 
         operate(shown.network, action="start-producer", producer="validator-4")
-        stake(shown, "renew", wallet="faucet", delegate=key)
+        stake(shown, "renew", wallet="faucet", registration=f"{jailed['bond']['txid']}:{jailed['bond']['vout']}")
 
         def has_sealed(it: Row) -> bool:
             standing = part(shown.page(f"/validator/{key}"), "standing")
@@ -131,20 +137,22 @@ def test_a_candidate_has_votes_and_takes_over_a_seat_without_changing_yields(tmp
 
 def test_a_block_names_the_votes_that_made_it_final_and_finality_those_that_are_missing(tmp_path: pathlib.Path) -> None:
     with running(tmp_path, "pos", "--nodes=1", "--validators=4", "--ephemeral") as shown:
-        control = shown.network.control
+        control, absent = shown.network.control, Stakers(shown.network).key
         control.mine(16)
         keys = {name: it["delegate"] for name, it in shown.validators().items()}
         assert shown.margin("/finality") == "1"
-        operate(shown.network, action="stop-producer", producer="validator-4")
+        stake(shown, "bond", amount_sat=50 * COIN, delegate=absent["key"], anchor=absent["anchor"])
+        control.mine(16)
         (block,) = control.mine(1)
         assert "finalized_by" not in shown.json(f"/v1/blocks/{block}")
         control.mine(16)
-        stopped = keys.pop("validator-4")
+        stopped = absent["delegate"]
         signers = shown.json(f"/v1/blocks/{block}")["finalized_by"]["signers"]
         assert {it["name"]: it["id"] for it in signers} == keys
         assert linked_validators(facts(shown.page(f"/block/{block}"))["Made final by"]) == set(keys.values())
         finality = shown.json("/v1/finality")
         assert [it["missing"] for it in finality["epochs"] if it["is_justified"]] == [[stopped]]
+        assert [it["missing"] for it in shown.csv("/finality.csv") if it["justified"] == "true"] == [stopped]
         assert stopped in linked_validators(part(shown.page("/finality"), "votes"))
         assert (shown.margin("/finality"), finality["spare_voters"]) == ("0", 0)
 
@@ -156,7 +164,7 @@ def test_an_equivocation_appears_as_evidence_and_as_a_slashing(tmp_path: pathlib
         stakers, node = Stakers(shown.network), shown.network.endpoints["nodes"][0]
         key = stakers.key["delegate"]
         stake(shown, "bond", amount_sat=50 * COIN, delegate=stakers.key["key"], anchor=stakers.key["anchor"])
-        stakers.mine(4)
+        stakers.mine(12)
         assert post(f"{node['url']}/v1/evidence", stakers.double_vote(), headers=bearer(node["token"])).status < 300
         stakers.mine(2)
         (evidence,), (line,) = shown.json("/v1/evidence")["evidence"], shown.csv("/evidence.csv")
@@ -164,6 +172,7 @@ def test_an_equivocation_appears_as_evidence_and_as_a_slashing(tmp_path: pathlib
         listed = part(shown.page("/evidence"), "list")
         assert linked_validators(listed) == {key}
         (txid,) = re.findall(r'href="/tx/(\w+)"', listed)
+        assert evidence["included_txid"] == line["included_txid"] == txid
         assert re.fullmatch(r"Slashing of .*, with 50\.00000000 BTC at stake", shown.operation(txid))
         slashed = shown.validators()[key]
         lost = shown.json(f"/v1/validators/{key}")["slashed_sat"]
@@ -190,7 +199,8 @@ def test_validators_that_lose_their_only_node_have_no_figures_until_it_returns(t
 
         network.control.set_node("node-1", "running")
         network.control.mine(12)
-        assert sum(it["history"]["blocks"] for it in shown.validators().values()) == 24
+        blocks = [sum(it["history"]["blocks"] for it in listed.values()) for listed in (before, shown.validators())]
+        assert blocks[1] == blocks[0] + 12
 
 
 @pytest.mark.ci_engines("bft")
@@ -238,6 +248,7 @@ def test_payments_are_pending_replaced_and_confirmed_on_all_displays(tmp_path: p
         for txid in first, second:
             paid = next(it["settlement"] for it in shown.json(f"/v1/transactions/{txid}")["outputs"] if it["address"] == SOMEBODY)
             assert paid == {"status": "paid", "txid": last, "amount_sat": amount}
+            assert shown.json(f"/v1/transactions/{txid}")["replaced_by"] == shown.synod("tx", "show", txid)["replaced_by"] == last
             receipt = part(shown.page(f"/tx/{txid}"), "receipt")
             assert set(re.findall(r'href="/tx/(\w+)"', receipt)) == {last}
             assert re.findall(r'class="badge (\w+)"', receipt) == ["ok", "quiet"]
@@ -251,12 +262,36 @@ def test_payments_are_pending_replaced_and_confirmed_on_all_displays(tmp_path: p
         assert "Timestamp" in words(shown.page("/transactions?status=unconfirmed"))
 
 
+def test_a_wallet_has_the_history_and_the_immature_coins_of_the_command_line(tmp_path: pathlib.Path) -> None:
+    with running(tmp_path, "pow", "--nodes=1", "--preset=regtest", "--name-wallets", "--ephemeral") as shown:
+        control, wallet = shown.network.control, shown.person
+        own = wallet.json("address")["address"]
+        control.mine(2, to=own)
+        received = control.faucet(own, COIN // 2)
+        control.mine(1)
+        sent = wallet.json("send", SOMEBODY, "0.1btc", "--reference=INV-7", "--yes")
+        assert shown.wallet("bob")[sent["txid"]] == -(COIN // 10 + sent["fee_sat"])
+        control.mine(1)
+        assert shown.wallet("bob")[received] == COIN // 2
+        assert "INV-7" in part(shown.page("/statement?wallet=bob"), "entries")
+
+        control.double_spend(sent["txid"])
+        control.mine(1)
+        assert sent["txid"] not in shown.wallet("bob")
+        first, _ = shown.json("/v1/wallet?q=bob")["immature_coins"]
+        control.mine(first["spendable_height"] - int(shown.page("/api/blocks/tip/height")) - 2)
+        for count in 2, 1, 0:
+            shown.wallet("bob")
+            assert len(shown.json("/v1/wallet?q=bob")["immature_coins"]) == count
+            control.mine(1)
+
+
 def test_a_miner_stays_one_over_a_restart(tmp_path: pathlib.Path) -> None:
     with running(tmp_path, "pow", "--nodes=1") as before:
         before.network.control.mine(2)
         shown = restarted(before)
         shown.network.control.mine(2)
         (miner,) = (it for it in shown.json("/v1/miners")["items"] if it["name"] == "miner")
-        assert [int(it["blocks"]) for it in shown.csv("/miners.csv") if it["name"] == "miner"] == [miner["blocks"]]
+        assert [int(it["blocks"]) for it in shown.csv("/miners.csv") if it["name"] == "miner"] == [miner["block_count"]]
         assert words(shown.page("/miners")).split().count("miner") == 1
-        assert re.findall(r'class="legend proposers".*?</ul>', shown.page("/"), re.DOTALL)[0].count(">miner<") == 1
+        assert words(re.findall(r'class="legend proposers">(.*?)</ul>', shown.page("/"), re.DOTALL)[0]) == "miner"

@@ -283,6 +283,7 @@ async fn the_fee_of_a_stale_payment_is_unknown_once_its_parent_has_left_the_chai
     assert_eq!(explorer.json(&path).await["fee_sat"], 300);
     branch.mine_many(2, &p2wpkh(4));
     let tip = branch.mine(p2wpkh(4), Vec::new());
+    node.refuse_with(Some("bad-txns-inputs-missingorspent"));
     node.set_chain(branch);
     explorer.wait_tip(&tip.to_string()).await;
     let tx = explorer.json(&path).await;
