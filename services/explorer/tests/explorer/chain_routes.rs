@@ -281,9 +281,10 @@ async fn the_fee_of_a_stale_payment_is_unknown_once_its_parent_has_left_the_chai
     let explorer = start(&node).await;
     let path = format!("/v1/transactions/{}", child.txid());
     assert_eq!(explorer.json(&path).await["fee_sat"], 300);
-    branch.mine_many(2, &p2wpkh(4));
+    let rival = pay(&[branch.coin(1)], &[(p2wpkh(4), 1_000)]);
+    branch.mine(p2wpkh(4), vec![rival]);
+    branch.mine_many(1, &p2wpkh(4));
     let tip = branch.mine(p2wpkh(4), Vec::new());
-    node.refuse_with(Some("bad-txns-inputs-missingorspent"));
     node.set_chain(branch);
     explorer.wait_tip(&tip.to_string()).await;
     let tx = explorer.json(&path).await;

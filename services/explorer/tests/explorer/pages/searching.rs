@@ -122,7 +122,7 @@ async fn pages_in_chinese_refuse_in_chinese() {
     let explorer = start(&node).await;
     let (status, html) = page(&explorer, "/blocks?lang=zh&from=x").await;
     let shown = words(&html);
-    assert!(status == 400 && shown.contains("查询参数无效"), "{shown}");
+    assert!(status == 400 && shown.contains("日期请写作"), "{shown}");
     assert!(!shown.contains("invalid"), "{shown}");
     explorer.stop().await.expect("a clean stop");
 }
