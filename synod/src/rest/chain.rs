@@ -50,7 +50,6 @@ pub(super) async fn mine(
         true => disconnected,
         false => CancellationToken::new(),
     };
-    // Wallets send again only at the end of the step, so that the result is the same under every engine.
     let settle = || effects::send_and_publish(&state, false).boxed();
     let job = mine::Job {
         request: &request,

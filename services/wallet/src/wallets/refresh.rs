@@ -93,18 +93,16 @@ impl OpenWallet {
         }
         if !state.is_finished || state.revision != status.revision || status.has_expired_draft {
             (state.is_finished, state.revision) = (false, status.revision);
-            let is_delivered = status.is_finished || self.finish(explorer).await?;
+            let finished = match status.is_finished {
+                true => Ok(true),
+                false => self.hot.syncer().finish(explorer).await,
+            };
+            self.backlog.note_sync(status.has_payment_work);
+            let is_delivered = finished?;
             state.is_finished = self.announce_changes(Some(explorer)).await && is_delivered;
         }
         state.refreshed_at = Some(began);
         Ok(())
-    }
-
-    /// Delivers what the network lacks; returns whether that was tried for all of it.
-    async fn finish(&self, explorer: &Explorer) -> Result<bool, HotError> {
-        let is_delivered = self.hot.syncer().finish(explorer).await;
-        self.backlog.invalidate();
-        is_delivered
     }
 
     /// Makes refreshes wait until the guard is dropped.

@@ -29,9 +29,11 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    /// Has the next step count again.
-    pub(super) fn invalidate(&self) {
-        self.is_counted.store(false, Ordering::Relaxed);
+    /// Has the next step count again, if the sync can have changed the result.
+    pub(super) fn note_sync(&self, has_payment_work: bool) {
+        if has_payment_work || self.exists.load(Ordering::Relaxed) {
+            self.is_counted.store(false, Ordering::Relaxed);
+        }
     }
 }
 

@@ -22,6 +22,8 @@ pub struct FeedStatus {
     pub unverified: BTreeSet<Txid>,
     /// Whether [`Syncer::finish`] has nothing to do.
     pub is_finished: bool,
+    /// Whether a payment may have to be released, looked up or delivered.
+    pub has_payment_work: bool,
     /// Whether [`Syncer::finish`] has a draft to release, even if nothing has changed.
     pub has_expired_draft: bool,
     /// See [`HotWallet::revision`](crate::hot::HotWallet::revision).
@@ -128,12 +130,12 @@ impl<'w> Syncer<'w> {
     pub async fn feed_status(self) -> Result<FeedStatus, HotError> {
         let mut locked = self.hot.lock_recent().await?;
         let new_scripts = locked.in_memory().new_scripts(self.hot.gap_limit());
-        let wallet = locked.wallet();
+        let (wallet, has_payment_work) = (locked.wallet(), locked.has_payment_work());
         Ok(FeedStatus {
             new_scripts,
             unverified: wallet.unverified(),
-            is_finished: locked.state.examined_height == Some(wallet.height())
-                && !locked.has_payment_work(),
+            is_finished: locked.state.examined_height == Some(wallet.height()) && !has_payment_work,
+            has_payment_work,
             has_expired_draft: locked.has_expired_draft,
             revision: locked.state.revision,
         })
