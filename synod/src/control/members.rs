@@ -148,7 +148,8 @@ pub async fn run(args: &MembersArgs) -> Result<CommandOutput, Failure> {
 /// No network runs, or it is not permissioned.
 pub(crate) async fn list(network: &NetworkArgs) -> Result<CommandOutput, Failure> {
     let network = RunningNetwork::find(network).await?;
-    let status = members(network.services.first_node()?).await?;
+    let mut status = members(network.services.first_node()?).await?;
+    quorum::mark_unreachable(&network.services, &mut status).await;
     Ok(to_output(&status).warn(quorum::warning(&network.services).await))
 }
 

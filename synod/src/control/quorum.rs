@@ -25,6 +25,7 @@ pub(super) async fn check(network: &Services) -> Result<(), Failure> {
     let Ok(Some((status, reachable))) = reachable_members(network).await else {
         return Ok(());
     };
+    let reachable = reachable.len();
     let (all, needed) = (status.members.len(), status.quorum as usize);
     if reachable >= needed {
         return Ok(());
@@ -38,6 +39,22 @@ pub(super) async fn check(network: &Services) -> Result<(), Failure> {
 pub(super) async fn warning(network: &Services) -> Option<String> {
     let failure = check(network).await.err()?;
     Some(format!("no block can be decided: {failure}"))
+}
+
+/// Marks the members that are unreachable while a node is stopped or cut off, which the engine takes seconds to notice.
+pub(super) async fn mark_unreachable(network: &Services, status: &mut MemberStatus) {
+    if network.nodes.len() < network.all_nodes.len()
+        && let Ok(Some((_, reachable))) = reachable_members(network).await
+    {
+        for member in &mut status.members {
+            if !member.is_self && !reachable.contains(&member.key) {
+                member.role = MemberRole::Silent;
+                // The turn of a BFT proposer comes even while it is down.
+                let is_deposed = |key: &mut HashHex| *key == member.key && !status.tolerates_lies;
+                status.leader.take_if(is_deposed);
+            }
+        }
+    }
 }
 
 /// Runs work that needs blocks, unless there is no quorum; ends it when the quorum is lost.
@@ -67,14 +84,14 @@ pub(super) async fn require<T>(
     }
 }
 
-/// Returns the members as the most advanced node knows them, and how many of them are reachable.
+/// Returns the members as the most advanced node knows them, and the keys of those that are reachable.
 ///
 /// The network's own nodes count by their state, which is known at once; the engine takes seconds to notice that a member
 /// has gone or returned. Members that run elsewhere count while they are connected and send messages.
 /// A node that lacks the change that adds it cannot report itself, so a lagging non-member stands for one such member.
 async fn reachable_members(
     network: &Services,
-) -> Result<Option<(MemberStatus, usize)>, ClientError> {
+) -> Result<Option<(MemberStatus, BTreeSet<HashHex>)>, ClientError> {
     let is_own = |url: &str| {
         let mut nodes = network.all_nodes.iter();
         nodes.any(|it| it.client.root() == url.trim_end_matches('/'))
@@ -109,8 +126,7 @@ async fn reachable_members(
             let mut members = status.members.iter().map(|it| it.key);
             keys.extend(members.find(|key| is_added(key) && !keys.contains(key)));
         }
-        let members = status.members.iter();
-        let reachable = members.filter(|it| keys.contains(&it.key)).count();
-        (status, reachable)
+        keys.retain(|key| status.members.iter().any(|it| it.key == *key));
+        (status, keys)
     }))
 }

@@ -124,7 +124,7 @@ class Displays:
         listed = self.json("/v1/members")["members"]
         in_file = [(row["key"], row["role"] == "silent") for row in self.csv("/members.csv")]
         assert in_file == [(it["key"], it["role"] == "silent") for it in listed]
-        assert [it["key"] for it in self.synod("members")["members"]] == [it["key"] for it in listed]
+        assert [(it["key"], it["role"] == "silent") for it in self.synod("members")["members"]] == in_file
         silent = sum(it["role"] == "silent" for it in listed)
         assert part(self.page("/members"), "members").count("Unreachable") == silent
         assert self.margin("/members") == self.margin("/finality")

@@ -157,6 +157,23 @@ def test_a_block_names_the_votes_that_made_it_final_and_finality_those_that_are_
         assert (shown.margin("/finality"), finality["spare_voters"]) == ("0", 0)
 
 
+@pytest.mark.ci_engines("dpos")
+@pytest.mark.parametrize("engine", STAKE_ENGINES)
+def test_the_margin_of_validators_shrinks_as_soon_as_one_is_stopped_or_cut_off(tmp_path: pathlib.Path, engine: str) -> None:
+    with running(tmp_path, engine, "--nodes=2", "--validators=4", "--ephemeral") as shown:
+        def margins() -> tuple[str, int | None, set[str]]:
+            absent = linked_validators(part(shown.page("/finality"), "margin"))
+            return shown.margin("/finality"), shown.json("/v1/finality").get("spare_voters"), absent
+
+        shown.network.control.mine(8)
+        keys = {name: it["delegate"] for name, it in shown.validators().items()}
+        assert margins() == ("1", 1, set())
+        operate(shown.network, action="stop-producer", producer="validator-4")
+        assert margins() == ("0", 0, {keys["validator-4"]})
+        shown.network.control.part(["node-2"])
+        assert margins() == ("No quorum", None, {keys["validator-2"], keys["validator-4"]})
+
+
 @pytest.mark.ci_engines("pos")
 @pytest.mark.parametrize("engine", STAKE_ENGINES)
 def test_an_equivocation_appears_as_evidence_and_as_a_slashing(tmp_path: pathlib.Path, engine: str) -> None:
@@ -215,8 +232,6 @@ def test_the_margin_of_members_shrinks_with_each_that_stops(tmp_path: pathlib.Pa
         assert (shown.silent_members(), shown.margin("/members")) == (0, "1")
         for stopped, margin in (1, "0"), (2, "No quorum"):
             control.set_node(f"node-{nodes + 1 - stopped}", "stopped")
-            # The pages are as new as the last sample of the network, which this one takes.
-            shown.page("/network")
             assert (shown.silent_members(), shown.margin("/members")) == (stopped, margin)
 
 

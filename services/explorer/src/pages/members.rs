@@ -20,7 +20,7 @@ use super::frame::table::{download, name_of, optional, plain, variant};
 use crate::state::Explorer;
 use crate::state::consensus_health::reachable_members;
 use crate::texts::Texts;
-use crate::views::members::{Margin, fetch_members, roster};
+use crate::views::members::{Margin, current_members, roster};
 
 /// A member.
 struct Row {
@@ -75,7 +75,7 @@ struct Members {
 
 /// Shows the members.
 pub(super) async fn members(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let status = match fetch_members(&explorer).await {
+    let status = match current_members(&explorer).await {
         Ok(status) => status,
         Err(refusal) => return error_page(&explorer, &visit, refusal),
     };
@@ -174,7 +174,7 @@ pub(super) fn margin_words(margin: Margin, t: &Texts) -> String {
 
 /// `GET /members.csv`.
 pub(super) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let status = match fetch_members(&explorer).await {
+    let status = match current_members(&explorer).await {
         Ok(status) => status,
         Err(refusal) => return error_page(&explorer, &visit, refusal),
     };

@@ -9,6 +9,7 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
 
 use crate::state::Explorer;
+use crate::views::members::current_finality;
 use crate::views::stake::{RankingQuery, ranked_validators};
 
 pub(super) const NO_STAKE: &str = "This network's consensus engine has no stake.";
@@ -83,12 +84,14 @@ pub(crate) async fn members(
 ) -> Result<Json<MemberStatus>, ApiError> {
     let found = explorer.node.members().await;
     let status = found.map_err(|error| refusal(&error, NO_MEMBERS))?;
+    explorer.sample_network().await;
     Ok(Json(explorer.monitor.with_faults(status)))
 }
 
 /// Get the finality status
 ///
-/// As reported by the explorer's node; 404 under an engine without finality.
+/// As reported by the explorer's node; 404 under an engine without finality. Under `synod up`, a validator that is stopped
+/// or cut off counts as not voting at once.
 #[utoipa::path(
     get,
     path = "/v1/finality",
@@ -102,7 +105,7 @@ pub(crate) async fn members(
 pub(crate) async fn finality(
     State(explorer): State<Explorer>,
 ) -> Result<Json<FinalityStatus>, ApiError> {
-    let found = explorer.node.finality().await;
+    let found = current_finality(&explorer).await;
     found
         .map(Json)
         .map_err(|error| refusal(&error, NO_FINALITY))

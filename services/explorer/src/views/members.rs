@@ -1,6 +1,7 @@
 //! The members of a permissioned network, and the margin of a quorum.
 
-use synod_api::node::{FinalityStatus, MemberStatus};
+use synod_api::ClientError;
+use synod_api::node::{FinalityStatus, MemberStatus, VoterSet};
 use synod_explorer_index::names::Names;
 
 use super::blocks::proposer_ids::Roster;
@@ -19,6 +20,39 @@ pub(crate) async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberSt
             Err(Refusal::unavailable("the node is unreachable"))
         }
     }
+}
+
+/// The same, after a look at the nodes of `synod up`, so that it includes a fault that was just made.
+pub(crate) async fn current_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
+    explorer.sample_network().await;
+    fetch_members(explorer).await
+}
+
+/// Queries the node. A validator that `synod up` has stopped or cut off counts as not voting, which the chain shows only
+/// after some epochs.
+pub(crate) async fn current_finality(explorer: &Explorer) -> Result<FinalityStatus, ClientError> {
+    let mut status = explorer.node.finality().await?;
+    if let Some(sample) = explorer.sample_network().await {
+        for voter in status.voter_sets.iter_mut().flat_map(|set| &mut set.voters) {
+            voter.is_voting &= !sample.is_absent(voter.delegate);
+        }
+        status.spare_voters = status.voter_sets.iter().map(spare_voters).min().flatten();
+    }
+    Ok(status)
+}
+
+/// Counts the voters that may fail, the heaviest first; `None` if those that vote are no quorum.
+fn spare_voters(set: &VoterSet) -> Option<usize> {
+    let voting = set.voters.iter().filter(|it| it.is_voting);
+    let mut weights = Vec::from_iter(voting.map(|it| it.weight));
+    weights.sort_unstable();
+    let mut surplus = weights.iter().sum::<u64>().checked_sub(set.quorum)?;
+    let mut spare = 0;
+    while let Some(rest) = weights.pop().and_then(|it| surplus.checked_sub(it)) {
+        surplus = rest;
+        spare += 1;
+    }
+    Some(spare)
 }
 
 pub(crate) fn roster(status: &MemberStatus, names: &Names) -> Roster {

@@ -19,7 +19,7 @@ use crate::pages::members::margin_words;
 use crate::state::Explorer;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, fetch_roster};
-use crate::views::members::{Margin, fetch_members};
+use crate::views::members::{Margin, current_finality, fetch_members};
 use crate::views::stake::has_validators;
 
 /// The votes for a checkpoint.
@@ -57,7 +57,7 @@ struct Finality {
 /// Shows what is final, and how far the votes for what follows have come.
 pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> Response {
     let found = if has_validators(&explorer) {
-        explorer.node.finality().await.map_err(StakeError::from)
+        current_finality(&explorer).await.map_err(StakeError::from)
     } else {
         Err(StakeError::NoStake)
     };

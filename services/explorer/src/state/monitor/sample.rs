@@ -5,7 +5,7 @@ use synod_api::control::{NetworkNode, NodeState};
 use synod_api::miner::MiningPolicy;
 use synod_api::node::{BlockRef, ChainStatus, MemberRole, MemberStatus};
 use synod_api::validator::ValidatorPhase;
-use synod_api::{ClientError, HashHex, NodeClient};
+use synod_api::{ClientError, HashHex, KeyHashHex, NodeClient};
 use tokio::time::timeout;
 
 use super::progress::{self, Progress};
@@ -166,6 +166,12 @@ impl Sample {
                     .take_if(|key| *key == member.key && !status.tolerates_lies);
             }
         }
+    }
+
+    /// Returns whether a key belongs to a validator that is stopped, or cut off from the explorer's node.
+    pub(crate) fn is_absent(&self, delegate: KeyHashHex) -> bool {
+        let side = &self.side(self.followed).nodes;
+        super::sealing::producer(self, delegate).is_some_and(|own| !own.works_on(side))
     }
 
     /// Returns the latest term or ballot that has an elected leader, and that node's index.

@@ -50,7 +50,7 @@ pub(super) async fn assess(sample: &Sample, side: &[usize], node: &NodeSample) -
     })
 }
 
-fn producer(sample: &Sample, delegate: KeyHashHex) -> Option<&ProducerSample> {
+pub(super) fn producer(sample: &Sample, delegate: KeyHashHex) -> Option<&ProducerSample> {
     let delegate = delegate.to_string();
     sample
         .producers
