@@ -1,5 +1,5 @@
 //! `synod-bench` measures the Synod programs from outside and prints the results as Markdown.
-//! `docs/benchmarks.md` has the results and the method.
+//! `docs/benchmarks.md` has the method, and `RESULTS.md` beside this crate the results.
 //!
 //! It uses only commands and routes that are public, so it also measures earlier releases. It runs
 //! on Linux only, because CPU time and memory come from `/proc`.

@@ -59,7 +59,7 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
     if programs().is_none() {
         return;
     }
-    let original = include_str!("../../../docs/benchmarks.md");
+    let original = include_str!("../RESULTS.md");
     let page = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&page, original).expect("written");
     let path = page.path().to_str().expect("UTF-8");
