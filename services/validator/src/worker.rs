@@ -248,7 +248,15 @@ impl Worker {
         if self.pool.all().len() != usable.len() {
             self.pool.replace(usable);
         }
-        let send = |node| async move { (nodes::duties(&node, request, clock).await, node) };
+        let send = |chosen: NodeClient| {
+            // Correctness: the pool can switch during a long poll that began while all nodes were usable. The other node
+            // would then expect these keys to sign, until their subscription expires.
+            let node = match self.usable_nodes() {
+                [only] => only.clone(),
+                _ => chosen,
+            };
+            async move { (nodes::duties(&node, request, clock).await, node) }
+        };
         let asked = self.pool.request(send, |(result, _)| {
             result.as_ref().err().map(ToString::to_string)
         });
