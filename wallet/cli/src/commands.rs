@@ -267,11 +267,17 @@ impl HotSession {
     /// Opens the selected wallet and syncs it, unless `--offline` is given.
     pub(crate) async fn fresh_wallet(&self) -> Result<HotWallet, Failure> {
         let wallet = self.wallet().await?;
+        self.refresh(&wallet).await?;
+        Ok(wallet)
+    }
+
+    /// Syncs a wallet, unless `--offline` is given.
+    pub(crate) async fn refresh(&self, wallet: &HotWallet) -> Result<(), Failure> {
         if !self.offline {
             wallet.refresh(&self.explorer).await.map_err(failure)?;
-            self.show_notices(&wallet).await;
+            self.show_notices(wallet).await;
         }
-        Ok(wallet)
+        Ok(())
     }
 
     /// The explorer that payments are sent to; none with `--offline`.

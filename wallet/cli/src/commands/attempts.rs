@@ -2,7 +2,7 @@
 
 use synod_api::{
     HashHex,
-    wallet::{FullWalletPayment, WalletPaymentState as State},
+    wallet::{FullWalletPayment, PayoutState, WalletPaymentState as State},
 };
 use synod_wallet_core::{
     bitcoin::{Txid, hashes::Hash as _},
@@ -11,13 +11,17 @@ use synod_wallet_core::{
 use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
     request::Request,
-    store::MAX_PAYMENTS_LISTED,
+    store::{MAX_PAYMENTS_LISTED, PaymentRow, PayoutFilter},
 };
 
 use super::HotSession;
 
 /// How many attempts of a payment are read, newest first.
 const MAX_ATTEMPTS: usize = 100;
+/// How many payments are searched for one that was just made.
+const RECENT_PAYMENTS: u32 = 100;
+/// How many payouts a payee file is compared with, newest first.
+const RECENT_PAYOUTS: usize = 1000;
 
 /// Opens the wallets that know a transaction: the selected one, or else any in the directory or of the network.
 pub(super) async fn wallets_with(hot: &HotSession, txid: Txid) -> Vec<HotWallet> {
@@ -73,6 +77,46 @@ pub(super) async fn same_payment(
         }
     }
     Ok(None)
+}
+
+/// Finds one of the newest stored payments that passes a filter and that a request would repeat. It takes no lock.
+pub(super) async fn recent_repeat(
+    wallet: &HotWallet,
+    request: &Request,
+    filter: impl Fn(&PaymentRow) -> bool,
+) -> Result<Option<Txid>, HotError> {
+    let rows = wallet.payments(None, RECENT_PAYMENTS).await?;
+    let found = rows
+        .iter()
+        .find(|row| filter(row) && repeats(request, &row.request));
+    Ok(found.map(|row| row.txid))
+}
+
+/// Finds a recent payout for each payee of a request, and returns the first of them. Cancelled payouts do not count.
+pub(super) async fn same_payouts(
+    wallet: &HotWallet,
+    request: &Request,
+) -> Result<Option<i64>, HotError> {
+    let page = wallet
+        .payouts()
+        .list(PayoutFilter::default(), RECENT_PAYOUTS, None);
+    let mut payouts = Box::pin(page).await?.items;
+    payouts.retain(|it| it.state != PayoutState::Cancelled);
+    let mut first = None;
+    for (address, amount) in request.purpose.payees() {
+        let reference = request.references.get(address);
+        let position = payouts.iter().position(|it| {
+            let references = reference.zip(it.reference.as_deref());
+            it.address == *address
+                && Some(it.amount_sat.to_sat()) == *amount
+                && references.is_none_or(|(own, other)| own.as_str() == other)
+        });
+        let Some(position) = position else {
+            return Ok(None);
+        };
+        first = first.or(Some(payouts.remove(position).id));
+    }
+    Ok(first)
 }
 
 /// Returns whether two requests have the same recipients and amounts, unless each has a reference in both that differs.

@@ -71,9 +71,10 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
     let wallet = hot.fresh_wallet().await?;
+    let payees = args.payment.read_payees(hot).await?;
     let order = args
         .payment
-        .order(hot, &wallet, args.request_id.clone())
+        .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
     args.payment.refuse_repeated_file(&wallet, &order).await?;
     let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;

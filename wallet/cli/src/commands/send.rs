@@ -8,6 +8,7 @@ use synod_wallet_core::{
     bitcoin::OutPoint,
     labels::clean,
     payment_text::PaymentText,
+    psbt::Finding,
     references::Reference,
     text::counted,
     wallet::{BuildError, Funding, Recipient},
@@ -16,6 +17,7 @@ use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order},
     inputs::outpoint,
     request::ParsedPayment,
+    store::{PaymentRow, PaymentState},
 };
 use synod_wallet_offline::{
     commands::psbt::AllowArgs,
@@ -28,6 +30,9 @@ use super::{
     submit::Submission,
 };
 use crate::resolve::{TxidPrefix, is_name};
+
+/// The code of [`Finding::SamePaymentSigned`], for repeats of what is not signed yet.
+const REPEAT_CODE: &str = "same-payment-signed";
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -111,13 +116,8 @@ pub(crate) struct SendArgs {
 }
 
 impl PaymentArgs {
-    /// Makes the order; fetches the fee rate from the explorer if none is given.
-    pub(crate) async fn order(
-        &self,
-        hot: &HotSession,
-        wallet: &HotWallet,
-        key: Option<String>,
-    ) -> Result<Order, Failure> {
+    /// Reads the payees of the command line and of the payee file.
+    pub(crate) async fn read_payees(&self, hot: &HotSession) -> Result<Vec<PaymentText>, Failure> {
         let mut payees = self.recipients.read(hot).await?;
         add_references(&mut payees, &self.reference)?;
         hot.warn_all(
@@ -129,8 +129,23 @@ impl PaymentArgs {
             let rows = payees::read(hot, file, &self.published)?;
             payees.extend(rows.into_iter().map(|(_, payee)| payee));
         }
+        Ok(payees)
+    }
+
+    fn recipients_of(&self, payees: &[PaymentText]) -> Result<Vec<Recipient>, Failure> {
         let recipients = payees.iter().map(|payee| recipient(payee, self.max));
-        let recipients = recipients.collect::<Result<_, _>>()?;
+        recipients.collect()
+    }
+
+    /// Makes the order; fetches the fee rate from the explorer if none is given.
+    pub(crate) async fn order(
+        &self,
+        hot: &HotSession,
+        wallet: &HotWallet,
+        key: Option<String>,
+        payees: Vec<PaymentText>,
+    ) -> Result<Order, Failure> {
+        let recipients = self.recipients_of(&payees)?;
         if self.max && payees.len() > 1 {
             let code = BuildError::Recipients.code();
             return Err(Failure::new(Exit::Usage, code, "--max takes one recipient"));
@@ -168,7 +183,26 @@ impl PaymentArgs {
         Ok(order)
     }
 
-    /// Refuses a payee file that was paid before. A request id states by itself whether a payment is a repeat.
+    /// Refuses the repeat of a payment that is not known to have been sent, which is what a retry after an error looks like.
+    ///
+    /// Correctness: this precedes the sync, which would send that payment and so let the next retry pass.
+    async fn refuse_unsent(
+        &self,
+        wallet: &HotWallet,
+        payees: &[PaymentText],
+    ) -> Result<(), Failure> {
+        let payment =
+            ParsedPayment::new(None, self.recipients_of(payees)?, Funding::default(), None);
+        let is_unsent = |row: &PaymentRow| row.state == PaymentState::Signed;
+        let found = attempts::recent_repeat(wallet, &payment.request, is_unsent).await;
+        found.map_err(failure)?.map_or(Ok(()), |txid| {
+            Err(repeated(&Finding::SamePaymentSigned(txid)).hint(
+                "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat",
+            ))
+        })
+    }
+
+    /// Refuses a payee file that was paid or queued before. A request id states by itself whether a payment is a repeat.
     pub(crate) async fn refuse_repeated_file(
         &self,
         wallet: &HotWallet,
@@ -177,15 +211,35 @@ impl PaymentArgs {
         if self.payees.is_none() || order.request.key.is_some() || self.allow.allow_repeat {
             return Ok(());
         }
-        match attempts::same_payment(wallet, order)
-            .await
-            .map_err(failure)?
-        {
-            None => Ok(()),
-            Some(paid) => Err(Failure::new(Exit::Refused, paid.code(), paid)
-                .hint("to pay the file again, give a new --request-id")),
+        let paid = attempts::same_payment(wallet, order).await;
+        if let Some(paid) = paid.map_err(failure)? {
+            return Err(repeated(&paid));
         }
+        let queued = attempts::same_payouts(wallet, &order.request).await;
+        queued.map_err(failure)?.map_or(Ok(()), |id| {
+            let message = format!("each row of the file was already queued as a payout, the first as payout {id}");
+            Err(Failure::new(Exit::Refused, REPEAT_CODE, message).hint(
+                "`synod-wallet payout list` shows whether they are paid; to pay the file again, give a new --request-id",
+            ))
+        })
     }
+}
+
+/// Returns the refusal of a payee file that another transaction pays.
+pub(super) fn repeated(paid: &Finding) -> Failure {
+    Failure::new(Exit::Refused, paid.code(), paid)
+        .hint("to pay the file again, give a new --request-id")
+}
+
+/// Refuses a payee file that is out to be signed. Its signer would not notice the repeat, since it records only PSBTs.
+async fn refuse_drafted(wallet: &HotWallet, order: &Order) -> Result<(), Failure> {
+    let is_draft = |row: &PaymentRow| row.state == PaymentState::Draft;
+    let found = attempts::recent_repeat(wallet, &order.request, is_draft).await;
+    found.map_err(failure)?.map_or(Ok(()), |txid| {
+        let message = format!("the PSBT of transaction {txid} makes the same payment from other coins: both may be mined");
+        Err(Failure::new(Exit::Refused, REPEAT_CODE, message)
+            .hint("sign and send that PSBT; to pay the file again, give a new --request-id"))
+    })
 }
 
 /// Gives each recipient of the command line its reference, if there are any.
@@ -241,10 +295,16 @@ fn label(payees: &[PaymentText]) -> Option<String> {
 }
 
 pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Failure> {
-    let wallet = hot.fresh_wallet().await?;
+    let wallet = hot.wallet().await?;
+    let payees = args.payment.read_payees(hot).await?;
+    let refuses_repeat = args.request_id.is_none() && !args.payment.allow.allow_repeat;
+    if refuses_repeat {
+        args.payment.refuse_unsent(&wallet, &payees).await?;
+    }
+    hot.refresh(&wallet).await?;
     let mut order = args
         .payment
-        .order(hot, &wallet, args.request_id.clone())
+        .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
     order.request.is_single = args.no_retry;
     order.is_repetition = args.restored;
@@ -262,6 +322,12 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         let recovered = wallet.recover_payment(&order.request, fee_from_amount, args.dry_run);
         Box::pin(recovered).await.map_err(failure)?;
     }
+    let mut compared = None;
+    if refuses_repeat && args.payment.payees.is_some() {
+        let newest = wallet.payments(None, 1).await.map_err(failure)?;
+        compared = Some(newest.first().map_or(0, |row| row.id));
+        refuse_drafted(&wallet, &order).await?;
+    }
     args.payment.refuse_repeated_file(&wallet, &order).await?;
     let submission = Submission {
         hot,
@@ -273,7 +339,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         return submission.preview().await;
     }
     hot.session.check_signers()?;
-    let output = submission.pay_payees().await?;
+    let output = submission.pay_payees(compared).await?;
     let what = match &order.payees[..] {
         [
             PaymentText {

@@ -343,10 +343,10 @@ fn a_payment_whose_result_cannot_be_written_succeeds() {
 #[test]
 fn a_signal_during_the_broadcast_ends_with_the_txid() {
     let program = HotProgram::funded(&[900_000]);
-    for signal in ["-INT", "-TERM", "-HUP"] {
+    for (signal, sat) in [("-INT", 50_000), ("-TERM", 60_000), ("-HUP", 70_000)] {
         let (arrived, arrival) = mpsc::channel();
         program.mock.chain().hangs = Some((arrived, true));
-        let mut command = sending(&program, 50_000);
+        let mut command = sending(&program, sat);
         command
             .args(["--explorer-timeout", "3600"])
             .stdout(Stdio::piped())

@@ -1,5 +1,10 @@
 //! The stable ids of payments, and the filters of their list.
 
+use std::{
+    io::{BufRead as _, BufReader, Write as _},
+    process::{Command, Stdio},
+};
+
 use synod_api::HashHex;
 use synod_wallet_core::bitcoin::Amount;
 
@@ -149,6 +154,65 @@ fn a_payee_file_that_was_paid_needs_a_request_id_in_any_row_order() {
     for words in [[&send[..], &["--yes"]], [&["psbt", "create"], &send[1..]]] {
         assert_eq!(program.fails(&words.concat(), 5), "same-payment-signed");
     }
+}
+
+#[test]
+fn a_payment_that_is_not_known_to_be_sent_is_not_made_again_by_a_retry() {
+    let program = HotProgram::funded(&[900_000, 800_000, 700_000]);
+    program.ok(&["sync"]);
+    let send = ["send", ELSEWHERE, "50000sat"];
+    let offline = [&send[..], &["--offline"]].concat();
+    assert_eq!(program.fails(&offline, 11), "payment-unsent");
+    for retry in [&offline[..], &send, &send] {
+        assert_eq!(program.fails(retry, 5), "same-payment-signed");
+    }
+    let meant = [&offline[..], &["--allow-repeat"]].concat();
+    assert_eq!(program.fails(&meant, 11), "payment-unsent");
+    let (_, refused) = program.run(program.command(&send));
+    program.follow(&refused["error"]["hint"], "sync");
+    assert_eq!(program.mock.chain().posted.len(), 2);
+    program.ok(&send);
+}
+
+#[test]
+fn a_payee_file_that_is_queued_or_out_to_be_signed_is_not_sent_too() {
+    let program = HotProgram::funded(&[900_000, 800_000]);
+    let send = ["send", "--payees", "payees.csv"];
+    let rows = format!("{ELSEWHERE},50000\n{ELSEWHERE},60000");
+    program.write("payees.csv", rows);
+    let draft = program.ok(&[&["psbt", "create"], &send[1..]].concat());
+    assert_eq!(program.fails(&send, 5), "same-payment-signed");
+    program.ok(&["utxo", "release", &draft["payment"].to_string()]);
+
+    program.ok(&[&["payout", "add", "--request-id", "may"], &send[1..]].concat());
+    assert_eq!(program.fails(&send, 5), "same-payment-signed");
+    program.ok(&["payout", "flush"]);
+    assert_eq!(program.fails(&send, 5), "same-payment-signed");
+    program.ok(&[&send[..], &["--request-id", "june"]].concat());
+
+    program.write("payees.csv", format!("{ELSEWHERE},70000"));
+    program.ok(&[&["payout", "add", "--request-id", "bonus"], &send[1..]].concat());
+    program.ok(&["payout", "cancel", "3"]);
+    program.ok(&send);
+}
+
+#[test]
+fn a_payee_file_that_another_command_pays_during_the_review_is_paid_once() {
+    let program = HotProgram::funded(&[900_000, 800_000]);
+    let send = ["send", "--payees", "payees.csv"];
+    program.write("payees.csv", format!("{ELSEWHERE},50000"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_synod-wallet"));
+    command.env_clear().current_dir(program.path("")).args(send);
+    command.env("SYNOD_EXPLORER", program.mock.url());
+    command.env("SYNOD_WALLET_DIR", program.path("wallets"));
+    command.arg("--password-stdin").stdin(Stdio::piped());
+    let mut waiting = command.stderr(Stdio::piped()).spawn().expect("runs");
+    let mut review = BufReader::new(waiting.stderr.take().expect("a pipe")).lines();
+    assert!(review.any(|line| line.expect("text").starts_with("fee")));
+    program.ok(&send);
+    writeln!(waiting.stdin.take().expect("a pipe"), "right").expect("written");
+    assert_eq!(waiting.wait().expect("ends").code(), Some(5));
+    assert_eq!(program.mock.chain().posted.len(), 1);
 }
 
 #[test]
