@@ -48,7 +48,7 @@ select_acceptance() {
     examples/shards/*) names=(test_shards) ;;
     clients/* | examples/* | openapi/*) names=('test_api_*' 'test_*client*' test_kit test_exchange test_reference) ;;
     README*.md | docs/*) names=(test_docs test_reference test_export) ;;
-    *.md) names=(test_reference) ;;
+    *.md | book.toml) names=(test_reference) ;;
     testing/released/*) names=('test_release*') ;;
     packaging/helm/*) names=(test_chart) ;;
     packaging/*) names=('test_machines*') ;;

@@ -4,6 +4,8 @@ import collections
 import json
 import os
 import re
+import subprocess
+import tomllib
 
 import pytest
 import synod_client
@@ -43,17 +45,47 @@ def test_the_page_of_metrics_is_up_to_date(tmp_path_factory):
 def test_the_book_has_every_page():
     listed = set(re.findall(r"\]\((.+)\)", (DOCS / "SUMMARY.md").read_text()))
     assert listed | {"SUMMARY.md"} == {str(page.relative_to(DOCS)) for page in DOCS.rglob("*.md")}
+    indexed = set(re.findall(r"\]\((.+)\)", (DOCS / "adr/README.md").read_text()))
+    assert indexed | {"README.md"} == {page.name for page in DOCS.glob("adr/*.md")}
 
 
-def test_every_link_leads_somewhere():
-    def anchors(file):
+def exists(file, anchor):
+    def anchors():
         headings = re.findall(r"^#+ (.*)", file.read_text(), re.M)
         return {re.sub(r"[^\w -]", "", it.lower()).replace(" ", "-") for it in headings}
 
-    for page in [*ROOT.glob("*.md"), *ROOT.glob("contributing/*.md"), *DOCS.rglob("*.md")]:
+    return file.exists() and (not anchor or anchor in anchors())
+
+
+def redirects():
+    return tomllib.loads((ROOT / "book.toml").read_text())["output"]["html"]["redirect"]
+
+
+def test_every_redirect_leads_from_an_address_that_is_gone_to_one_that_exists():
+    def source(folder, address):
+        path, _, anchor = address.lstrip("/").partition("#")
+        return (folder / path).with_suffix(".md"), anchor
+
+    assert redirects()
+    for old, new in redirects().items():
+        page, anchor = source(DOCS, old)
+        assert not exists(page, anchor) and exists(*source(page.parent, new)), f"{old} = {new}"
+
+
+def test_every_page_of_the_previous_release_exists_or_redirects():
+    release = re.search(r"^previous_release=(\w+)", (ROOT / "testing/sweeps.sh").read_text(), re.M)[1]
+    listing = subprocess.run(f"git ls-tree -r --name-only {release}:docs", shell=True, cwd=ROOT, capture_output=True, text=True)
+    if listing.returncode:
+        pytest.skip("the history in git lacks the previous release")
+    pages = [it.removesuffix(".md") for it in listing.stdout.split() if it.endswith(".md")]
+    assert pages and [it for it in pages if not (DOCS / f"{it}.md").exists() and f"/{it}.html" not in redirects()] == []
+
+
+def test_every_link_leads_somewhere():
+    for page in [*ROOT.glob("*.md"), *ROOT.glob("contributing/*.md"), ROOT / "testing/bench/RESULTS.md", *DOCS.rglob("*.md")]:
         for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", page.read_text()):
             target = page.parent / path if path else page
-            assert target.exists() and (not anchor or anchor in anchors(target)), f"{page.name}: {path}#{anchor}"
+            assert exists(target, anchor), f"{page.name}: {path}#{anchor}"
 
 
 def test_every_route_that_the_manual_names_exists():
