@@ -167,6 +167,7 @@ class Catalog:
         yield from (Read("explorer", name, target) for name, target in cases.items())
         yield Read("node", "/v1/outputs/stats, muhash", "/v1/outputs/stats?muhash=true")
         yield Read("rpc", "getblock, with inputs", "getblock", [self.block, 3])
+        yield Read("rpc", "getblockfilter, at the tip", "getblockfilter", [self.rpc.result("getblockhash", self.tip)])
         yield Read("rpc", "getrawmempool, verbose", "getrawmempool", [True])
         yield Read("rpc", "getrawtransaction, verbose", "getrawtransaction", [self.txid, 2])
         yield Read("electrum", "blockchain.block.header, with a checkpoint", "blockchain.block.header", [1, self.tip])

@@ -27,6 +27,8 @@ CALLERS, CROWD_S, LOOKUPS_PER_BLOCK = 16, 1.5, 20
 LONG_S = 0.1
 # A service that uses less than this share of a core for this long has nothing to do.
 IDLE_SHARE, IDLE_S = 0.1, 0.003
+# The wait after a response, and the least cost that is reported.
+SETTLE_S, MIN_S = 0.001, 0.00005
 
 
 @dataclass
@@ -120,6 +122,8 @@ class Run:
         with contextlib.closing(Http(self.endpoints["node"])) as node:
             if self.network.endpoints["engine"] == "pow":
                 node.json("/dev/v1/blocks", {"payout_script": "51", "transactions": []})
+            else:
+                self.network.control.mine(1)
             self.poll(f"/api/block-height/{node.json('/v1/chain')['height']}")
 
     def poll(self, target: str) -> None:
@@ -148,7 +152,9 @@ class Run:
                 break
         before = self.clocks(read.interface)
         reply = client.send(read.target, read.body)
-        return self.used_since(read.interface, before), reply
+        # Linux adds the time of a running thread to the clock only at its next tick, or when it sleeps.
+        time.sleep(SETTLE_S)
+        return max(self.used_since(read.interface, before), MIN_S), reply
 
     def measure(self, read: Read) -> Cost:
         pid = self.processes(read.interface)[0]

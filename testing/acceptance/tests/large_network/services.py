@@ -4,6 +4,7 @@ import base64
 import http.client
 import json
 import socket
+import time
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
@@ -11,6 +12,8 @@ from urllib.parse import urlsplit
 from network import PATIENCE_S, bearer
 
 OK, REFUSED, BUSY = 200, 400, 503
+# A service closes a connection that has been idle for five seconds.
+MAX_IDLE_S = 2
 
 
 @dataclass(frozen=True)
@@ -24,13 +27,18 @@ class Http:
     def __init__(self, endpoint: dict[str, str]) -> None:
         self.connection = http.client.HTTPConnection(urlsplit(endpoint["url"]).netloc, timeout=PATIENCE_S)
         self.headers = bearer(endpoint["token"]) if "token" in endpoint else {}
+        self.used_at = time.monotonic()
 
     def send(self, target: str, body: Any = None) -> Reply:
+        if time.monotonic() - self.used_at > MAX_IDLE_S:
+            self.connection.close()
         headers = self.headers | {"Content-Type": "text/plain" if isinstance(body, str) else "application/json"}
         data = body if body is None or isinstance(body, str) else json.dumps(body)
         self.connection.request("GET" if body is None else "POST", target, data, headers)
         response = self.connection.getresponse()
-        return Reply(response.status, response.read())
+        reply = Reply(response.status, response.read())
+        self.used_at = time.monotonic()
+        return reply
 
     def json(self, target: str, body: Any = None) -> Any:
         reply = self.send(target, body)
