@@ -19,3 +19,6 @@ CREATE TABLE IF NOT EXISTS block_totals (height BIGINT PRIMARY KEY, totals BYTEA
 
 CREATE INDEX IF NOT EXISTS stake_slashes_owner ON stake_events (owner, id) WHERE kind = 'slash';
 CREATE INDEX IF NOT EXISTS stake_slashes_delegate ON stake_events (delegate, id) WHERE kind = 'slash';
+
+-- Without statistics on this table, lookups scan whole indexes. The explorer renews them with each new part.
+ANALYZE parts;

@@ -183,10 +183,11 @@ impl Reader {
         bound: TxNumber,
         limit: usize,
     ) -> Result<Vec<VersionRow>, StoreError> {
+        // Speed: with the limit outside the subquery, PostgreSQL may join every version of the store.
         let sql = select_versions!(
-            "kv_keys AS k CROSS JOIN kv_versions AS v",
-            "k.store = $1 AND k.key >= $2 AND k.key < $3 AND k.tx_id < $4
-             AND v.store = k.store AND v.key = k.key AND v.tx_id = k.tx_id ORDER BY k.key LIMIT $5"
+            "(SELECT store, key, tx_id FROM kv_keys WHERE store = $1 AND key >= $2 AND key < $3 AND tx_id < $4
+              ORDER BY key LIMIT $5) AS k CROSS JOIN kv_versions AS v",
+            "v.store = k.store AND v.key = k.key AND v.tx_id = k.tx_id ORDER BY k.key"
         );
         let query = keys.query(sql, store).bind(bound).bind(count(limit));
         self.kv_versions(query).await

@@ -99,15 +99,17 @@ impl Reader {
                        UNION ALL
                        SELECT steps.part, (SELECT min(tx_id) FROM history WHERE history.part = steps.part AND script = $1
                                                AND tx_id >= (first_id / $2 + 1) * $2)
+                       FROM steps WHERE first_id IS NOT NULL),
+                   ends AS MATERIALIZED (
+                       SELECT steps.part, first_id, (SELECT max(tx_id) FROM history WHERE history.part = steps.part AND script = $1
+                                                         AND tx_id < (first_id / $2 + 1) * $2) AS last_id
                        FROM steps WHERE first_id IS NOT NULL)
-                   SELECT steps.part, first_id, closing.tx_id AS last_id, closing.tx_count - opening.tx_count + 1 AS tx_count,
+                   SELECT ends.part, first_id, last_id, closing.tx_count - opening.tx_count + 1 AS tx_count,
                        opening.funded_sat - opening.spent_sat AS first_sat,
                        closing.funded_sat - opening.funded_sat AS funded_sat, closing.spent_sat - opening.spent_sat AS spent_sat
-                   FROM steps CROSS JOIN history AS opening CROSS JOIN history AS closing
-                   WHERE opening.part = steps.part AND opening.script = $1 AND opening.tx_id = first_id
-                       AND closing.part = steps.part AND closing.script = $1
-                       AND closing.tx_id = (SELECT max(tx_id) FROM history WHERE history.part = steps.part AND script = $1
-                                                AND tx_id < (first_id / $2 + 1) * $2)
+                   FROM ends CROSS JOIN history AS opening CROSS JOIN history AS closing
+                   WHERE opening.part = ends.part AND opening.script = $1 AND opening.tx_id = first_id
+                       AND closing.part = ends.part AND closing.script = $1 AND closing.tx_id = last_id
                    ORDER BY first_id";
         let statement = query(sql).bind(script).bind(TxNumber::new(blocks, 0));
         let rows = statement.fetch_all(&mut self.tx).await?;

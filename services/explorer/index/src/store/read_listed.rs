@@ -1,23 +1,15 @@
 //! Finds transactions of one kind without visiting the blocks that have none.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
 use super::query::query;
+use super::value::number_column;
 use super::{HashPrefix, Reader, StoreError, TxNumber};
 use crate::explore::TxKind;
 
-/// Selects all transactions but coinbases. With one upper bound, the database keeps to the range of each block.
-macro_rules! select_spending {
-    ($condition:literal) => {
-        concat!(
-            "SELECT id FROM blocks CROSS JOIN transactions
-             WHERE tx_count > 1 AND height >= CAST($1 AS BIGINT) >> 20 AND height <= CAST($2 AS BIGINT) >> 20
-                 AND id > height << 20 AND id < CASE WHEN (height + 1) << 20 < $2 THEN (height + 1) << 20 ELSE $2 END ",
-            $condition,
-            " ORDER BY height DESC, id DESC LIMIT $3"
-        )
-    };
-}
+/// The most transactions that are compared with the records at once.
+const MAX_COMPARED: u32 = 4096;
 
 impl Reader {
     /// Lists a script's coinbases, or its other transactions, the newest first.
@@ -28,8 +20,9 @@ impl Reader {
         range: Range<TxNumber>,
         limit: u32,
     ) -> Result<Vec<TxNumber>, StoreError> {
+        // Speed: PostgreSQL expects few rows to pass an equality, and would sort all of them instead of stopping at the limit.
         let sql = "SELECT tx_id FROM history WHERE part = $1 AND script = $2 AND tx_id >= $3 AND tx_id < $4
-                       AND CASE tx_id & 1048575 WHEN 0 THEN 1 ELSE 0 END = $5 ORDER BY tx_id DESC LIMIT $6";
+                       AND CASE tx_id & 1048575 WHEN 0 THEN 0 ELSE 1 END <> $5 ORDER BY tx_id DESC LIMIT $6";
         for part in self.parts_from(range.start.height()).await?.iter().rev() {
             let statement = query(sql)
                 .bind(part.id)
@@ -61,16 +54,16 @@ impl Reader {
         limit: u32,
     ) -> Result<Vec<TxNumber>, StoreError> {
         let sql = match kind {
-            None => select_spending!(""),
-            Some(TxKind::Payment) => {
-                select_spending!("AND NOT EXISTS (SELECT 1 FROM kv_writes WHERE tx_id = id)")
-            }
+            None => return self.spending(&range, limit).await,
+            Some(TxKind::Payment) => return self.without_records(range, limit).await,
             // Stake that returns to the same validator is no event, and a withdrawal creates no stake output.
-Some(TxKind::Stake) => {
-                "SELECT tx_id FROM stake_events WHERE tx_id >= $1 AND tx_id < $2
-                 UNION SELECT tx_id FROM stake_outputs WHERE tx_id >= $1 AND tx_id < $2
+            Some(TxKind::Stake) => {
+                "SELECT tx_id FROM (SELECT DISTINCT tx_id FROM stake_events WHERE tx_id >= $1 AND tx_id < $2
+                                    ORDER BY tx_id DESC LIMIT $3) AS of_events
+                 UNION SELECT tx_id FROM (SELECT DISTINCT tx_id FROM stake_outputs WHERE tx_id >= $1 AND tx_id < $2
+                                          ORDER BY tx_id DESC LIMIT $3) AS of_outputs
                  ORDER BY 1 DESC LIMIT $3"
-}
+            }
             Some(TxKind::Record) => {
                 "SELECT tx_id FROM kv_writes WHERE tx_id >= $1 AND tx_id < $2 ORDER BY tx_id DESC LIMIT $3"
             }
@@ -85,5 +78,54 @@ Some(TxKind::Stake) => {
         rows.iter()
             .map(|row| row.get(0).map(TxNumber::from_column))
             .collect()
+    }
+
+    /// Lists all transactions but coinbases, the newest first. Their numbers follow from the count of each block.
+    async fn spending(
+        &mut self,
+        range: &Range<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<TxNumber>, StoreError> {
+        let sql = "SELECT height, tx_count FROM blocks WHERE tx_count > 1 AND height >= $1 AND height <= $2
+                   ORDER BY height DESC LIMIT $3";
+        // The block in which the range ends may have none in it.
+        let statement = query(sql)
+            .bind(range.start.height())
+            .bind(range.end.height())
+            .bind(i64::from(limit) + 1);
+        let mut numbers = Vec::new();
+        for row in &statement.fetch_all(&mut self.tx).await? {
+            let height: u32 = number_column(row, "blocks", "height")?;
+            let count: u32 = number_column(row, "blocks", "tx_count")?;
+            let end = TxNumber::new(height, count).min(range.end).position();
+            let positions = (1..end).rev().take(limit as usize - numbers.len());
+            numbers.extend(positions.map(|position| TxNumber::new(height, position)));
+        }
+        Ok(numbers)
+    }
+
+    /// Like [`Self::spending`], without those that write records.
+    async fn without_records(
+        &mut self,
+        mut range: Range<TxNumber>,
+        limit: u32,
+    ) -> Result<Vec<TxNumber>, StoreError> {
+        let sql = "SELECT tx_id FROM kv_writes WHERE tx_id >= $1 AND tx_id < $2";
+        let (mut found, mut batch) = (Vec::new(), limit);
+        while found.len() < limit as usize {
+            let mut numbers = self.spending(&range, batch).await?;
+            let Some(&oldest) = numbers.last() else { break };
+            let statement = query(sql).bind(oldest).bind(range.end);
+            let mut records = HashSet::new();
+            for row in &statement.fetch_all(&mut self.tx).await? {
+                records.insert(TxNumber::from_column(row.get(0)?));
+            }
+            numbers.retain(|number| !records.contains(number));
+            found.append(&mut numbers);
+            range.end = oldest;
+            batch = batch.saturating_mul(2).min(MAX_COMPARED);
+        }
+        found.truncate(limit as usize);
+        Ok(found)
     }
 }

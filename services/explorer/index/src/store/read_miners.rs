@@ -142,10 +142,11 @@ impl Reader {
             .fetch_all(&mut self.tx)
             .await?;
         let paid_below = height.min(self.pool_start().await?.0);
+        // Speed: PostgreSQL expects few rows to pass an equality, and would sort all of them instead of stopping at the limit.
         const COINBASES: FirstRows = FirstRows {
             table: "history",
             columns: "tx_id, tx_id >> 20 AS height",
-            condition: "script = $2 AND tx_id < $3 AND tx_id % (1 << 20) = 0",
+            condition: "script = $2 AND tx_id < $3 AND tx_id % (1 << 20) < 1",
             order: "tx_id DESC",
         };
         let rows = COINBASES

@@ -86,6 +86,11 @@ impl WriteTx<'_> {
                 part.tx_count.into(),
             ],
         )?;
+        if self.is_shared() && self.parts.first().is_none_or(|newest| newest.id != id) {
+            // Speed: PostgreSQL assumes that a table without statistics has over a thousand rows. It would then scan whole
+            // indexes instead of looking into each part.
+            self.tx.run_script("ANALYZE parts")?;
+        }
         self.parts.retain(|known| known.id != id);
         self.parts.insert(0, part);
         Ok(id)
