@@ -95,8 +95,9 @@ async fn contents(snapshots: &Snapshots, chain: &Chain) -> Vec<String> {
         found.push(format!("{page:?}"));
         next = page.1;
     }
-    let ranges = snapshot.block_ranges(0).await.expect("read");
-    let rewards = snapshot.rewards(u32::MAX).await.expect("read");
+    let mut ranges = snapshot.block_ranges(0).await.expect("read");
+    ranges.retain(|range| range.bounds.1 <= chain.height());
+    let rewards = snapshot.mean_rewards_sat(&ranges).await.expect("read");
     found.push(format!("{ranges:?} {rewards:?}"));
     let reader = &mut snapshot.reader;
     for tag in 0..=SCRIPTS {

@@ -38,20 +38,21 @@ impl Reader {
         let levels = if segments.len() > 1 { LEVELS } else { 0 };
         let (mut roots, mut branch) = (Vec::new(), Vec::new());
         for segment in &segments {
-            if (segment.first..=segment.last).contains(&height) {
-                let (root, lower) =
-                    prove(self.hashes(segment).await?, height - segment.first, levels);
+            let has_block = (segment.first..=segment.last).contains(&height);
+            let cached = segment.key.and_then(|key| self.caches.roots.get(&key));
+            if let Some(root) = cached.filter(|_| !has_block) {
                 roots.push(root);
-                branch = lower;
-            } else if let Some(root) = segment.key.and_then(|key| self.caches.roots.get(&key)) {
-                roots.push(root);
-            } else {
-                let (root, _) = prove(self.hashes(segment).await?, 0, levels);
-                if let Some(key) = segment.key {
-                    self.caches.roots.insert(key, root);
-                }
-                roots.push(root);
+                continue;
             }
+            let position = if has_block { height - segment.first } else { 0 };
+            let (root, lower) = prove(self.hashes(segment).await?, position, levels);
+            if let Some(key) = segment.key {
+                self.caches.roots.insert(key, root);
+            }
+            if has_block {
+                branch = lower;
+            }
+            roots.push(root);
         }
         let (root, upper) = prove(roots, height >> LEVELS, 0);
         branch.extend(upper);
