@@ -27,6 +27,7 @@ use synod_wallet_offline::{
 
 use super::{
     HotSession,
+    send::refuse_unsent,
     submit::{Submission, payment_output},
 };
 use crate::failure::failure;
@@ -95,7 +96,11 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
         amount: Some(hot.wallet_amount(&args.amount).await?),
         reference: None,
     };
-    let wallet = hot.fresh_wallet().await?;
+    let wallet = hot.wallet().await?;
+    if args.request_id.is_none() && !args.allow.allow_repeat {
+        refuse_unsent(&wallet, vec![recipient.clone()]).await?;
+    }
+    hot.refresh(&wallet).await?;
     let given = args.fee_rate.as_deref().map(parse_fee_rate).transpose()?;
     let fee_rate = hot.fee_rate(&wallet, given).await?;
     let key = args.request_id.clone();

@@ -183,25 +183,6 @@ impl PaymentArgs {
         Ok(order)
     }
 
-    /// Refuses the repeat of a payment that is not known to have been sent, which is what a retry after an error looks like.
-    ///
-    /// Correctness: this precedes the sync, which would send that payment and so let the next retry pass.
-    async fn refuse_unsent(
-        &self,
-        wallet: &HotWallet,
-        payees: &[PaymentText],
-    ) -> Result<(), Failure> {
-        let payment =
-            ParsedPayment::new(None, self.recipients_of(payees)?, Funding::default(), None);
-        let is_unsent = |row: &PaymentRow| row.state == PaymentState::Signed;
-        let found = attempts::recent_repeat(wallet, &payment.request, is_unsent).await;
-        found.map_err(failure)?.map_or(Ok(()), |txid| {
-            Err(repeated(&Finding::SamePaymentSigned(txid)).hint(
-                "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat",
-            ))
-        })
-    }
-
     /// Refuses a payee file that was paid or queued before. A request id states by itself whether a payment is a repeat.
     pub(crate) async fn refuse_repeated_file(
         &self,
@@ -223,6 +204,23 @@ impl PaymentArgs {
             ))
         })
     }
+}
+
+/// Refuses the repeat of a payment that is not known to have been sent, which is what a retry after an error looks like.
+///
+/// Correctness: this must precede the sync, which would send that payment and so let the next retry pass.
+pub(super) async fn refuse_unsent(
+    wallet: &HotWallet,
+    recipients: Vec<Recipient>,
+) -> Result<(), Failure> {
+    let request = ParsedPayment::new(None, recipients, Funding::default(), None).request;
+    let is_unsent = |row: &PaymentRow| row.state == PaymentState::Signed;
+    let found = attempts::recent_repeat(wallet, &request, is_unsent).await;
+    found.map_err(failure)?.map_or(Ok(()), |txid| {
+        let hint =
+            "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat";
+        Err(repeated(&Finding::SamePaymentSigned(txid)).hint(hint))
+    })
 }
 
 /// Returns the refusal of a payee file that another transaction pays.
@@ -299,7 +297,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
     let payees = args.payment.read_payees(hot).await?;
     let refuses_repeat = args.request_id.is_none() && !args.payment.allow.allow_repeat;
     if refuses_repeat {
-        args.payment.refuse_unsent(&wallet, &payees).await?;
+        refuse_unsent(&wallet, args.payment.recipients_of(&payees)?).await?;
     }
     hot.refresh(&wallet).await?;
     let mut order = args

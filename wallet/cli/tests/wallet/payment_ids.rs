@@ -175,6 +175,20 @@ fn a_payment_that_is_not_known_to_be_sent_is_not_made_again_by_a_retry() {
 }
 
 #[test]
+fn a_contract_is_not_funded_again_by_a_retry() {
+    let program = HotProgram::funded(&[900_000, 800_000]);
+    let key = text(&program.ok(&["contract", "key"])["key"]);
+    let key = format!("me={key}");
+    program.ok(&["contract", "compile", "pk(me)", "--key", &key, "-o", "own"]);
+    let fund = ["contract", "fund", "own", "50000sat"];
+    program.ok(&["sync"]);
+    let offline = [&fund[..], &["--offline"]].concat();
+    assert_eq!(program.fails(&offline, 11), "payment-unsent");
+    assert_eq!(program.fails(&fund, 5), "same-payment-signed");
+    program.ok(&[&fund[..], &["--allow-repeat"]].concat());
+}
+
+#[test]
 fn a_payee_file_that_is_queued_or_out_to_be_signed_is_not_sent_too() {
     let program = HotProgram::funded(&[900_000, 800_000]);
     let send = ["send", "--payees", "payees.csv"];
