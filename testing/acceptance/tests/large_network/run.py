@@ -60,7 +60,7 @@ class Run:
         self.network = start(folder, history.name.split("-")[0])
         stack.callback(self.network.stop)
         self.database = Postgres(stack) if has_postgres else None
-        listen, electrum = (f"127.0.0.1:{free_port()}" for _ in range(2))
+        listen, esplora, electrum = (f"127.0.0.1:{free_port()}" for _ in range(3))
         self.endpoints = {
             "node": self.network.endpoints["nodes"][0],
             "rpc": self.network.endpoints["rpc"],
@@ -68,7 +68,8 @@ class Run:
             "electrum": {"url": f"tcp://{electrum}"},
         }
         self.command = [program("synod-explorer"), "--data", str(folder / "index"), "--node", self.network.node()]
-        self.command += ["--listen", listen, "--electrum-listen", electrum, *(["--database", self.database.url()] if self.database else [])]
+        self.command += ["--listen", listen, "--esplora-listen", esplora, "--electrum-listen", electrum]
+        self.command += ["--database", self.database.url()] if self.database else []
         self.explorer = Process(self.command, folder / "explorer.log")
         stack.callback(lambda: self.explorer.stop())
         self.wait_for_index()
@@ -82,7 +83,12 @@ class Run:
     def wait_for_index(self) -> None:
         url, node = self.endpoints["explorer"]["url"], self.network.node()
         tip, count = get(f"{node}/v1/chain").json["height"], get(f"{node}/v1/mempool").json["transactions"]
-        wait_for("the index", lambda: get(f"{url}/api/blocks/tip/height").text == str(tip), 10 * PATIENCE_S)
+
+        def is_indexed() -> bool:
+            assert self.explorer.child.poll() is None, Path(self.explorer.log.name).read_text()
+            return get(f"{url}/api/blocks/tip/height").text == str(tip)
+
+        wait_for("the index", is_indexed, 10 * PATIENCE_S)
         wait_for("the mempool", lambda: get(f"{url}/api/mempool").json["count"] == count)
 
     def processes(self, interface: str) -> list[int]:
