@@ -21,11 +21,11 @@ def run(*command, cwd):
 
 
 @pytest.mark.ci_engines("dpos", "bft")
-@pytest.mark.parametrize(("engine", "tests"), [("pow", 12), ("pos", 11), ("dpos", 11), ("bft", 10), ("raft", 10), ("paxos", 10)])
+@pytest.mark.parametrize(("engine", "tests"), [("pow", 14), ("pos", 11), ("dpos", 11), ("bft", 10), ("raft", 10), ("paxos", 10)])
 def test_the_example_shop_passes_under_every_engine(engine, tests):
-    output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-k", f"[{engine}]", cwd=ROOT / "examples" / "shop")
-    # Nine tests under six engines, two under three, one under pos and dpos, and two under pow.
-    assert f"{tests} passed, {64 - tests} deselected" in output
+    output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-k", f"[{engine}", cwd=ROOT / "examples" / "shop")
+    # Nine tests under six engines, two under three, one under pos and dpos, and four under pow.
+    assert f"{tests} passed, {66 - tests} deselected" in output
 
 
 @pytest.mark.skipif(shutil.which("npm") is None, reason="Node.js is not installed")
