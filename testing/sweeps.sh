@@ -184,6 +184,12 @@ sweep electrum-messages 'random messages of the Electrum protocol' \
 sweep own-writes 'rounds of pay, look, mine, look, without any wait' \
     'synod/src/rest services/explorer/index/ wallet/hot/src/hot/sync' \
     'SYNOD_ROUNDS=$(scaled 50) acceptance test_own_writes.py'
+sweep repeated-steps 'random scripts of control steps, each twenty times under each engine; run it on a busy machine' \
+    'synod/src/rest synod/src/control/converge synod/src/control/mine synod/src/control/produce services/wallet/src/wallets/steps services/wallet/src/payouts' \
+    'SYNOD_STEP_SEED=$seed SYNOD_STEP_SCRIPTS=$(scaled 1) SYNOD_STEP_LENGTH=16 SYNOD_STEP_REPEATS=20 acceptance test_repeatable_steps.py -k random'
+sweep leases 'every route before and after tests that change everything, in random orders' \
+    'synod/src/rest/lease synod/src/up/suite synod/src/up/network/memory synod/src/data_dir/snapshots services/wallet/src/wallets/restart' \
+    'SYNOD_LEASE_SEED=$seed SYNOD_LEASE_ROUNDS=$(scaled 5) acceptance test_leases.py -k every_route'
 sweep changed-proofs 'random changes to proofs of payments' \
     'services/node/src/tools/check_payment services/node/src/tools/inclusion' \
     'SYNOD_PROOF_SEED=$seed SYNOD_PROOF_MUTATIONS=$(scaled 2000) acceptance test_payment_proofs.py -k changed'
