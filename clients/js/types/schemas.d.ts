@@ -275,6 +275,8 @@ export interface components {
         EpochVotes: {
             /** @description The target is justified. */
             is_justified: boolean;
+            /** @description Those of them that have not voted for this link; absent if there are none, or they are not known. */
+            missing?: components["schemas"]["KeyHashHex"][];
             /** @description The justified checkpoint that the votes start from. */
             source: components["schemas"]["CheckpointPlace"];
             /** @description The checkpoint that they are for. */

@@ -446,6 +446,7 @@ class EpochVotes(TypedDict):
     """The votes for one link of checkpoints."""
 
     is_justified: bool
+    missing: NotRequired[list[str]]
     source: CheckpointPlace
     target: CheckpointPlace
     total_sat: NotRequired[int | None]
