@@ -5,7 +5,7 @@ import os
 import subprocess
 
 import pytest
-from network import PATIENCE_S, SOMEBODY, bearer, free_port, get, post, program, wait_for
+from network import PATIENCE_S, SOMEBODY, bearer, free_port, get, program, wait_for
 from test_failover import mine, pay, site  # noqa: F401
 
 SECRET = "hunter2"
