@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use self::signing::DutyError;
 use crate::clock::{Clock, ClockGuard, ahead_ms};
 use crate::metrics::ValidatorMetrics;
-use crate::nodes::{self, DutyRequest, DutyResponse, LastResponse};
+use crate::nodes::{self, DutyRequest, DutyResponse, LastResponse, NodeProblem};
 use crate::signer::Signer;
 use crate::state::{Progress, State};
 use crate::unsent::UnsentBlocks;
@@ -244,19 +244,11 @@ impl Worker {
             payout: self.payout.as_ref(),
             wait: self.memory.wait.unwrap_or(MIN_DUTY_WAIT),
         };
-        let (usable, clock) = (self.usable_nodes(), &self.clock);
+        let usable = self.usable_nodes();
         if self.pool.all().len() != usable.len() {
             self.pool.replace(usable);
         }
-        let send = |chosen: NodeClient| {
-            // Correctness: the pool can switch during a long poll that began while all nodes were usable. The other node
-            // would then expect these keys to sign, until their subscription expires.
-            let node = match self.usable_nodes() {
-                [only] => only.clone(),
-                _ => chosen,
-            };
-            async move { (nodes::duties(&node, request, clock).await, node) }
-        };
+        let send = |node| self.poll_usable(node, request);
         let asked = self.pool.request(send, |(result, _)| {
             result.as_ref().err().map(ToString::to_string)
         });
@@ -290,6 +282,31 @@ impl Worker {
             height: response.height,
         });
         Ok((node, response))
+    }
+
+    /// Requests duties from the pool's choice, or from the only usable node.
+    ///
+    /// Correctness: the other nodes can become unusable during a long poll. None of them must then be asked, since it would
+    /// wait for these keys, and its duties are for a chain that they cannot reach.
+    async fn poll_usable(
+        &self,
+        chosen: NodeClient,
+        request: &DutyRequest<'_>,
+    ) -> (Result<DutyResponse, NodeProblem>, NodeClient) {
+        let replacement = || match self.usable_nodes() {
+            [only] if only.root() != chosen.root() => Some(only.clone()),
+            _ => None,
+        };
+        let only = if let Some(only) = replacement() {
+            only
+        } else {
+            let result = nodes::duties(&chosen, request, &self.clock).await;
+            let Some(only) = replacement() else {
+                return (result, chosen);
+            };
+            only
+        };
+        (nodes::duties(&only, request, &self.clock).await, only)
     }
 
     fn wait_for(&self, phase: ValidatorPhase, reason: String) {
