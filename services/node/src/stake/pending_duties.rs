@@ -14,6 +14,9 @@ pub const MAX_SUBSCRIBED_KEYS: usize = 128;
 /// How long a subscription lasts after the last request, in milliseconds: twice the longest long
 /// poll.
 const SUBSCRIPTION_MS: u64 = 60_000;
+/// How often a validator may get a duty and ask for newer ones before that duty is no longer awaited.
+/// It allows one retry.
+const MAX_SKIPS: u8 = 2;
 
 /// More keys would be subscribed than a node supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -40,13 +43,40 @@ struct Inner {
 #[derive(Debug)]
 struct Subscription {
     until_ms: u64,
+    /// When the last request ended, or ends at the latest.
+    request_end_ms: u64,
     payout: Option<Script>,
 }
 
 #[derive(Debug)]
 struct Numbered<T> {
     cursor: u64,
+    /// The requests for newer duties of its key.
+    skips: u8,
     duty: T,
+}
+
+impl<T> Numbered<T> {
+    fn new(cursor: u64, duty: T) -> Self {
+        Self {
+            cursor,
+            skips: 0,
+            duty,
+        }
+    }
+
+    fn count_skip(&mut self, after: u64) {
+        self.skips = self.skips.saturating_add(u8::from(self.cursor <= after));
+    }
+}
+
+/// The kinds of duty that a validator may be about to perform.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Awaited {
+    /// A block to seal.
+    pub seal: bool,
+    /// A vote to sign.
+    pub vote: bool,
 }
 
 /// The duties of some keys.
@@ -96,6 +126,7 @@ impl PendingDuties {
         for key in keys {
             let asker = inner.subscriptions.entry(*key).or_insert(Subscription {
                 until_ms: 0,
+                request_end_ms: now_ms,
                 payout: None,
             });
             asker.until_ms = now_ms.saturating_add(SUBSCRIPTION_MS);
@@ -104,6 +135,39 @@ impl PendingDuties {
             }
         }
         Ok(new > 0 || has_expired)
+    }
+
+    /// Notes when a request for these keys ends on the machine's clock. With `after`, their validator has seen the duties
+    /// up to that cursor.
+    pub fn note_request(&self, keys: &[SealKey], after: Option<u64>, end_ms: u64) {
+        let mut inner = self.lock();
+        for key in keys {
+            if let Some(subscription) = inner.subscriptions.get_mut(key) {
+                subscription.request_end_ms = end_ms;
+            }
+            if let Some((seal, after)) = inner.seals.get_mut(key).zip(after) {
+                seal.count_skip(after);
+            }
+            if let Some((vote, after)) = inner.votes.get_mut(key).zip(after) {
+                vote.count_skip(after);
+            }
+        }
+    }
+
+    /// Returns what validators may still do. It leaves out one that skips a duty, as a stopped one does, and one without a
+    /// request since `since_ms` on the machine's clock, which has moved to another node.
+    #[must_use]
+    pub fn awaited(&self, now_ms: u64, since_ms: u64) -> Awaited {
+        let (inner, mut awaited) = (self.lock(), Awaited::default());
+        let is_open = |skips: u8, expires_ms: u64| skips < MAX_SKIPS && now_ms < expires_ms;
+        for (key, subscription) in &inner.subscriptions {
+            if subscription.request_end_ms >= since_ms {
+                let (seal, vote) = (inner.seals.get(key), inner.votes.get(key));
+                awaited.seal |= seal.is_some_and(|it| is_open(it.skips, it.duty.expires_ms));
+                awaited.vote |= vote.is_some_and(|it| is_open(it.skips, it.duty.expires_ms));
+            }
+        }
+        awaited
     }
 
     /// Returns the subscribed keys.
@@ -154,7 +218,7 @@ impl PendingDuties {
         let mut inner = self.lock();
         if inner.seals.get(&key).is_none_or(|it| it.duty != duty) {
             let cursor = self.next_cursor();
-            inner.seals.insert(key, Numbered { cursor, duty });
+            inner.seals.insert(key, Numbered::new(cursor, duty));
             self.newest.send_replace(cursor);
         }
     }
@@ -164,7 +228,7 @@ impl PendingDuties {
         let mut inner = self.lock();
         if inner.votes.get(&key).is_none_or(|it| it.duty != duty) {
             let cursor = self.next_cursor();
-            inner.votes.insert(key, Numbered { cursor, duty });
+            inner.votes.insert(key, Numbered::new(cursor, duty));
             self.newest.send_replace(cursor);
         }
     }

@@ -15,6 +15,8 @@ use crate::state::AppState;
 
 /// How long validators have for the duties of a slot. One that is stopped or refuses misses the slot.
 const DUTY_LIMIT: Duration = Duration::from_secs(5);
+/// How long after its last request a validator counts as gone, in milliseconds.
+const ABSENCE_MS: u64 = 5_000;
 /// The further wait for a requested block, which may have been signed in time and still be on its way.
 const GRACE_PER_BYTE: Duration = Duration::from_micros(10);
 /// Its limit, which keeps the response within a client's timeout of 30 seconds.
@@ -74,15 +76,16 @@ pub(crate) async fn run_slot(
     }))
 }
 
-/// Waits until no duty is open, or the node stops.
+/// Waits until no validator is about to perform a duty, or the node stops.
 async fn wait_for_duties(state: &AppState) {
     let (duties, mut tips) = (&state.stake.duties, state.chain.tip_changes());
     loop {
-        let open = duties.open(&duties.subscribed_keys(), true, clock::now_ms());
-        let pause = match (open.votes.is_empty(), open.seals.is_empty()) {
-            (true, true) => return,
-            (true, false) => SEAL_POLL,
-            (false, _) => VOTE_POLL,
+        let since_ms = clock::machine_ms().saturating_sub(ABSENCE_MS);
+        let awaited = duties.awaited(clock::now_ms(), since_ms);
+        let pause = match (awaited.vote, awaited.seal) {
+            (false, false) => return,
+            (false, true) => SEAL_POLL,
+            (true, _) => VOTE_POLL,
         };
         if let Ok(Err(_)) = timeout(pause, tips.changed()).await {
             return;

@@ -52,8 +52,11 @@ pub(crate) async fn list_duties(
         return Err(ApiError::bad_request(detail));
     }
     subscribe(&state, &keys, payout.as_ref()).await?;
+    let duties = &state.stake.duties;
+    duties.note_request(&keys, query.after, clock::machine_ms() + wait_ms);
     if let Some(after) = query.after {
         wait_for_newer(&state, &keys, payout.is_some(), after, wait_ms).await;
+        duties.note_request(&keys, None, clock::machine_ms());
     }
     Ok(Json(body(&state, slots, &keys, payout.is_some())))
 }

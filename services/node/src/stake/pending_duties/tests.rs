@@ -83,3 +83,26 @@ fn the_last_payout_that_was_named_stays() {
     assert_eq!(duties.payout(&key(1)), Some(script));
     assert_eq!(duties.payout(&key(2)), None);
 }
+
+#[test]
+fn a_duty_is_awaited_until_its_validator_has_skipped_it_twice_or_is_gone() {
+    let (duties, keys) = (PendingDuties::new(NOW), [key(1)]);
+    duties.subscribe(&keys, None, NOW).expect("room");
+    let awaited = |since_ms| {
+        let Awaited { seal, vote } = duties.awaited(NOW, since_ms);
+        (seal, vote)
+    };
+    duties.add_vote(key(1), vote(1, 3));
+    duties.add_seal(key(1), seal(1, 7, 9));
+    duties.note_request(&keys, Some(NOW + 1), NOW);
+    assert_eq!(awaited(NOW), (true, true));
+    duties.note_request(&keys, Some(NOW + 1), NOW + 10);
+    assert_eq!(awaited(NOW + 10), (true, false));
+    assert_eq!(awaited(NOW + 11), (false, false));
+    for _ in 0..2 {
+        duties.note_request(&keys, Some(NOW + 2), NOW);
+    }
+    assert_eq!(awaited(NOW), (false, false));
+    duties.add_seal(key(1), seal(1, 8, 9));
+    assert_eq!(awaited(NOW), (true, false));
+}
