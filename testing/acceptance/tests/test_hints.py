@@ -46,6 +46,8 @@ EXCEPTIONS = {
     "services/wallet/src/http/wallets/signer_key.rs": {"wsh", "tr"},
     "services/wallet/src/lib.rs": {"faucet", "shop"},
     "synod/src/control/outside_validators.rs": {"clock"},
+    # A route with a value for its parameter.
+    "synod/src/rest/faults.rs": {"/v1/wallets/shop/payments"},
     # Options and routes of another program, which the message does not name, and a route whose end follows.
     "lab/src/commands/attack/stake.rs": {"--trust-checkpoint"},
     "services/node/src/tools/check_record.rs": {"/v1/stores/{store}/record", "/v1/stores/{store}/record?proof"},
