@@ -374,6 +374,15 @@ impl HotWallet {
         Ok(self.store.payments(before, limit).await?)
     }
 
+    /// Returns the newest payments once none is being submitted, so that an unsent one has really had no response.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn payments_at_rest(&self, limit: u32) -> Result<Vec<PaymentRow>, HotError> {
+        let _turn = self.turn().await?;
+        self.payments(None, limit).await
+    }
+
     /// Restores the input details of a PSBT of this wallet, from which its signer has removed all but the signatures.
     ///
     /// # Errors

@@ -11,7 +11,7 @@ use synod_wallet_core::{
 use synod_wallet_hot::{
     hot::{HotError, HotWallet, Order, PageRange, PaymentFilter},
     request::Request,
-    store::{MAX_PAYMENTS_LISTED, PaymentRow, PayoutFilter},
+    store::{MAX_PAYMENTS_LISTED, PaymentRow, PaymentState, PayoutFilter},
 };
 
 use super::HotSession;
@@ -89,6 +89,18 @@ pub(super) async fn recent_repeat(
     let found = rows
         .iter()
         .find(|row| filter(row) && repeats(request, &row.request));
+    Ok(found.map(|row| row.txid))
+}
+
+/// Finds one of the newest payments that is not known to have been sent, and that a request would repeat.
+pub(super) async fn unsent_repeat(
+    wallet: &HotWallet,
+    request: &Request,
+) -> Result<Option<Txid>, HotError> {
+    let rows = wallet.payments_at_rest(RECENT_PAYMENTS).await?;
+    let found = rows
+        .iter()
+        .find(|row| row.state == PaymentState::Signed && repeats(request, &row.request));
     Ok(found.map(|row| row.txid))
 }
 

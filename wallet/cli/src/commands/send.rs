@@ -214,8 +214,7 @@ pub(super) async fn refuse_unsent(
     recipients: Vec<Recipient>,
 ) -> Result<(), Failure> {
     let request = ParsedPayment::new(None, recipients, Funding::default(), None).request;
-    let is_unsent = |row: &PaymentRow| row.state == PaymentState::Signed;
-    let found = attempts::recent_repeat(wallet, &request, is_unsent).await;
+    let found = attempts::unsent_repeat(wallet, &request).await;
     found.map_err(failure)?.map_or(Ok(()), |txid| {
         let hint =
             "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat";

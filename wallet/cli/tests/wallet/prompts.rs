@@ -125,7 +125,7 @@ fn the_terminal_is_asked_when_standard_input_carries_password_psbt_or_payees() {
     let program = HotProgram::funded(&[900_000, 800_000]);
     let to = format!("{ELSEWHERE}:50000");
     program.ok(&["psbt", "create", "--to", &to, "-o", "pay.psbt"]);
-    program.write("payees.csv", format!("{ELSEWHERE},50000"));
+    program.write("payees.csv", format!("{ELSEWHERE},60000"));
     for line in [
         format!("$WALLET send --to {to} --password-stdin < password"),
         "$WALLET send --payees - --password-file password < payees.csv".to_owned(),
