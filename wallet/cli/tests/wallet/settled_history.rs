@@ -326,7 +326,8 @@ async fn a_checkpoint_lasts_until_its_own_block_is_replaced() {
     let test = TestWallet::new(&[900_000]).await;
     settle(&test.mock, &own(1));
     test.sync().await;
-    for (depth, expected) in [(5, Some(2)), (7, None)] {
+    // The forks are at the heights 2, 1 and 0. Blocks 1 and 2 each have a transaction.
+    for (depth, expected) in [(5, Some(2)), (7, Some(1)), (9, None)] {
         test.mock.reorganize(depth);
         assert_eq!(
             compare(&test, SyncScope::Incremental, "reorganized").await,
