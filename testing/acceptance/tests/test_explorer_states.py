@@ -1,14 +1,16 @@
 """Networks of each engine go through their states. In each, a page, its JSON, its CSV file and the command line agree."""
 
 import contextlib
+import json
 import pathlib
 import re
+import subprocess
 from collections.abc import Callable, Iterator
 
 import pytest
 from browsed import operate
 from displays import CHAIN_FIGURES, Displays, Row, facts, linked_validators, part, words
-from network import SOMEBODY, Network, bearer, get, post, wait_for
+from network import SOMEBODY, Network, bearer, get, post, program, wait_for
 from test_stake_amendment import COIN, Stakers
 
 STAKE_ENGINES = ["pos", "dpos"]
@@ -23,6 +25,10 @@ def running(folder: pathlib.Path, engine: str, *options: str) -> Iterator[Displa
         yield Displays(network, "bob")
     finally:
         assert network.stop() == 0
+
+
+def fewest_nodes(engine: str) -> int:
+    return 2 if engine == "paxos" else 1
 
 
 def restarted(shown: Displays) -> Displays:
@@ -211,7 +217,9 @@ def test_validators_that_lose_their_only_node_have_no_figures_until_it_returns(t
         assert "all validators are online" not in shown.page("/network")
         status = f"{network.endpoints['validators'][0]['url']}/v1/status"
         wait_for("the validator to notice", lambda: not any(it["healthy"] for it in get(status).json["nodes"]))
-        services = {it["name"]: it for it in shown.synod("status")["services"]}
+        # It prints the same, but fails, once the wallet has noticed too.
+        printed = subprocess.run([program("synod"), "status", "--json"], env=shown.person.environment, capture_output=True, check=False)
+        services = {it["name"]: it for it in json.loads(printed.stdout)["data"]["services"]}
         assert (services["validator-1"]["sealed"], services["validator-1"]["missed"]) == (None, None)
 
         network.control.set_node("node-1", "running")
@@ -238,19 +246,20 @@ def test_the_margin_of_members_shrinks_with_each_that_stops(tmp_path: pathlib.Pa
 @pytest.mark.ci_engines("raft")
 @pytest.mark.parametrize("engine", ["bft", "raft", "paxos"])
 def test_an_added_member_has_the_name_of_its_node(tmp_path: pathlib.Path, engine: str) -> None:
-    with running(tmp_path, engine, "--nodes=1", "--ephemeral") as shown:
+    *founders, added = (f"node-{index + 1}" for index in range(fewest_nodes(engine) + 1))
+    with running(tmp_path, engine, f"--nodes={len(founders)}", "--ephemeral") as shown:
         shown.network.control.add_node()
-        key = next(it["ref"] for it in shown.csv("/names.csv") if it["name"] == "node-2")
-        if len(shown.csv("/members.csv")) == 1:
+        key = next(it["ref"] for it in shown.csv("/names.csv") if it["name"] == added)
+        if len(shown.csv("/members.csv")) == len(founders):
             shown.synod("members", "add", key)
-        assert sorted(it["name"] for it in shown.csv("/members.csv")) == ["node-1", "node-2"]
-        assert "node-2" in words(part(shown.page("/members"), "members"))
+        assert sorted(it["name"] for it in shown.csv("/members.csv")) == [*founders, added]
+        assert added in words(part(shown.page("/members"), "members"))
 
 
 @pytest.mark.ci_engines()
 @pytest.mark.parametrize("engine", ["pow", "pos", "dpos", "bft", "raft", "paxos"])
 def test_payments_are_pending_replaced_and_confirmed_on_all_displays(tmp_path: pathlib.Path, engine: str) -> None:
-    with running(tmp_path, engine, "--nodes=1", "--ephemeral") as shown:
+    with running(tmp_path, engine, f"--nodes={fewest_nodes(engine)}", "--ephemeral") as shown:
         wallet, amount = shown.person, 200 * COIN - 1_000
         first = wallet.json("send", SOMEBODY, f"{amount}sat", "--fee-rate=1", "--yes")["txid"]
         assert len(shown.json(f"/v1/transactions/{first}")["outputs"]) == 2
