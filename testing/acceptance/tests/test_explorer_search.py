@@ -56,7 +56,8 @@ def test_every_link_has_a_page_and_search_finds_what_the_pages_show(tmp_path, en
         if has_stake:
             key = ec.PrivateKey(b"\7" * 32).get_public_key().xonly()
             first = get(f"{network.pages}/v1/validators").json["validators"][0]["delegate"]
-            txids += [bob.bond(key.hex(), "11" * 32, 10 * COIN, name="latecomer" if engine == "dpos" else None), alice.delegate(first, 10 * COIN)]
+            txids.append(bob.bond(key.hex(), "11" * 32, 10 * COIN, name="latecomer" if engine == "dpos" else None))
+            txids.append(alice.delegate(first, 10 * COIN))
         named = [f"/tx/{txid}" for txid in txids] + ["/payments", "/wallet?q=alice", "/store/registry"]
         if has_stake:
             named += [f"/validator/{hashes.hash160(bytes([2]) + key).hex()}", f"/owner/{alice.stake()['owner']}"]
