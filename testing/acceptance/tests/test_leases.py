@@ -34,7 +34,7 @@ VOLATILE = {
     "/v1/endpoints": {"ready_ms"},
     "/v1/node$": {"database_bytes"},
     # Members elect their leader anew after each revert, and whenever its messages are late.
-    "/v1/members": {"last_heard_ms", "leader", "role"},
+    "/v1/members": {"last_heard_ms", "leader", "role", "term"},
     "/v1/network": {"is_leader"},
 }
 
