@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from unittest.mock import ANY
 
 from api_client import Api
 from api_scenario import RECIPIENT, UNBONDING_BLOCKS
@@ -178,6 +179,8 @@ def treasury(run: Run) -> None:
     run.command("treasury revoke", granted["id"], *service)
     run.command("treasury sweep", "--off", *service)
     run.stop()
+    # The revocation has held the approved payout again, and a restore could not end with it.
+    run.person.hot("payout", "cancel", str(held[0]))
 
 
 def restore(run: Run) -> None:
@@ -206,7 +209,7 @@ def whole_history(run: Run) -> None:
     run.command("delete", "renamed")
     run.command("sync", "--full", case="full", whole=True)
     run.settle()
-    balance = run.person.json("balance")
+    balance = run.person.json("balance") | {"synced_at": ANY}
     move_to_a_fork(run.folder / "hot" / f"{NAME}.sqlite")
     run.command("sync", case="deep reorganization", whole=True)
     assert run.person.json("balance") == balance

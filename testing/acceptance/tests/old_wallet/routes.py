@@ -15,6 +15,8 @@ from .run import Run
 
 NOT_RUN = dict.fromkeys(["listSigners", "listSignerAccounts", "showAddressOnSigner", "signPsbtOnSigner"], "needs a hardware signer")
 PAGE = {"limit": 3}
+# The stake routes have a target for their CPU time, to which the service's background work adds now and then.
+STAKE_ROUNDS = 3
 # An early payment of the history, and its request.
 OLD_KEY, OLD_PAYEE = "order-7", address_of(payee(7))
 
@@ -158,7 +160,12 @@ def validators(run: Run) -> list[str]:
 
 
 def stake(run: Run) -> None:
-    (first, second), key = validators(run), validator_key(run, "key")
+    for number in range(1 if run.is_counting else STAKE_ROUNDS):
+        stake_round(run, validator_key(run, f"key-{number}"))
+
+
+def stake_round(run: Run, key: dict[str, str]) -> None:
+    first, second = validators(run)
     for name, body in [
         ("bondStake", {"delegate": key["key"], "anchor": key["anchor"], "amount_sat": 10 * COIN}),
         ("renewStake", {"commission_percent": 5}),

@@ -61,7 +61,7 @@ class Run:
     """A network and a wallet service on a copy of a history."""
 
     def __init__(self, history: Path, folder: Path, is_counting: bool = False) -> None:
-        self.folder, self.log_filter = folder, COUNTING_LOG if is_counting else "info"
+        self.folder, self.is_counting = folder, is_counting
         self.costs: dict[str, Cost] = {}
         for name in "data", "hot":
             shutil.copytree(history / name, folder / name)
@@ -78,7 +78,7 @@ class Run:
 
     def start(self) -> None:
         """Starts the service and opens the wallet."""
-        options = ["--log", self.log_filter, "--unlock", f"{NAME}={self.folder / 'password'}"]
+        options = ["--log", COUNTING_LOG if self.is_counting else "info", "--unlock", f"{NAME}={self.folder / 'password'}"]
         self.service = Service(self.folder, self.network.api, *options)
         self.api = Api("wallet", {"url": self.service.url, "token": self.service.token})
         self.api.timeout = LONGEST_REQUEST_S
@@ -133,11 +133,13 @@ class Run:
             cost.log = log.read()
         cost.rows = sum(map(int, re.findall(r'rows_returned\W+(\d+)', cost.log)))
         cost.steps = sum(map(int, re.findall(r'\bsteps\W+(\d+)', cost.log)))
-        self.costs.setdefault(f"{title}, {case}" if case else title, cost)
+        first = self.costs.setdefault(f"{title}, {case}" if case else title, cost)
+        # Of a repeated request, the least time counts.
+        first.cpu_s = min(first.cpu_s, cost.cpu_s)
         # A service keeps a history that it has loaded, which would hide that the next requests need it too.
         database = self.folder / "hot" / f"{self.name}.sqlite"
         has_read_much = "{name}" in described["path"] and proc(self.pid, "io", "rchar") - read > database.stat().st_size / 10
-        if has_read_much and self.log_filter != COUNTING_LOG:
+        if has_read_much and not self.is_counting:
             self.restart()
 
     def restart(self) -> None:
