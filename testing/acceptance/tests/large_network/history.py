@@ -146,6 +146,9 @@ def fill(network: Network, size: Size) -> dict[str, Any]:
     full = payer.node.json("/v1/chain")["height"]
     [spare], coins = payer.coins(1, COIN_SAT // 100), payer.coins(size.unconfirmed + 1, SMALL_SAT)
     for part in parts(size.blocks, 1_000):
+        if size.payments:
+            # Every sixth block is a second younger, and none may be two hours ahead of the clock.
+            network.control.advance_time(len(part))
         network.control.mine(len(part), to=SOMEBODY if size.payments else None)
     return {
         "height": full,
