@@ -66,6 +66,7 @@ def test_a_wallet_loads_past_pruned_blocks_if_its_account_has_all_its_transactio
         rpc.generatetoaddress(1, SOMEBODY)
         wait_for("pruning", lambda: node.chain()["prune_height"] > len(blocks))
         wait_for("the index", lambda: get(f"{explorer}/api/blocks/tip/height").json == 301)
+        assert (rpc.getblockheader(blocks["unloaded"])["height"], rpc.getchaintxstats()["txcount"]) == (1, 302)
         with pytest.raises(RpcError, match=r"^-4 .*pruned"):
             rpc.loadwallet("taproot")
         rpc.loadwallet("unloaded")
