@@ -58,8 +58,13 @@ pub(crate) async fn block(
 
 async fn show(explorer: &Explorer, visit: &Visit, index: Option<usize>, from: usize) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let pool = explorer.snapshot().await?.pool;
+    let mut snapshot = explorer.snapshot().await?;
+    let pool = snapshot.pool.clone();
     let projection = pool.projection();
+    // The map goes through every transaction of the block.
+    let mapped = index.and_then(|index| projection.blocks.get(index));
+    let work = mapped.map_or(0, |block| block.tx_count);
+    snapshot.reader.charge(work).await?;
     let tiles = ProjectedTile::list(explorer, projection, t);
     let tile = index.and_then(|index| tiles.into_iter().nth(index));
     let Some(tile) = tile else {
