@@ -18,6 +18,8 @@ EXPLORER_SOURCE = ROOT / "services/explorer/src"
 # A key of the private key 1, and its first address.
 WIF, LEGACY = "cMahea7zqjxrtgAbB7LSGbcQUr1uX1ojuat9jZodMN87JcbXMTcA", "mrCDrCybB6J1vRfbwM5hemdJz73FwDBC8r"
 PUBLIC_KEY = "0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"
+# The highest one that Electrum accepts.
+MAX_CHECKPOINT = 100_000
 # Requests of peers need a handshake, and these others a WebSocket, a Lightning network, a reorganization, a webhook or a sign-in.
 NOT_MEASURED = r"/p2p/|/api/v1/ws|/api/v1/lightning/|/reorg/|/v1/webhooks/|.*\{\*rest\}|/assets/"
 WRITING_ROUTES = (
@@ -170,7 +172,11 @@ class Catalog:
         yield Read("rpc", "getblockfilter, at the tip", "getblockfilter", [self.rpc.result("getblockhash", self.tip)])
         yield Read("rpc", "getrawmempool, verbose", "getrawmempool", [True])
         yield Read("rpc", "getrawtransaction, verbose", "getrawtransaction", [self.txid, 2])
-        yield Read("electrum", "blockchain.block.header, with a checkpoint", "blockchain.block.header", [1, self.tip])
+        yield Read("electrum", "blockchain.block.header, with a checkpoint", "blockchain.block.header", [1, min(self.tip, MAX_CHECKPOINT)])
+        # The history of the busy address is too long for Electrum, and the miner's is just short enough.
+        miner = electrum_hash(bytes.fromhex(self.rpc.result("validateaddress", SOMEBODY)["scriptPubKey"]))
+        for method in "blockchain.scripthash.subscribe", "blockchain.scripthash.get_history":
+            yield Read("electrum", f"{method}, a miner", method, [miner])
 
     def electrum_methods(self) -> Iterator[Read]:
         source = "".join(it.read_text() for it in sorted(EXPLORER_SOURCE.rglob("session.rs")))

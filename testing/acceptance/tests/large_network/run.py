@@ -171,7 +171,9 @@ class Run:
             first_s, reply = self.timed(client, read)
             peak_mb = max(proc(pid, "status", "VmHWM") - memory, 0) / 1024
             self.pay()
-            changed_s, _ = self.timed(client, read) if first_s < 10 * LONG_S else (first_s, reply)
+            # A slow read with a short response may have filled a cache.
+            is_download = first_s > 10 * LONG_S and len(reply.body) > 1 << 20
+            changed_s = first_s if is_download else self.timed(client, read)[0]
             again_s = changed_s if changed_s > LONG_S else min(self.timed(client, read)[0] for _ in range(2))
         return Cost(reply.status, len(reply.body), first_s, changed_s, again_s, peak_mb)
 
