@@ -54,16 +54,20 @@ async function confirmed(page) {
 }
 
 try {
-  const light = { colorScheme: 'light', viewport: { width: 1280, height: 852 } };
+  const light = { colorScheme: 'light', viewport: { width: 1280, height: 870 } };
   await picture('explorer.png', ['--engine', 'pos', '--slot-time', '3s'], light, async (page, pay) => {
     await page.getByRole('link', { name: 'Home' }).click();
     while (await page.locator('.slots .final').count() < 2) {
       await pay();
       await confirmed(page);
     }
-    await pay();
-    await page.reload();
-    await page.getByRole('button', { name: 'Double-spend' }).waitFor();
+    // A block may take the whole burst before the page is read.
+    do {
+      await pay();
+      await page.reload();
+      await page.getByRole('button', { name: 'Double-spend' }).waitFor();
+      await page.locator('#pause').dispatchEvent('click');
+    } while (await page.getByText('The mempool is empty').count() > 0);
   });
   const dark = { colorScheme: 'dark', viewport: { width: 1280, height: 857 } };
   await picture('network.png', ['--engine', 'raft', '--nodes', '5', '--block-time', '1s'], dark, async (page, pay) => {
