@@ -1,4 +1,4 @@
-"""Lists the reads of each interface from its own table, and fills in their parameters. A new read needs no entry unless it has a new one."""
+"""Lists the reads of each interface from its own table, and fills in their parameters. Only a new parameter needs an entry."""
 
 import hashlib
 import re

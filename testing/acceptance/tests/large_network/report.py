@@ -26,7 +26,11 @@ def misses(title: str, small: Cost, large: Cost, lookup: Cost, indexing_s: float
         return found + (["refusal"] if large.again_s > MAX_RATIO * lookup.again_s + NOISE_S else [])
     if is_whole(title, small, large):
         return found + (["time"] if large.first_s > indexing_s else [])
-    calls = {"first": (small.first_s, large.first_s), "changed": (small.changed_s, large.changed_s), "again": (small.again_s, large.again_s)}
+    calls = {
+        "first": (small.first_s, large.first_s),
+        "changed": (small.changed_s, large.changed_s),
+        "again": (small.again_s, large.again_s),
+    }
     return found + [name for name, (first, second) in calls.items() if ratio(first, second - NOISE_S, small, large) > MAX_RATIO]
 
 
