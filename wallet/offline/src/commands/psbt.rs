@@ -116,7 +116,7 @@ pub struct AllowArgs {
     /// Allow signing a transaction that conflicts with one signed before, and is not its fee bump
     #[arg(long)]
     pub allow_replacement: bool,
-    /// Allow signing a PSBT that repeats a signed payment from other coins
+    /// Allow a payment that repeats a signed or drafted one from other coins
     #[arg(long)]
     pub allow_repeat: bool,
     /// Allow an amount to OP_RETURN or to a script of an unknown type
