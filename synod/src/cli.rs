@@ -132,7 +132,7 @@ pub fn run() -> ExitCode {
     }
     let as_json = words.iter().any(|word| word == "--json");
     let command = match parse(&words) {
-        Ok(Cli::Wallet(args)) => return wallet::run(args),
+        Ok(Cli::Wallet(args)) => return wallet::run(args, compat::rpc::method_tip),
         Ok(Cli::Rpc(args)) => return compat::rpc::run(&args),
         Ok(Cli::Own(command)) => *command,
         Err(error) if as_json && error.use_stderr() => {
@@ -154,7 +154,7 @@ pub fn run() -> ExitCode {
     if let Command::Balance(args) = &command
         && let Some(arguments) = args.wallet_command()
     {
-        return wallet::run(wallet::WalletArgs { arguments });
+        return wallet::run(wallet::WalletArgs { arguments }, compat::rpc::method_tip);
     }
     output::print(&execute(command, &words), as_json)
 }

@@ -23,14 +23,15 @@ pub(crate) struct WalletArgs {
 }
 
 /// Runs the wallet. By default it uses the network that the other commands of `synod` control.
-pub(crate) fn run(args: WalletArgs) -> ExitCode {
+/// `command_tip` returns the advice for a word that is no command of the wallet.
+pub(crate) fn run(args: WalletArgs, command_tip: fn(&str) -> Option<String>) -> ExitCode {
     if let Some(failure) = refuse_remote(&args.arguments) {
         let as_json = args.arguments.iter().any(|it| it == "--json");
         return crate::output::print(&Err(failure), as_json);
     }
     let mut words = vec![OsString::from(PROGRAM)];
     words.extend(args.arguments);
-    synod_wallet::cli::run_with(PROGRAM, &words, crate::compat::rpc::method_tip)
+    synod_wallet::cli::run_with(PROGRAM, &words, command_tip)
 }
 
 /// Refuses to use a network of this machine while the other commands control a remote one, unless the user has chosen.
