@@ -33,6 +33,8 @@ const NEED_OWN_DATA: &[&str] = &[
     "post /control/v1/lease",
     "put /control/v1/lease/",
     "delete /control/v1/lease/",
+    // It needs a network of --test too; `test_service_faults.py` has one.
+    "post /control/v1/faults",
     // It would end the network.
     "post /control/v1/stop",
 ];
