@@ -123,7 +123,9 @@ fn a_bump_conflicts_with_all_versions_of_one_payment_and_with_nothing_else() {
                     let needs = |flag| refusals.iter().any(|it| it.flag() == Some(flag));
                     let replaces = expected.is_none() && c & (a | b) != 0;
                     assert_eq!(needs("--allow-replacement"), replaces, "{case}");
-                    let can_pay_twice = c & a == 0 || (is_same && c & b == 0);
+                    // A bump excludes the payment that it replaces, so it adds none.
+                    let can_pay_twice =
+                        expected.is_none() && (c & a == 0 || (is_same && c & b == 0));
                     assert_eq!(needs("--allow-repeat"), can_pay_twice, "{case}");
                     assert_eq!(refusals.is_empty(), !replaces && !can_pay_twice, "{case}");
                 }
