@@ -43,11 +43,12 @@ impl MinerHandle {
         Some(controls.payout.clone())
     }
 
-    /// Adds blocks that the node mined on this miner's behalf to the miner's statistics.
+    /// Adds blocks that the node mined on this miner's behalf to the miner's statistics, and logs the last one.
     pub fn count_found(&self, blocks: u32, last: MinedBlock) {
         let Some(run) = self.0.borrow().upgrade() else {
             return;
         };
+        tracing::info!(height = last.height, hash = %last.hash, blocks, "the node has mined for this miner");
         for _ in 0..blocks {
             run.metrics.count("found");
         }
