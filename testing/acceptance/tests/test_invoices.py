@@ -126,7 +126,7 @@ def test_a_price_in_euros_beside_satoshis_stays_a_note(clerk):
 
 
 def test_refusals_on_a_terminal_are_in_euros(clerk):
-    assert "0.00000001 EUR to 10.00000000 EUR" in clerk.on_terminal(f"faucet {SOMEBODY} 500eur", code=1)
+    assert "0.00000294 EUR to 10.00000000 EUR" in clerk.on_terminal(f"faucet {SOMEBODY} 500eur", code=1)
     assert "0.00000294 EUR to 0.00000546 EUR" in clerk.on_terminal(f"wallet -w bakery send {SOMEBODY} 5sat", code=5)
     assert "294 to 546 sat" in clerk.wallet("bakery", f"send {SOMEBODY} 5sat", code=5)
 
