@@ -194,7 +194,7 @@ def test_a_spend_pays_for_its_unconfirmed_funding(people, regtest):
 def test_a_small_coin_with_a_costly_parent_does_not_block_a_spend(people, regtest):
     will = Parties(people, regtest, "pinned.json", "inheritance", ("owner", "heir"), "--delay", str(DELAY))
     people.hot("-w", "alice", "contract", "fund", will.file, "5000", "--fee-rate", "1")
-    spend = will.spend("owner", "--fee-rate", "80", code=8).strip()
+    spend = will.spend("owner", "--fee-rate", "80").strip()
     assert len(get(f"{regtest.api}/tx/{spend}").json["vin"]) == 1
 
 
