@@ -94,6 +94,12 @@ def test_files_are_a_copy_in_a_new_directory_and_over_the_old_ones(owner: Owner,
     assert owner.script(tool + script) == [False, True, True, True]
 
 
+def test_a_command_leaves_all_its_changes_in_the_database(owner: Owner) -> None:
+    """SQLite would apply a `-wal` file to an older database that is put back beside it."""
+    has_wal = "ls live | grep -c -e -wal || true"
+    assert owner.script(f"create live; for _ in $(seq 15); do use live; {has_wal}; done") == [False] * 15
+
+
 @pytest.mark.parametrize(
     "restore",
     ["rm -r live; cp -a saved live", "cp saved/shop.sqlite live", "rm -r live; mkdir live; cp -p saved/*.json saved/*.sqlite live"],

@@ -23,6 +23,7 @@ use crate::{
     failure::NO_EXPLORER,
     help, interrupt,
     network::{Given, GivenParser, Network, UNSET_DATA},
+    opened::Opened,
 };
 
 #[derive(Debug, Parser)]
@@ -216,15 +217,23 @@ pub fn run_with(
             return output::print(Err(Failure::new(Exit::Internal, "runtime", error)), as_json);
         }
     };
+    let opened = Opened::default();
     let outcome = runtime.block_on(async {
-        let command = Box::pin(execute(cli, &invocation));
+        let command = Box::pin(execute(cli, &invocation, &opened));
         // The service turns Ctrl-C into an orderly stop by itself.
         if is_service {
             return command.await;
         }
         interrupt::abortable(command, as_json).await
     });
+    let is_interrupted = outcome
+        .as_ref()
+        .is_err_and(|it| it.exit() == Exit::Interrupted);
     let exit = output::print(invocation.complete(outcome), as_json);
+    // Closing would wait for the statement that was interrupted.
+    if !is_interrupted {
+        runtime.block_on(opened.close());
+    }
     // An interrupted request of the blocking client must not keep the process.
     runtime.shutdown_background();
     exit
@@ -304,11 +313,16 @@ fn suggest_explorer(hot: &HotSession, works_offline: bool, failure: Failure) -> 
     }
 }
 
-async fn execute(mut cli: Cli, invocation: &Invocation) -> Result<Output, Failure> {
+async fn execute(
+    mut cli: Cli,
+    invocation: &Invocation,
+    opened: &Opened,
+) -> Result<Output, Failure> {
     if let Command::Serve(args) = &mut cli.command {
         args.load(&mut cli.common.home.dir, &mut cli.network.explorer)?;
     }
-    let hot = session(&cli, invocation)?;
+    let mut hot = session(&cli, invocation)?;
+    hot.opened = opened.clone();
     if let Command::List { all } = &mut cli.command {
         *all |= !hot.as_json && std::io::stdout().is_terminal();
     }

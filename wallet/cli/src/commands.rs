@@ -60,6 +60,7 @@ use synod_wallet_offline::{
 use crate::{
     failure::{explorer_failure, failure},
     network::{CLOCK_FILE, Network, copies::follow_chain, min_fee_of, ticker_of},
+    opened::Opened,
 };
 
 /// What a hot command runs in.
@@ -76,6 +77,7 @@ pub(crate) struct HotSession {
     pub(crate) invocation: Invocation,
     /// The warnings that the JSON document has to repeat.
     pub(crate) warnings: Arc<Mutex<Vec<String>>>,
+    pub(crate) opened: Opened,
 }
 
 impl HotSession {
@@ -106,6 +108,7 @@ impl HotSession {
             as_json: args.json,
             invocation,
             warnings: Arc::default(),
+            opened: Opened::default(),
         })
     }
 
@@ -210,6 +213,7 @@ impl HotSession {
             .await
         };
         let wallet = opened.map_err(failure)?;
+        self.opened.add(&wallet);
         // Such a wallet stores nothing that the explorer reports about its network.
         let files = self.local.files.as_deref();
         let files = files.filter(|_| self.is_network_wallet());

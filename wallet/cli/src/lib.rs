@@ -6,6 +6,7 @@ pub mod failure;
 pub mod help;
 mod interrupt;
 pub mod network;
+mod opened;
 pub mod resolve;
 
 pub use synod_wallet_offline::io::confirm;

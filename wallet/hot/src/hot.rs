@@ -225,6 +225,17 @@ impl HotError {
     }
 }
 
+/// Keeps a wallet's database open until [`Self::close`].
+#[derive(Debug)]
+pub struct Closer(Store);
+
+impl Closer {
+    /// Does what [`HotWallet::close`] does.
+    pub async fn close(self) {
+        self.0.close_with_main().await;
+    }
+}
+
 /// An open wallet.
 #[derive(Debug)]
 pub struct HotWallet {
@@ -442,6 +453,11 @@ impl HotWallet {
     /// Closes the database so that its files can be moved; later operations fail.
     pub async fn close(&self) {
         self.store.close_with_main().await;
+    }
+
+    /// Returns what closes the database after this wallet is dropped.
+    pub fn closer(&self) -> Closer {
+        Closer(self.store.clone())
     }
 
     async fn save(&self, locked: &mut LockedWallet<'_, impl View>) -> Result<(), HotError> {

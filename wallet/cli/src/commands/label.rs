@@ -189,5 +189,6 @@ async fn take(
     for notice in wallet.take_notices().await {
         eprintln!("warning: {notice}");
     }
+    wallet.close().await;
     Ok(count)
 }
