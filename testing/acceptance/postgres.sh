@@ -36,6 +36,8 @@ started=
 end() {
     [ -n "$started" ] || { echo "PostgreSQL in $programs did not start:" && cat "$folder/log"; } >&2 || true
     server pg_ctl --mode immediate stop || true
+    # One by one, the files of 300 databases take minutes on a disk that discards what is freed.
+    printf '%s\0' "$folder"/data/base/* | xargs -0 -P 16 -n 2 rm -rf
     rm -rf "$folder"
 }
 trap end EXIT
