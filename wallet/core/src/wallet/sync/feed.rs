@@ -119,7 +119,10 @@ impl Wallet {
     /// broadcast, a failed replacement or a write by another process. If later changes do not report one either, its removal
     /// may have been applied already, and only a sync finds that out.
     pub fn unverified(&self) -> BTreeSet<Txid> {
-        &self.expected_in_mempool() - &self.in_mempool
+        let mut unverified = &self.expected_in_mempool() - &self.in_mempool;
+        // Speed: the withdrawal of stake brings its unbonding back into the view, and no sync would ever report that.
+        unverified.retain(|txid| self.is_followed(*txid) || !self.is_evicted(*txid));
+        unverified
     }
 
     /// Adds the unknown ones of some transactions to the history, as having left the network; returns their ids.

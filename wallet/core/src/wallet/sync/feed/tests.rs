@@ -101,3 +101,19 @@ fn a_transaction_is_verified_from_its_arrival_in_the_feed_until_its_removal() {
     wallet.apply_unconfirmed(transaction, NOW);
     assert_eq!(wallet.unverified(), BTreeSet::from([txid]));
 }
+
+/// An unbonding touches none of the wallet's scripts, and its withdrawal pays one.
+#[test]
+fn a_parent_that_no_sync_reports_is_not_waited_for() {
+    let (mut wallet, script, mut change) = synced();
+    let parent = deposit(&ScriptBuf::new(), 500);
+    let mut child = payment_to(&script, &[400], 2);
+    child.input[0].previous_output.txid = parent.0;
+    child.input[0].previous_output.vout = 0;
+    wallet.apply_unconfirmed(parent.1.clone(), NOW);
+    change.added = vec![parent];
+    wallet.apply_change(&change, NOW).expect("it follows");
+    change.added = vec![(child.compute_txid(), child)];
+    wallet.apply_change(&change, NOW + 1).expect("it follows");
+    assert_eq!(wallet.unverified(), BTreeSet::new());
+}
