@@ -213,7 +213,7 @@ impl HotSession {
             .await
         };
         let wallet = opened.map_err(failure)?;
-        self.opened.add(&wallet);
+        self.opened.add(&wallet).await;
         // Such a wallet stores nothing that the explorer reports about its network.
         let files = self.local.files.as_deref();
         let files = files.filter(|_| self.is_network_wallet());

@@ -12,18 +12,25 @@ use synod_wallet_hot::hot::{Closer, HotWallet};
 pub(crate) struct Opened(Arc<Mutex<Vec<Closer>>>);
 
 impl Opened {
-    pub(crate) fn add(&self, wallet: &HotWallet) {
+    /// Also closes those that are no longer used, so that a command that opens many wallets in turn keeps few files open.
+    pub(crate) async fn add(&self, wallet: &HotWallet) {
         self.closers().push(wallet.closer());
+        let unused = Vec::from_iter(self.closers().extract_if(.., |it| it.is_unused()));
+        close_all(unused).await;
     }
 
     pub(crate) async fn close(&self) {
         let closers = std::mem::take(&mut *self.closers());
-        for closer in closers {
-            closer.close().await;
-        }
+        close_all(closers).await;
     }
 
     fn closers(&self) -> MutexGuard<'_, Vec<Closer>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+async fn close_all(closers: Vec<Closer>) {
+    for closer in closers {
+        Box::pin(closer.close()).await;
     }
 }

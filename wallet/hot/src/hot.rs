@@ -230,6 +230,11 @@ impl HotError {
 pub struct Closer(Store);
 
 impl Closer {
+    /// Returns whether the wallet was dropped, and nothing else uses its database.
+    pub fn is_unused(&self) -> bool {
+        self.0.is_last()
+    }
+
     /// Does what [`HotWallet::close`] does.
     pub async fn close(self) {
         self.0.close_with_main().await;

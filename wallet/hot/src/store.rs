@@ -474,6 +474,11 @@ impl Store {
         Ok(())
     }
 
+    /// Returns whether no clone shares the connection.
+    pub(crate) fn is_last(&self) -> bool {
+        Arc::strong_count(&self.connection) == 1
+    }
+
     /// Closes the database; what is written stays written without it.
     pub async fn close(&self) {
         // The guard makes a concurrent call wait until the files are closed.

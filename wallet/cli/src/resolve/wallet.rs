@@ -99,7 +99,7 @@ impl HotSession {
             )
             .await
             .map_err(failure)?;
-            self.opened.add(&wallet);
+            self.opened.add(&wallet).await;
             wallet.check_not_retired().await.map_err(failure)?;
             // Earlier versions issued the first address with a label, perhaps to a customer, who would be credited.
             if let Some(label) = wallet.label(&address.to_string()).await.map_err(failure)? {
