@@ -3,6 +3,7 @@
 #
 #   testing/vectors.sh [URL [FOLDER]]   URL is the root of a copy of Core's source
 set -euo pipefail
+[[ ${1:-} != -* ]] || { echo "usage: testing/vectors.sh [URL [FOLDER]]" >&2 && exit 2; }
 source=${1:-https://raw.githubusercontent.com/bitcoin/bitcoin/v28.1}
 folder=${2:-$(dirname "$0")/../target/vectors}
 
@@ -11,7 +12,8 @@ mkdir -p "$folder"
 partial=$(mktemp -d "$folder.XXXXXX")
 trap 'rm -r "$partial"' EXIT
 while read -r hash path; do
-    curl --fail --silent --show-error --location --max-time 120 --max-filesize 10M --output "$partial/${path##*/}" "$source/$path"
+    curl --fail --silent --show-error --location --retry 3 --max-time 120 --max-filesize 10M --output "$partial/${path##*/}" "$source/$path" ||
+        { echo "error: cannot download $source/$path" >&2 && exit 1; }
     found=$(openssl dgst -sha256 -r "$partial/${path##*/}")
     [ "${found%% *}" = "$hash" ] || { echo "error: $source/$path has the SHA-256 ${found%% *}, not $hash" >&2 && exit 1; }
 done <<END

@@ -36,17 +36,19 @@ def test_every_committed_set_is_listed_and_the_two_newest_are_opened():
     assert {"82bae49", *versions[-2:]} <= set(released.releases())
 
 
-@pytest.mark.parametrize("fault", [None, "changed", "absent"])
+@pytest.mark.parametrize("fault", [None, "busy", "changed", "absent"])
 def test_cores_vectors_are_downloaded_whole_or_not_at_all(fault, tmp_path):
-    if not (released.VECTORS / "script_tests.json").exists():
+    vectors = next((it for it in (released.VECTORS, ROOT / "target/vectors") if (it / "script_tests.json").exists()), None)
+    if not vectors:
         pytest.skip("the server needs Bitcoin Core's vectors")
+    last_statuses = iter({"busy": [429], "absent": [404]}.get(fault, []))
 
     class Source(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             is_last = self.path == "/src/bench/data/block413567.raw"
-            self.send_response(404 if is_last and fault == "absent" else 200)
+            self.send_response(next(last_statuses, 200) if is_last else 200)
             self.end_headers()
-            self.wfile.write((released.VECTORS / os.path.basename(self.path)).read_bytes() + (b" " if is_last and fault else b""))
+            self.wfile.write((vectors / os.path.basename(self.path)).read_bytes() + (b" " if is_last and fault == "changed" else b""))
 
     with http.server.HTTPServer(("127.0.0.1", 0), Source) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -54,5 +56,7 @@ def test_cores_vectors_are_downloaded_whole_or_not_at_all(fault, tmp_path):
         done = subprocess.run(command, env=os.environ | {"no_proxy": "*"}, capture_output=True, text=True, timeout=PATIENCE_S)
         server.shutdown()
     files = [it for it in tmp_path.rglob("*") if it.is_file()]
-    assert (done.returncode == 0, len(files)) == ((False, 0) if fault else (True, 11)), done.stderr
-    assert all(it.read_bytes() == (released.VECTORS / it.name).read_bytes() for it in files)
+    fails = fault in ("changed", "absent")
+    assert (done.returncode == 0, len(files)) == ((False, 0) if fails else (True, 11)), done.stderr
+    assert not fails or "block413567.raw" in done.stderr
+    assert all(it.read_bytes() == (vectors / it.name).read_bytes() for it in files)
