@@ -141,6 +141,8 @@ MISTAKES = {
     f"{RAFT},nodes.args={{--accept-older}}": "must not accept a loss of data",
     f"{network('pos')},validators.args={{--dangerously-accept-protection-loss}}": "must not accept a loss of data",
     f"{network('pos')},validators.args={{--high-water,/data/mark}}": "stay on the pod's own volumes",
+    f"{RAFT},nodes.args={{--listen=[::]:9330}}": "set ipv6=true",
+    f"{TESTNET},ipv6=true,testnet.args={{--listen=[::]:9300}}": "set ipv6=true",
     f"{RAFT},explorers.args={{--database=postgres://db}}": "everyone who can list pods",
     f"{RAFT},explorers.args={{--node=https://carol:secret@other}}": "everyone who can list pods",
     f"{RAFT},explorers.args={{--node=https://token@other}}": "everyone who can list pods",

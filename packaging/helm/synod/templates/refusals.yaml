@@ -51,6 +51,8 @@
     (regexMatch "--(dangerously-accept-protection-loss|accept-older)" $args)
   "args must not set --data, --dir, --high-water, --config or --remote-signer: keys and their state stay on the pod's own volumes"
     (regexMatch `--(data|dir|high-water|config|remote-signer)[= "]` $args)
+  "args must not set --listen, --peer-listen or --esplora-listen, which the chart sets; for IPv6, set ipv6=true"
+    (and (or $network .ipv6) (regexMatch `--(peer-|esplora-)?listen[= "]` $args))
   "args must not set --database or a URL with a login, which everyone who can list pods would read; the Secret has explorer.database"
     (regexMatch `--database|://[^/ "]*@` $args)
 }}
