@@ -14,16 +14,17 @@ import subprocess
 
 import pytest
 
+from copied_files import as_disk_snapshot
 from network import PATIENCE_S, ROOT
 
 VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared" / "vectors")
 COMMITTED = ROOT / "testing" / "released"
 # The oldest first. From 0.6.0 on, a release has two sets: one by its commit, and one by its version.
 SETS = ["82bae49", "7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3", "0.6.0", "9829c410", "0.7.0", "f95d1cf8", "0.8.0"]
-SETS += ["64d847f9", "0.9.0"]
+SETS += ["64d847f9", "0.9.0", "0.10.0"]
 FOLDERS = {name: COMMITTED / name if "." in name else VECTORS / f"released-{name}" for name in SETS}
 FOLDERS["82bae49"] = VECTORS / "released" / "82bae49"
-# The oldest release, the committed set of the previous one, and both sets of the newest. The sweep `released-data` opens every set.
+# The oldest set and the three newest. The sweep `released-data` opens every set.
 OPENED = SETS if os.environ.get("SYNOD_ALL_RELEASES") else [SETS[0], *SETS[-3:]]
 PASSWORD = "fixture passphrase"
 
@@ -48,10 +49,12 @@ def facts(release):
     return json.loads(file(release, "facts.json").read_text())
 
 
-def unpack(release, archive, folder):
-    """Copies an archive of a release, with the modes of its files."""
+def unpack(release, archive, folder, is_copy=False):
+    """Copies an archive of a release, with the modes of its files. Unless `is_copy`, its wallets are the originals, as in an upgrade."""
     archive = file(release, f"{archive}.tar.{'xz' if FOLDERS[release].parent == COMMITTED else 'gz'}")
     subprocess.run(["tar", "-xpf", archive, "-C", folder], check=True, timeout=PATIENCE_S)
+    if not is_copy:
+        as_disk_snapshot(pathlib.Path(folder))
 
 
 @contextlib.contextmanager

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import released
 from network import program
-from release_data import chains, features, invoices, proofs, signers, wallet_service
+from release_data import chains, features, invoices, proofs, safeguards, signers, wallet_service
 
 MAX_BYTES = 3_000_000
 ARCHIVES = {engine: functools.partial(chains.chain, engine) for engine in chains.ENGINES} | {
@@ -23,6 +23,8 @@ ARCHIVES = {engine: functools.partial(chains.chain, engine) for engine in chains
     "proofs": proofs.proofs,
     "invoices": invoices.invoices,
     "signers": signers.signers,
+    "safeguards": safeguards.safeguards,
+    "consortium": safeguards.consortium,
 }
 
 
