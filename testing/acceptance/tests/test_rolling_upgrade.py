@@ -1,4 +1,4 @@
-"""The changelog's upgrade steps under pos, on separate processes and the real clock.
+"""The changelog's upgrade steps under pos, on separate processes and the real clock, and an upgrade in the wrong order.
 
 `SYNOD_EARLIER_BIN=DIR` names the programs of the last release. With `-s` the test prints its steps."""
 
@@ -8,7 +8,12 @@ import signal
 import subprocess
 
 import pytest
-from network import PATIENCE_S, SOMEBODY, Network, Person, Process, bearer, free_port, get, post, program, wait_for
+from bitcoin.core import COIN, COutPoint, CTransaction, CTxIn, CTxInWitness, CTxOut, CTxWitness, lx
+from bitcoin.core.script import OP_TRUE, CScript, CScriptWitness
+from bitcoin.segwit_addr import encode
+from bitcoinrpc.authproxy import JSONRPCException
+from network import PATIENCE_S, SOMEBODY, Network, Node, Person, Process, bearer, free_port, get, post, program, wait_for
+from test_rpc import ANYONE, proxy
 
 pytestmark = pytest.mark.skipif("SYNOD_EARLIER_BIN" not in os.environ, reason="SYNOD_EARLIER_BIN is not set")
 
@@ -116,3 +121,20 @@ def test_a_payment_becomes_final_after_each_step_of_an_upgrade(tmp_path, monkeyp
         assert {key: site.pay(key) for key in site.paid} == site.paid
         assert all(site.final_height(txid) for txid in site.paid.values())
         wait_for("a block of each upgraded validator", lambda: all(it.get("/v1/status")["sealed"] for it in site.validators))
+
+
+def test_json_rpc_that_is_upgraded_before_its_node_sends_no_fee_above_its_limit(tmp_path, monkeypatch):
+    with contextlib.ExitStack() as stack:
+        with monkeypatch.context() as earlier:
+            earlier.setenv("SYNOD_BIN", os.environ["SYNOD_EARLIER_BIN"])
+            node = Node(tmp_path / "node", "regtest", "--dev")
+        stack.callback(node.kill)
+        node.mine(101, encode("bcrt", 0, ANYONE[2:]))
+        service = Service(stack, "rpc", tmp_path / "rpc", "--node", node.url)
+        rpc = proxy(service.url, *(service.data / ".cookie").read_text().split(":"))
+        [coinbase] = get(f"{node.url}/v1/blocks/at/1").json["txids"]
+        witness = CTxWitness([CTxInWitness(CScriptWitness([CScript([OP_TRUE])]))])
+        without_change = CTransaction([CTxIn(COutPoint(lx(coinbase), 0))], [CTxOut(COIN, ANYONE)], witness=witness)
+        with pytest.raises(JSONRPCException, match="Fee exceeds maximum"):
+            rpc.sendrawtransaction(without_change.serialize().hex())
+        assert rpc.getrawmempool() == []
