@@ -1,16 +1,22 @@
 """What an earlier release has stored to prevent a loss or a leak still prevents it."""
 
+import base64
 import contextlib
+import hmac
 import json
+import threading
 import types
 
 import pytest
 
 import released
 from network import SOMEBODY, Network, Node, Person, bearer, get, post, wait_for
+from test_released_features import redirect_webhooks
+from test_webhooks import Receiver
 
 RELEASES = released.releases("0.10.0")
 CLAIM = ("-w", "trader", "contract", "spend", "files/swap.json", "--to", SOMEBODY, "--preimage-file", "files/swap.secret")
+WATCHED = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 
 
 def ask_faucet(network):
@@ -31,10 +37,14 @@ def refusal(person, *arguments):
 def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("safeguards")
     released.unpack(request.param, "safeguards", folder)
-    (folder / "net").rename(folder / "data")
-    network = Network(folder)
-    yield types.SimpleNamespace(network=network, person=Person(folder, network, released.PASSWORD), files=folder / "files")
-    assert network.stop() == 0
+    with Receiver() as receiver:
+        threading.Thread(target=receiver.serve_forever, daemon=True).start()
+        redirect_webhooks((folder / "net").rename(folder / "data"), receiver.url)
+        network = Network(folder)
+        person = Person(folder, network, released.PASSWORD)
+        yield types.SimpleNamespace(network=network, person=person, files=folder / "files", receiver=receiver)
+        assert network.stop() == 0
+        receiver.shutdown()
 
 
 def test_the_faucet_pays_no_key_again(stored):
@@ -42,8 +52,21 @@ def test_the_faucet_pays_no_key_again(stored):
 
 
 def test_a_restore_goes_on_with_its_open_steps(stored):
-    assert open_steps(stored.person) == json.loads((stored.files / "steps").read_text()) == ["move", "payout"]
+    """Of its two payouts, one was repeated."""
+    assert open_steps(stored.person) == json.loads((stored.files / "steps").read_text()) == ["payout"]
     assert refusal(stored.person, "-w", "shop", "send", "--to", f"{SOMEBODY}:9000sat", "--request-id", "order-2", "--yes") == "restore-open"
+
+
+def test_a_webhook_of_the_default_format_stays_signed(stored):
+    stored.network.faucet(WATCHED, 50_000)
+    headers, body = wait_for("a message", lambda: stored.receiver.requests)[0]
+    key = base64.b64decode((stored.files / "signing_secret").read_text().removeprefix("whsec_"))
+    mac = hmac.digest(key, f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body, "sha256")
+    assert headers["webhook-signature"] == f"v1,{base64.b64encode(mac).decode()}"
+
+
+def test_the_unused_address_stays_the_same(stored):
+    assert stored.person.hot("-w", "trader", "address", "unused").strip() == (stored.files / "unused").read_text().strip()
 
 
 def test_a_retired_wallet_issues_no_address(stored):

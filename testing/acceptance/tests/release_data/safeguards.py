@@ -4,11 +4,11 @@ import functools
 from pathlib import Path
 from types import SimpleNamespace
 
-from network import SOMEBODY, Network, Node, Person, wait_for
-from release_data.recording import fund, kept_network, save
+from network import SOMEBODY, Network, Node, Person, bearer, post, wait_for
+from release_data.recording import absent_receiver, fund, kept_network, save
 from release_data.wallet_service import MANUAL
 from released import PASSWORD
-from test_released_safeguards import CLAIM, ask_faucet, open_steps
+from test_released_safeguards import CLAIM, WATCHED, ask_faucet, open_steps
 
 # Beyond the default gap limit.
 FAR_INDEX = 700
@@ -40,10 +40,14 @@ def sign_cold(network: Network, person: Person) -> None:
 
 
 def begin_restore(person: Person) -> list[str]:
-    """Leaves a restore with a held payout, whose highest index was given; returns its open steps."""
+    """Leaves a restore whose highest index was given, with one of two payouts repeated; returns its open steps."""
     shop = functools.partial(person.hot, "-w", "shop")
-    shop("payout", "add", "--to", f"{SOMEBODY}:40000sat", "--request-id", "order-1")
+    order = functools.partial(shop, "payout", "add", "--to", f"{SOMEBODY}:40000sat", "--request-id")
+    for key in "refunded", "repeated":
+        order(key)
     shop("payout", "queue", "--restored")
+    shop("reconcile", "--waive-move")
+    order("repeated")
     shop("address", "new", "--min-index", "10")
     return open_steps(person)
 
@@ -60,6 +64,9 @@ def safeguards(folder: Path) -> None:
         person.hot("-w", "old", "retire", "--to", "trader", "-o", "move.psbt")
         save(folder, "steps", begin_restore(person))
         sign_cold(network, person)
+        save(folder, "unused", person.hot("-w", "trader", "address", "unused"))
+        subscription, token = {"url": absent_receiver(), "address": WATCHED}, bearer(network.endpoints["control"]["token"])
+        save(folder, "signing_secret", post(f"{network.pages}/v1/webhooks", subscription, headers=token).json["secret"])
 
 
 def consortium(folder: Path) -> None:
