@@ -132,7 +132,7 @@ def test_json_rpc_that_is_upgraded_before_its_node_sends_no_fee_above_its_limit(
         node.mine(101, encode("bcrt", 0, ANYONE[2:]))
         service = Service(stack, "rpc", tmp_path / "rpc", "--node", node.url)
         rpc = proxy(service.url, *(service.data / ".cookie").read_text().split(":"))
-        [coinbase] = get(f"{node.url}/v1/blocks/at/1").json["txids"]
+        [coinbase] = get(f"{node.url}/v1/blocks/at/1").json["transactions"]
         witness = CTxWitness([CTxInWitness(CScriptWitness([CScript([OP_TRUE])]))])
         without_change = CTransaction([CTxIn(COutPoint(lx(coinbase), 0))], [CTxOut(COIN, ANYONE)], witness=witness)
         with pytest.raises(JSONRPCException, match="Fee exceeds maximum"):
