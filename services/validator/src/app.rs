@@ -10,11 +10,12 @@ use synod_api::{ClientError, HashHex, Payout};
 use synod_service::config::HttpSettings;
 use synod_service::upstreams::{Nodes, PROBE_INTERVAL};
 use synod_service::{
-    AccessPolicy, App, Check, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
+    AccessPolicy, App, Health, Limits, Metrics, ServiceFuture, Shutdown, Token, serve,
 };
 use tokio::net::TcpListener;
 
 use crate::clock::Clock;
+use crate::key_states::KeyStates;
 use crate::metrics::ValidatorMetrics;
 use crate::nodes::NodeEndpoint;
 use crate::signer::{LocalSigner, SignError, Signer};
@@ -22,7 +23,7 @@ use crate::state::State;
 use crate::unsent::UnsentBlocks;
 use crate::watch::Doppelganger;
 use crate::worker::{Worker, WorkerState};
-use crate::{http, key_states, status_line};
+use crate::{http, status_line};
 
 /// The configuration of [`run`].
 #[derive(Debug)]
@@ -163,7 +164,14 @@ async fn sign_and_serve(
     let keys_check = health.check("consensus");
     keys_check.pass();
     pool.register(&metrics);
+    let own_metrics = ValidatorMetrics::register(&metrics);
     let worker = Worker {
+        key_states: KeyStates {
+            nodes: nodes.clone(),
+            state: state.clone(),
+            metrics: own_metrics.clone(),
+            check: keys_check,
+        },
         nodes,
         pool,
         first_node_only: config.first_node_only,
@@ -173,7 +181,7 @@ async fn sign_and_serve(
         watch_slots: config.watch_slots,
         clock: config.clock,
         state: state.clone(),
-        metrics: ValidatorMetrics::register(&metrics),
+        metrics: own_metrics,
         check: health.check("duties"),
         shutdown: shutdown.clone(),
         unsent: UnsentBlocks::open(config.data),
@@ -194,7 +202,7 @@ async fn sign_and_serve(
         serve(listener, router, shutdown.clone(), limits),
         shutdown.clone(),
     ));
-    let worker = tokio::spawn(stop_on_exit(work(worker, keys_check), shutdown.clone()));
+    let worker = tokio::spawn(stop_on_exit(work(worker), shutdown.clone()));
     if config.has_status_line {
         tokio::spawn(status_line::show(state, shutdown.clone())).await?;
     }
@@ -203,13 +211,12 @@ async fn sign_and_serve(
     Ok(worked?)
 }
 
-/// Runs the worker, and polls the keys' states concurrently so that this never delays a duty.
-async fn work(worker: Worker, keys_check: Check) -> Result<(), Doppelganger> {
-    let (nodes, state) = (worker.nodes.clone(), worker.state.clone());
-    let metrics = worker.metrics.clone();
+/// Runs the worker, and polls the keys' states concurrently so that this delays no duty but the first.
+async fn work(worker: Worker) -> Result<(), Doppelganger> {
+    let key_states = worker.key_states.clone();
     tokio::select! {
         result = worker.run() => result,
-        never = key_states::run(&nodes, &state, &metrics, &keys_check) => match never {},
+        never = key_states.run() => match never {},
     }
 }
 

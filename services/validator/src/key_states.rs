@@ -87,35 +87,45 @@ pub(crate) struct NetworkState {
     pub(crate) votes_by_sealing: bool,
 }
 
-/// Keeps the keys' states up to date, and fails the health check while no key can sign.
-pub(crate) async fn run(
-    nodes: &[NodeClient],
-    state: &State,
-    metrics: &ValidatorMetrics,
-    check: &Check,
-) -> Infallible {
-    loop {
-        let status = state.status();
-        let Some((listing, network)) = fetch(nodes, &status).await else {
-            sleep(RETRY_INTERVAL).await;
-            continue;
+/// Copies the keys' states from a node into the status, and fails the health check while no key can sign.
+#[derive(Clone)]
+pub(crate) struct KeyStates {
+    pub(crate) nodes: Vec<NodeClient>,
+    pub(crate) state: State,
+    pub(crate) metrics: ValidatorMetrics,
+    pub(crate) check: Check,
+}
+
+impl KeyStates {
+    /// Keeps the states up to date.
+    pub(crate) async fn run(&self) -> Infallible {
+        loop {
+            let is_updated = self.update().await;
+            sleep(if is_updated { INTERVAL } else { RETRY_INTERVAL }).await;
+        }
+    }
+
+    /// Reads the states once; returns whether the node has listed them.
+    pub(crate) async fn update(&self) -> bool {
+        let status = self.state.status();
+        let Some((listing, network)) = fetch(&self.nodes, &status).await else {
+            return false;
         };
         for (key, listed) in &listing.keys {
-            metrics.set_missed_slots(*key, listed.missed);
+            self.metrics.set_missed_slots(*key, listed.missed);
         }
-        let (problem, is_disabled) = {
-            let mut progress = state.progress();
-            progress.listed = listing.keys;
-            progress.network = network;
-            progress.signed_ahead.update(&status.keys, listing.now);
-            (progress.key_problem(), progress.are_all_keys_disabled())
-        };
+        let mut progress = self.state.progress();
+        progress.listed = listing.keys;
+        progress.network = network;
+        progress.signed_ahead.update(&status.keys, listing.now);
+        let (problem, is_disabled) = (progress.key_problem(), progress.are_all_keys_disabled());
+        drop(progress);
         match problem {
-            Some((problem, _)) if is_disabled => check.fail(problem),
-            Some((problem, _)) => check.warn(problem),
-            None => check.pass(),
+            Some((problem, _)) if is_disabled => self.check.fail(problem),
+            Some((problem, _)) => self.check.warn(problem),
+            None => self.check.pass(),
         }
-        sleep(INTERVAL).await;
+        true
     }
 }
 

@@ -11,11 +11,10 @@ use crate::state::Progress;
 pub(crate) fn objection(phase: ValidatorPhase, progress: &Progress) -> Option<&'static str> {
     if phase == ValidatorPhase::Paused {
         return Some("it is paused");
-    } else if phase != ValidatorPhase::Active
-        || progress.listed.is_empty()
-        || progress.are_all_keys_disabled()
-    {
+    } else if phase != ValidatorPhase::Active || progress.are_all_keys_disabled() {
         return Some("it cannot sign");
+    } else if progress.listed.is_empty() {
+        return Some("no node has listed its keys yet");
     }
     let mut voters = progress
         .listed

@@ -16,6 +16,7 @@ use tokio::time::timeout;
 
 use self::signing::DutyError;
 use crate::clock::{Clock, ClockGuard, ahead_ms};
+use crate::key_states::KeyStates;
 use crate::metrics::ValidatorMetrics;
 use crate::nodes::{self, DutyRequest, DutyResponse, LastResponse, NodeProblem};
 use crate::signer::Signer;
@@ -34,6 +35,8 @@ const DUTY_WAIT_SLOTS: u64 = 2;
 const MIN_BACKOFF: Duration = Duration::from_millis(100);
 /// The longest wait between two attempts to reach a node.
 const MAX_BACKOFF: Duration = Duration::from_secs(2);
+/// The longest time for which reading the keys' states may delay the first duty.
+const FIRST_STATES_WAIT: Duration = Duration::from_secs(1);
 /// The number of finished duties that are remembered, since nodes repeat a duty until it expires.
 const MAX_DONE: usize = 1024;
 
@@ -49,6 +52,7 @@ pub(crate) struct Worker {
     pub(crate) watch_slots: Option<u64>,
     pub(crate) clock: Clock,
     pub(crate) state: State,
+    pub(crate) key_states: KeyStates,
     pub(crate) metrics: ValidatorMetrics,
     pub(crate) check: Check,
     pub(crate) shutdown: Shutdown,
@@ -62,6 +66,8 @@ pub(crate) struct WorkerState {
     /// The keys, with what they last signed.
     keys: Vec<ValidatorKey>,
     last: Option<LastResponse>,
+    /// Whether any node has responded since the start.
+    has_reached_node: bool,
     guard: ClockGuard,
     watch: DoppelgangerWatch,
     done: VecDeque<Duty>,
@@ -166,6 +172,10 @@ impl Worker {
                 return Ok(false);
             }
         };
+        // Without their states, a jailed key or a standby would be reported as active, and a voter would not be counted.
+        if !std::mem::replace(&mut self.memory.has_reached_node, true) {
+            let _ = timeout(FIRST_STATES_WAIT, self.key_states.update()).await;
+        }
         // Correctness: read the keys' last signatures after the tip. They then include all our
         // signatures up to that tip, so none is taken for a doppelganger's.
         if !self.read_keys().await {

@@ -7,11 +7,11 @@ use crate::support::CHAIN;
 use crate::support::node::{
     FakeNode, NOW_MS, SLOT_MS, SealPlan, Validator, local_signer, sealing_key,
 };
-use synod_api::validator::{SignSeal, SignVote, ValidatorPhase};
+use synod_api::validator::{SignSeal, SignVote, ValidatorPhase, ValidatorStatus};
 use synod_api::{HashHex, HexBytes, Payout, ValidatorClient};
 use synod_seal::{Mode, Seal, find_seal};
 use synod_service::Token;
-use synod_service_testing::{Service, listen};
+use synod_service_testing::{Service, http_get, listen};
 use synod_validator::signer::{LocalSigner, RemoteSigner, Signer};
 use synod_validator::{Doppelganger, SignerConfig, ValidatorError};
 
@@ -44,6 +44,35 @@ async fn a_duty_becomes_a_sealed_block_and_a_signed_vote_once() {
         .await
         .keys;
     assert_eq!(keys[0].last_target, Some(2));
+    validator.stop().await;
+}
+
+#[tokio::test]
+async fn an_active_validator_knows_the_state_of_its_key() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = FakeNode::new();
+    node.chain().list_delay = Some(Duration::from_millis(50));
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    let is_active = |it: &ValidatorStatus| it.phase == ValidatorPhase::Active;
+    assert_eq!(validator.wait_for(is_active).await.state, "unregistered");
+    validator.stop().await;
+}
+
+#[tokio::test]
+async fn duties_are_performed_although_the_list_of_validators_hangs() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = FakeNode::new();
+    node.chain().list_delay = Some(Duration::from_secs(3600));
+    node.want_seal(&SealPlan::new(&sealing_key(1), 5));
+    let signer = Signer::Local(local_signer(folder.path(), 1).await);
+    let validator = Validator::start(&[node.start().await], signer, |_| ()).await;
+    validator.wait_for(|it| it.sealed == 1).await;
+    let probe = format!("{}/v1/status?voting=true", validator.service.url);
+    let answer = http_get(probe).await.expect("an answer");
+    assert_eq!(answer.status(), 409);
+    let problem = answer.text().await.expect("a body");
+    assert!(problem.contains("no node has listed its keys"), "{problem}");
     validator.stop().await;
 }
 

@@ -12,12 +12,13 @@ use axum::extract::{Path as PathOf, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use synod_api::node::validator::{StakeTotals, ValidatorPage};
 use synod_api::node::{
-    BlockProduction, ChainStatus, CheckpointBody, Duties, DutiesQuery, DutiesTip, SealDuty,
-    SignedVote, SubmitBlock, SubmitStatus, VoteDuty,
+    BlockProduction, BlockRef, ChainStatus, CheckpointBody, Duties, DutiesQuery, DutiesTip,
+    SealDuty, SignedVote, SubmitBlock, SubmitStatus, VoteDuty,
 };
 use synod_api::validator::ValidatorStatus;
-use synod_api::{HashHex, HexBytes, Payout, ValidatorClient};
+use synod_api::{AmountSat, HashHex, HexBytes, Payout, ValidatorClient};
 use synod_fixtures::{BlockBuilder, Key};
 use synod_harness::{until, until_some};
 use synod_primitives::{Block, BlockHash, Height};
@@ -55,6 +56,8 @@ pub(crate) struct Chain {
     pub(crate) token: Option<String>,
     /// The payout addresses that requests have named, without consecutive repeats.
     pub(crate) payouts: Vec<String>,
+    /// How long the list of validators takes, which is empty. Without this, the request fails.
+    pub(crate) list_delay: Option<Duration>,
 }
 
 #[derive(Clone)]
@@ -80,6 +83,7 @@ impl FakeNode {
             lost: None,
             token: None,
             payouts: Vec::new(),
+            list_delay: None,
         };
         Self {
             chain: Arc::new(Mutex::new(chain)),
@@ -101,6 +105,7 @@ impl FakeNode {
         let router = Router::new()
             .route("/v1/chain", get(chain_status))
             .route("/v1/duties", get(duties))
+            .route("/v1/validators", get(validators))
             .route("/v1/votes", post(submit_vote))
             .route("/v1/blocks", post(submit_block))
             .route("/v1/blocks/{hash}/raw", get(block_raw))
@@ -181,6 +186,33 @@ async fn chain_status(State(node): State<FakeNode>) -> Json<ChainStatus> {
         initial_sync: tip.initial_sync,
         ..synod_service_testing::chain_status()
     })
+}
+
+async fn validators(State(node): State<FakeNode>) -> Result<Json<ValidatorPage>, StatusCode> {
+    let delay = node.chain().list_delay.ok_or(StatusCode::NOT_FOUND)?;
+    tokio::time::sleep(delay).await;
+    let DutiesTip { height, hash, .. } = tip(&node.chain());
+    Ok(Json(ValidatorPage {
+        engine: "pos".to_owned(),
+        tip: BlockRef { height, hash },
+        slot: 0,
+        epoch: 0,
+        start_time: 0,
+        slot_s: 10,
+        epoch_slots: 4,
+        seats: 1,
+        counted_slots: 0,
+        totals: StakeTotals {
+            validators: 0,
+            bonded_sat: AmountSat::default(),
+            active_sat: AmountSat::default(),
+            supply_sat: AmountSat::default(),
+            turnout_ppm: 0,
+        },
+        turns: Vec::new(),
+        validators: Vec::new(),
+        next_cursor: None,
+    }))
 }
 
 async fn duties(
