@@ -1,6 +1,6 @@
 //! `serve`: the REST service on this wallet directory.
 
-use std::{net::SocketAddr, path::PathBuf};
+use std::{net::SocketAddr, path::PathBuf, sync::Arc};
 
 use clap::Args;
 use serde_json::json;
@@ -116,8 +116,9 @@ pub(crate) async fn run(
     // With port 0 the system has chosen one.
     let address = listener.local_addr().unwrap_or(listen);
     tracing::info!(%address, token = %token.display(), "the wallet service is ready");
-    service::run(&config, wallets, listener, shutdown)
-        .await
-        .map_err(|e| broken(&e))?;
+    let ended = service::run(&config, Arc::clone(&wallets), listener, shutdown).await;
+    // Closing moves the newest changes from each WAL into its database.
+    wallets.close().await;
+    ended.map_err(|e| broken(&e))?;
     Ok(Output::new(json!({"stopped": true}), String::new()))
 }
