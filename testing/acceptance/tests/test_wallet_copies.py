@@ -133,6 +133,35 @@ def test_a_database_that_is_put_back_alone_lacks_a_cancellation_or_a_hold(shop: 
     assert shop.wallet.payout_queue().get("restored")
 
 
+def test_a_stopped_service_leaves_all_its_changes_in_the_database(shop: Shop) -> None:
+    for _ in range(8):
+        shop.wallet.new_address()
+        assert shop.program.process.stop() == 0
+        assert not list(shop.files.glob("*-wal"))
+        shop.program.start()
+
+
+@pytest.mark.parametrize("files", ["shop.sqlite", "*"], ids=["database-alone", "directory"])
+def test_a_database_that_is_put_beside_the_wal_of_a_killed_service_is_refused(shop: Shop, owner: Owner, files: str) -> None:
+    shop.program.process.stop()
+    owner.script("cp -a wallets saved")
+    shop.program.start()
+    shop.post("/payouts", "order")
+    shop.program.process.stop()
+    shop.program.start()
+    shop.wallet.new_address()
+    shop.program.kill()
+    owner.script(f"cp -a saved/{files} wallets; cp wallets/shop.sqlite-wal log")
+    shop.program.launch()
+    assert shop.program.process.child.wait(PATIENCE_S) != 0
+    shop.program.kill()
+    assert "shop.sqlite-wal belongs to another version" in shop.program.log.read_text()
+    owner.script("cmp saved/shop.sqlite wallets/shop.sqlite >&2; cmp log wallets/shop.sqlite-wal >&2")
+    (shop.files / "shop.sqlite-wal").unlink()
+    shop.program.start()
+    assert shop.wallet.payout_queue()["restored"]
+
+
 def test_a_token_file_that_is_put_back_alone_lets_no_revoked_token_pay(shop: Shop) -> None:
     tokens = [shop.wallet.call("POST", "/tokens", {"scope": "spend"}) for _ in range(2)]
     revoked, valid = (Wallet(shop.program.url, it["token"], "shop") for it in tokens)
@@ -202,6 +231,26 @@ def test_a_directory_of_0_9_0_is_taken_as_it_is_once(owner: Owner) -> None:
     script = """cp -a pow-wallets live; is_copy live; use live; is_copy live
         cp -a live new; is_copy new; cp -a pow-wallets/. live; is_copy live"""
     assert owner.script(script) == [False, False, True, True]
+
+
+def test_a_database_of_0_9_0_that_is_put_back_right_after_the_upgrade_is_a_copy(owner: Owner) -> None:
+    released.unpack("0.9.0", "pow", owner.folder)
+    owner.environment["SYNOD_WALLET"] = "alice"
+    assert owner.script("cp -a pow-wallets live; is_copy live; cp pow-wallets/alice.sqlite live; is_copy live") == [False, True]
+
+
+def test_a_database_of_0_9_0_is_refused_beside_the_first_wal_after_the_upgrade(owner: Owner, network: Network) -> None:
+    released.unpack("0.9.0", "pow", owner.folder)
+    shop = Shop(network, owner.folder)
+    shutil.copytree(owner.folder / "pow-wallets", shop.files)
+    try:
+        shop.program.start()
+        Wallet(shop.program.url, (shop.program.data / "wallet.token").read_text().strip(), "alice").payout_queue()
+    finally:
+        shop.program.kill()
+    shutil.copy(owner.folder / "pow-wallets/alice.sqlite", shop.files)
+    done = owner.execute([owner.environment["WALLET"], "--dir", "wallets", "-w", "alice", "--offline", "balance"])
+    assert done.returncode == 10 and "alice.sqlite-wal belongs to another version" in done.stderr
 
 
 def test_the_first_start_of_the_service_marks_the_wallets_of_0_9_0_that_it_does_not_open(owner: Owner, network: Network) -> None:

@@ -51,6 +51,7 @@ pub(crate) mod summaries;
 mod surplus;
 #[cfg(test)]
 mod tests;
+mod wal;
 mod webhooks;
 mod work;
 
@@ -122,6 +123,11 @@ pub enum StoreError {
     /// The database belongs to other descriptors.
     #[error("the wallet database belongs to another wallet")]
     OtherWallet,
+    /// Another file was put beside the WAL of a program that did not close the database.
+    #[error(
+        "{0}-wal belongs to another version of {0}, so neither was opened; put that version back. Or move the -wal file away, which may hold the newest payments, and declare this copy with `synod-wallet payout queue --restored`"
+    )]
+    ForeignWal(PathBuf),
     /// A migration is due, and another process has the database open.
     #[error(
         "the wallet database needs a migration, but another program has it open; stop or upgrade that program, such as the wallet service or `synod up`"
@@ -168,7 +174,7 @@ impl StoreError {
             Self::Sql(_) => "wallet-database",
             Self::Schema(_) => "wallet-database-schema",
             Self::Broken { .. } => "wallet-database-broken",
-            Self::OtherWallet => "wallet-database-mismatch",
+            Self::OtherWallet | Self::ForeignWal(_) => "wallet-database-mismatch",
             Self::InUse => "wallet-in-use",
             Self::Reserved => "coin-reserved",
             Self::RequestIdTaken => "request-id-taken",
@@ -184,7 +190,7 @@ impl StoreError {
             Self::Sql(_) | Self::Schema(_) => ErrorKind::Internal,
             Self::InUse | Self::PayoutsChanged | Self::RequestIdTaken => ErrorKind::Conflict,
             Self::Reserved => ErrorKind::Refused,
-            Self::Broken { .. } | Self::OtherWallet => ErrorKind::InvalidData,
+            Self::Broken { .. } | Self::OtherWallet | Self::ForeignWal(_) => ErrorKind::InvalidData,
             Self::Wallet(e) => e.kind(),
         }
     }
@@ -213,6 +219,7 @@ pub struct Store {
     /// `None` in the main database.
     link: Option<Arc<networks::Link>>,
     marker: Arc<copies::OpenMarker>,
+    stamper: Arc<wal::Stamper>,
     pub(crate) clock: Clock,
 }
 
@@ -238,6 +245,7 @@ impl Store {
             checked_at: Arc::default(),
             link: None,
             marker: copies::OpenMarker::of(path),
+            stamper: wal::Stamper::of(path),
             clock,
         };
         store.claim(descriptors, birthday).await?;
@@ -276,6 +284,11 @@ impl Store {
         let mut connection =
             MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)?;
         synod_schema::recover(&mut connection).await?;
+        // A wallet on a full disk can still be read. The next use tries again.
+        if let Err(error) = self.stamper.follow(&mut connection).await {
+            tracing::debug!(%error, "the wallet database was not stamped");
+            synod_schema::recover(&mut connection).await?;
+        }
         Ok(connection)
     }
 

@@ -12,7 +12,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{BUSY_TIMEOUT, Store, StoreError, make_private, schema::SCHEMA};
+use super::{BUSY_TIMEOUT, Store, StoreError, make_private, schema::SCHEMA, wal};
 
 /// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
 const CHANNEL_CAPACITY: usize = 4096;
@@ -40,13 +40,15 @@ pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError>
     if !path.exists() {
         create(path).await?;
     }
-    let mut connection = options(path).connect().await?;
+    let mut connection = wal::connect(&options(path)).await?;
     if SCHEMA.is_outdated(&mut connection).await? {
         connection.close().await?;
         wait_until_unused(path).await?;
         connection = options(path).connect().await?;
+        migrate(&mut connection).await?;
+    } else {
+        SCHEMA.update(&mut connection).await?;
     }
-    SCHEMA.update(&mut connection).await?;
     if tracing::enabled!(target: STEPS_TARGET, tracing::Level::TRACE) {
         let mut handle = connection.lock_handle().await?;
         handle.set_progress_handler(STEPS_PER_EVENT, || {
@@ -96,13 +98,20 @@ async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
         .synchronous(SqliteSynchronous::Off)
         .connect()
         .await?;
-    SCHEMA.update(&mut connection).await?;
-    // Closing would do the same, but ignore a full disk.
-    sqlx::query("PRAGMA wal_checkpoint")
-        .execute(&mut connection)
-        .await?;
+    migrate(&mut connection).await?;
     connection.close().await?;
     Ok(synod_input::read(temporary).map_err(sqlx::Error::Io)?)
+}
+
+/// Gives the file itself the current schema and a stamp, which tells it from all files without one.
+async fn migrate(connection: &mut SqliteConnection) -> Result<(), StoreError> {
+    wal::stamp(connection).await?;
+    SCHEMA.update(connection).await?;
+    // Closing would do the same, but ignore a full disk.
+    sqlx::query("PRAGMA wal_checkpoint")
+        .execute(connection)
+        .await?;
+    Ok(())
 }
 
 /// A program of an earlier release that has the database open could not pay after a migration.

@@ -57,7 +57,10 @@ impl Store {
         // The marker beside a new database is left over from another.
         let is_new = revision == 0 && !was_marked;
         let is_copy = match evidence {
-            Evidence::Original(earlier) => earlier > revision && !is_new,
+            // An unmarked database is older than any revision in a marker.
+            Evidence::Original(earlier) => {
+                !is_new && (earlier > revision || (earlier > 0 && !was_marked))
+            }
             Evidence::Copied => !is_new,
             Evidence::Missing => was_marked,
             Evidence::Torn => false,
@@ -69,6 +72,10 @@ impl Store {
             marker.create(0).map_err(sqlx::Error::Io)?;
             self.execute("INSERT OR IGNORE INTO marker VALUES (1)")
                 .await?;
+            // The same files may be put back before anything else has changed.
+            if !is_new {
+                self.outdate_copies().await?;
+            }
         } else if let Evidence::Original(earlier) = evidence {
             self.marker.record(earlier);
         } else {

@@ -229,7 +229,7 @@ impl Store {
     }
 }
 
-async fn copy_rows(link: &Link, records: &Records) -> Result<(), sqlx::Error> {
+async fn copy_rows(link: &Link, records: &Records) -> Result<(), StoreError> {
     let selection = json!({
         "payments": Vec::from_iter(records.payments.iter().map(|row| (row.id, row.state))),
         "spends": Vec::from_iter(records.spends.iter().map(|(id, _)| id)),
@@ -247,5 +247,5 @@ async fn copy_rows(link: &Link, records: &Records) -> Result<(), sqlx::Error> {
         }
     }
     transaction.commit().await?;
-    connection.close().await
+    Ok(connection.close().await?)
 }

@@ -19,7 +19,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_offline::home::is_network_key;
 
-use super::{OnExisting, Store, StoreError, row};
+use super::{OnExisting, Store, StoreError, row, wal};
 use crate::explorer::{
     Explorer,
     identity::{Instance, NetworkIdentity},
@@ -47,7 +47,7 @@ pub(super) struct Link {
 
 impl Link {
     /// Opens another connection to the network's database, with the main one attached as `origin`.
-    pub(super) async fn connect_to_both(&self) -> Result<SqliteConnection, sqlx::Error> {
+    pub(super) async fn connect_to_both(&self) -> Result<SqliteConnection, StoreError> {
         let mut connection = connect(&network_path(&self.main_path, &self.key)).await?;
         let main = self.main_path.to_string_lossy().into_owned();
         let attach = sqlx::query("ATTACH ? AS origin").bind(main);
@@ -318,8 +318,8 @@ fn network_path(main: &Path, key: &str) -> PathBuf {
     }
 }
 
-async fn connect(path: &Path) -> Result<SqliteConnection, sqlx::Error> {
-    SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path)).await
+async fn connect(path: &Path) -> Result<SqliteConnection, StoreError> {
+    wal::connect(&SqliteConnectOptions::new().filename(path)).await
 }
 
 async fn load(connection: &mut SqliteConnection) -> Result<Vec<NetworkRow>, StoreError> {

@@ -7,7 +7,7 @@ use sqlx::{
     sqlite::{SqliteConnectOptions, SqliteSynchronous},
 };
 
-use super::{BUSY_TIMEOUT, Store, StoreError, result_code};
+use super::{BUSY_TIMEOUT, Store, StoreError, result_code, wal};
 
 const SQLITE_BUSY: u32 = 5;
 
@@ -41,7 +41,7 @@ impl Store {
         }
         let options = SqliteConnectOptions::new().filename(path);
         let options = options.busy_timeout(Duration::from_secs(1));
-        let mut connection = SqliteConnection::connect_with(&options).await?;
+        let mut connection = wal::connect(&options).await?;
         let mode = sqlx::query("PRAGMA journal_mode = DELETE");
         let mode = mode.fetch_one(&mut connection).await;
         let is_settled = match mode {

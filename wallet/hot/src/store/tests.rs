@@ -1,5 +1,6 @@
 mod copies;
 mod intake;
+mod wal;
 
 use synod_wallet_core::{
     bdk_wallet::{

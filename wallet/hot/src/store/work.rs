@@ -5,7 +5,7 @@ use std::path::Path;
 use sqlx::{Connection, SqliteConnection, sqlite::SqliteConnectOptions};
 use synod_wallet_core::bitcoin::{OutPoint, Txid};
 
-use super::{Store, StoreError, row};
+use super::{Store, StoreError, row, wal};
 use crate::marker::Marker;
 
 /// What a wallet needs done even if no request uses it.
@@ -111,7 +111,7 @@ impl Store {
             return Ok(Summary::default());
         }
         let options = SqliteConnectOptions::new().filename(path);
-        let mut connection = SqliteConnection::connect_with(&options).await?;
+        let mut connection = wal::connect(&options).await?;
         let height = "SELECT (SELECT coalesce(max(height), 0) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL";
         let height = find_number(&mut connection, height).await?;
         let marked = "SELECT 1 FROM sqlite_schema WHERE name = 'marker'";

@@ -73,3 +73,13 @@ async fn a_marker_that_cannot_be_replaced_fails_no_write_and_shows_no_copy() {
     store.close().await;
     assert!(!is_copy(directory.path()).await);
 }
+
+#[tokio::test]
+async fn a_copy_that_is_put_back_again_begins_its_restore_again() {
+    let [live, saved] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+    assert!(!is_copy(saved.path()).await);
+    for _ in 0..2 {
+        copy(saved.path(), live.path(), &BOTH[..1]);
+        assert!(is_copy(live.path()).await);
+    }
+}
