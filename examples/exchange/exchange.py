@@ -102,6 +102,9 @@ class Exchange:
         # The key keeps each further `sync` from using up an address.
         index = self._next_index()
         self.wallet.call("POST", "/addresses", {"min_index": index}, f"exchange-restore-{index}")
+        # A copy that has this key from an earlier restore has only repeated its response.
+        if any(step["kind"] == "addresses" for step in self.wallet.call("GET", "/reconciliation")["steps"]):
+            self.wallet.call("POST", "/addresses", {"min_index": index})
         submitted = "SELECT id, address, amount_sat FROM withdrawals WHERE state NOT IN ('new', 'cancelled') ORDER BY rowid"
         for row in self.database.execute(submitted):
             self._queue(*row)
