@@ -13,6 +13,7 @@ for and no option is added, except:
 
 import json
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -184,7 +185,7 @@ def environment(folder, listen, is_installed):
     cargo = tools / "cargo"
     cargo.write_text(CARGO.format(programs=shlex.quote(programs)))
     cargo.chmod(0o755)
-    others = [it for it in os.environ["PATH"].split(":") if not os.path.exists(f"{it}/synod-wallet")]
+    others = [without_synod(it, tools / f"path-{index}") for index, it in enumerate(os.environ["PATH"].split(":"))]
     return {
         "PATH": ":".join([str(tools), *([programs] if is_installed else []), *others]),
         "CHECKOUT": str(ROOT),
@@ -195,3 +196,15 @@ def environment(folder, listen, is_installed):
         "SYNOD_NODE_LISTEN": listen,
         "SYNOD_VALIDATOR_LISTEN": listen,
     }
+
+
+def without_synod(directory, spare):
+    """Returns a directory with the same commands but Synod's. The Debian package puts those beside `bash`."""
+    folder = pathlib.Path(directory).absolute()
+    if not any(folder.glob("synod*")):
+        return directory
+    spare.mkdir()
+    for command in folder.iterdir():
+        if not command.name.startswith("synod"):
+            (spare / command.name).symlink_to(command)
+    return str(spare)

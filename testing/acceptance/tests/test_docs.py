@@ -137,3 +137,17 @@ def test_commands_within_the_text_exist(page):
         assert known, f"{page}:{command.line}: {command.text}"
         for option in re.findall(r"(?<= )--[a-z-]+", command.text):
             assert has_option(known[0], option), f"{page}:{command.line}: {command.text}"
+
+
+@pytest.mark.parametrize("installed", [["synod", "synod-wallet"], ["synod"]])
+def test_a_reader_has_all_commands_but_the_installed_ones_of_synod(tmp_path, monkeypatch, installed):
+    system = tmp_path / "bin"
+    system.mkdir()
+    for name in *installed, "neighbor":
+        (system / name).symlink_to(shutil.which("true"))
+    monkeypatch.setenv("PATH", str(system), prepend=":")
+    reader = Reader(tmp_path, is_installed=False)
+    try:
+        assert [reader.type(f"command -v {name}")[0] for name in ("synod", "synod-wallet", "neighbor")] == [1, 1, 0]
+    finally:
+        reader.close()
