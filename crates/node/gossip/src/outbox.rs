@@ -133,6 +133,12 @@ impl Outbox {
         self.forwarded.truncate(MAX_ANNOUNCED);
     }
 
+    /// Takes back transactions that the peer has requested while they waited to be forwarded. For example, a
+    /// page of the mempool can have a payment before the relay hears of it.
+    pub(crate) fn cancel_forwarding(&mut self, sent: &HashSet<Wtxid>) {
+        self.forwarded.retain(|wtxid| !sent.contains(wtxid));
+    }
+
     pub(crate) fn take_forwarded(&mut self) -> Vec<Wtxid> {
         std::mem::take(&mut self.forwarded)
     }

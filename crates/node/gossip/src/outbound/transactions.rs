@@ -28,9 +28,11 @@ impl<N: NodeBackend> Session<N> {
         retry.extend(self.send_transactions(&requested).await?);
         retry.retain(|it| announced.contains(it));
         let now = self.context.clock.now_ms();
-        self.context
-            .registry
-            .with_outbox(self.peer.id, |outbox| outbox.retry_later(&retry, now));
+        let sent: HashSet<Wtxid> = requested.into_iter().collect();
+        self.context.registry.with_outbox(self.peer.id, |outbox| {
+            outbox.cancel_forwarding(&sent);
+            outbox.retry_later(&retry, now);
+        });
         Ok(())
     }
 
