@@ -73,8 +73,13 @@ pub(super) async fn sync_all(
     let explorer = wallets.explorer();
     let wait = CHANGE_WAIT.min(explorer.timeout() / 2);
     let mut shown: Option<String> = None;
+    let mut renewals = wallets.renewals.requested.subscribe();
     sync.pass();
     while !shutdown.is_stopping() {
+        let requested = *renewals.borrow_and_update();
+        if requested > *wallets.renewals.served.borrow() {
+            shown = None;
+        }
         let condition = async {
             let (state, problem) = explorer.condition(shown.as_deref(), wait).await?;
             if state.is_none() {
@@ -85,6 +90,7 @@ pub(super) async fn sync_all(
         };
         let condition = tokio::select! {
             () = shutdown.stopping() => return,
+            Ok(()) = renewals.changed() => continue,
             condition = condition => condition,
         };
         // After a problem the next request does not wait, so that its end is noticed.
@@ -102,9 +108,11 @@ pub(super) async fn sync_all(
                 None
             }
         };
+        wallets.renewals.served.send_replace(requested);
         // Changes in quick succession are synced together.
         tokio::select! {
             () = shutdown.stopping() => return,
+            Ok(()) = renewals.changed() => {}
             () = tokio::time::sleep(pause) => {}
         }
     }

@@ -103,6 +103,8 @@ pub struct Wallets {
     pub(crate) payouts: Arc<Scheduler>,
     /// See [`Self::begin_step`].
     is_in_step: watch::Sender<bool>,
+    /// See [`Self::renew_readiness`].
+    pub(crate) renewals: steps::Renewals,
     /// Locked before `name_locks`.
     test_wallets: Mutex<test_wallets::TestWallets>,
 }
@@ -129,6 +131,7 @@ impl Wallets {
             webhooks: Arc::default(),
             payouts: Arc::default(),
             is_in_step: watch::Sender::new(false),
+            renewals: steps::Renewals::default(),
             test_wallets: Mutex::default(),
         }
     }

@@ -53,6 +53,12 @@ impl Effects {
             Self::Removes | Self::Reconnects => send_and_publish(state, true).await,
             Self::Restarts => publish(state).await,
         }
+        if self == Self::Reconnects
+            && has_running_node(state)
+            && let Ok(wallets) = state.wallets()
+        {
+            within_limit(state, wallets.renew_readiness()).await;
+        }
     }
 }
 

@@ -90,6 +90,16 @@ def test_a_node_that_returns_has_the_blocks_and_payments_of_the_others(network, 
     assert [confirmations(network, it, node=2) for it in (mined, waiting)] == [30, 0]
 
 
+def test_the_wallet_service_is_ready_when_its_only_node_has_returned(tmp_path):
+    with Network.up(tmp_path, *OPTIONS, "--nodes=1") as network:
+        ready = f"{network.endpoints['wallet']['url']}/health/ready"
+        network.set_node("node-1", "stopped")
+        wait_for("the wallet service to notice", lambda: get(ready).status == 503)
+        network.set_node("node-1", "running")
+        response = get(ready)
+        assert response.status == 200, response.text
+
+
 def test_the_explorer_shows_the_branch_that_wins_a_heal(network):
     network.part(["node-3"])
     network.mine()

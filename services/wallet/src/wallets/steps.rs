@@ -37,6 +37,14 @@ impl Backlog {
     }
 }
 
+/// Counts the requests to renew the readiness checks.
+#[derive(Debug, Default)]
+pub(crate) struct Renewals {
+    pub(crate) requested: watch::Sender<u64>,
+    /// What `requested` was at the start of the last complete round of the periodic sync.
+    pub(crate) served: watch::Sender<u64>,
+}
+
 impl Wallets {
     /// Pauses payouts, and the background syncs that could send a payment again. One step runs at a time.
     pub fn begin_step(&self) -> StepGuard {
@@ -90,6 +98,15 @@ impl Wallets {
                 tracing::debug!(wallet = wallet.hot().name(), %error, "events delayed");
             }
         }
+    }
+
+    /// Waits until `/health/ready` reflects the explorer as it is now. The periodic sync would notice only after its pause.
+    pub async fn renew_readiness(&self) {
+        let Renewals { requested, served } = &self.renewals;
+        requested.send_modify(|count| *count += 1);
+        let wanted = *requested.borrow();
+        // It fails only when the sender is gone, and that is borrowed here.
+        let _ = served.subscribe().wait_for(|count| *count >= wanted).await;
     }
 
     /// Waits until no step runs.
