@@ -143,9 +143,9 @@ sweep outages 'each machine of a deployment killed, unplugged and left behind; n
 sweep dead-peers 'a dead peer whose connection stays open' \
     'crates/node/gossip/ services/node/src/peers' \
     'SYNOD_DEAD_PEERS=1 acceptance test_peer_discovery.py -k dead'
-sweep containers 'the container profiles of the other engines' \
-    'Dockerfile docker' \
-    'SYNOD_PROFILES="dpos bft raft paxos members.yml" acceptance test_containers.py -k "profile_of_an_engine or members_run_alone"'
+sweep containers "the container profiles of the other engines, and the shop's container under raft" \
+    'Dockerfile docker docs/remote.md testing/acceptance/tests/testnet_image.py' \
+    'SYNOD_PROFILES="dpos bft raft paxos members.yml" acceptance test_containers.py -k "profile_of_an_engine or members_run_alone or shop_passes"'
 sweep testnet-image "the test network's image: options, restarts, the rest of its page, and the payments of dist.yml" \
     'Dockerfile docker/synod-testnet docs/remote.md .github/pay.sh testing/acceptance/tests/testnet_image.py' \
     'SYNOD_TESTNET_IMAGE=1 acceptance test_testnet_image.py'
@@ -190,6 +190,15 @@ sweep repeated-steps 'random scripts of control steps, each twenty times under e
 sweep leases 'every route before and after tests that change everything, in random orders' \
     'synod/src/rest/lease synod/src/up/suite synod/src/up/network/memory synod/src/data_dir/snapshots services/wallet/src/wallets/restart' \
     'SYNOD_LEASE_SEED=$seed SYNOD_LEASE_ROUNDS=$(scaled 5) acceptance test_leases.py -k every_route'
+sweep leftovers 'networks of tests, one after the other, leave no process, port or file' \
+    'synod/src/up synod/src/data_dir synod/src/control/down.rs synod/src/process.rs clients/python/' \
+    'SYNOD_NETWORKS_IN_A_ROW=$(scaled 50) acceptance test_leftovers.py'
+sweep faucet-payments 'payments of the faucet without a block; the size that the manual promises' \
+    'synod/src/up/nodes/bootstrap services/explorer/src/state/faucet wallet/core/src/wallet/selection wallet/core/src/wallet/chain_limits crates/chain/mempool/ synod/tests/synod/faucet' \
+    'SYNOD_FAUCET_PAYMENTS=1000 crate synod --test synod many_payments_need_no_block'
+sweep benchmarks 'every benchmark at its smallest size, and the report' \
+    'testing/bench/ crates/api/ openapi/ docs/reference/commands' \
+    'crate synod-bench --test report -- --ignored'
 sweep changed-proofs 'random changes to proofs of payments' \
     'services/node/src/tools/check_payment services/node/src/tools/inclusion' \
     'SYNOD_PROOF_SEED=$seed SYNOD_PROOF_MUTATIONS=$(scaled 2000) acceptance test_payment_proofs.py -k changed'

@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 use synod_api::wallet::{PaymentRequest, Recipient};
+use synod_harness::sweep_size;
 
 use crate::support::cli::{FAILED, ask, command, refused, type_in};
 use crate::support::{Network, amount};
@@ -120,19 +121,20 @@ fn with_a_long_block_time_wait_suggests_synod_mine() {
 }
 
 #[tokio::test]
-async fn a_thousand_payments_need_no_block() {
+async fn many_payments_need_no_block() {
+    let payments = sweep_size("SYNOD_FAUCET_PAYMENTS", 100);
     let folder = tempfile::tempdir().expect("a folder");
     let here = folder.path();
     let network = start(here, "--preset=regtest --nodes=1 --mine=manual");
     // One more reward matures. The wallet prefers it to smaller coins until it reaches the mempool's chain limit.
     ask(here, "mine");
     let explorer = network.explorer();
-    for number in 1..=1000 {
+    for number in 1..=payments {
         let paid = explorer.faucet(SOMEBODY, amount(1000)).await;
         assert!(paid.is_ok(), "payment {number}: {paid:?}");
     }
     let chain = network.nodes()[0].chain().await.expect("a chain");
-    assert_eq!((chain.height, chain.mempool_count), (102, 1000));
+    assert_eq!((chain.height, chain.mempool_count), (102, payments));
     network.stop();
 }
 

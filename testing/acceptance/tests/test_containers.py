@@ -109,6 +109,7 @@ def test_the_build_context_has_the_whole_workspace(docker, tmp_path):
     assert not any((tmp_path / "src" / it).exists() for it in ("target", ".git", "docker/secrets", "testing/acceptance/.venv"))
 
 
+@pytest.mark.ci_engines()
 @pytest.mark.parametrize("engine", ["pow", "raft"])
 def test_the_shop_passes_from_its_own_container_against_the_test_network(docker, tmp_path, engine):
     testnet_image.import_shop(docker)

@@ -1,6 +1,7 @@
 """Networks of tests leave no process, port or file behind, however many there are."""
 
 import concurrent.futures
+import os
 import pathlib
 import urllib.parse
 
@@ -8,6 +9,8 @@ import pytest
 import synod_client
 
 from network import SOMEBODY
+
+IN_A_ROW = int(os.environ.get("SYNOD_NETWORKS_IN_A_ROW", "5"))
 
 
 def listening():
@@ -40,7 +43,7 @@ def processes_in(folder):
     return found
 
 
-@pytest.mark.parametrize("networks, at_once", [(50, 1), (10, 10)])
+@pytest.mark.parametrize("networks, at_once", [(IN_A_ROW, 1), (10, 10)])
 def test_nothing_is_left(networks, at_once, tmp_path, monkeypatch):
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()

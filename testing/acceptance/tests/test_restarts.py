@@ -315,6 +315,7 @@ def play(folder, engine, plan, *afterwards):
         cluster.network.process.kill()
 
 
+@pytest.mark.ci_engines("dpos", "bft")
 @pytest.mark.parametrize("engine", ["pow", *STAKED, "bft", "raft", "paxos"])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_stops_and_starts_end_in_a_working_network(tmp_path, engine, seed):

@@ -55,6 +55,7 @@ fn is_positive(cell: &str) -> bool {
 }
 
 #[test]
+#[ignore = "the sweep benchmarks runs it"]
 fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
     if programs().is_none() {
         return;
