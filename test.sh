@@ -3,7 +3,7 @@
 #
 #   ./test.sh                  unit tests, the tests of ledger, mempool and engines, and a payment under each engine; installs nothing
 #   ./test.sh --all            also formatting, lints, all other Rust tests, and third-party clients; installs what they need
-#   ./test.sh --rest           what --all adds to ./test.sh
+#   ./test.sh --rest           what --all adds to ./test.sh, without the tests in testing/long-tests.sh
 #   ./test.sh --quick          --all without Bitcoin Core's code and the acceptance tests (no C++ or Python needed)
 #   ./test.sh --changed [REV]  the tests that the changes since REV (default: HEAD) can affect; names the sweeps that apply
 #   ./test.sh --sweep          lists the sweeps: the long tests of testing/sweeps.sh
@@ -17,6 +17,7 @@ set -uo pipefail
 cd "$(dirname "$0")"
 source testing/steps.sh
 source testing/sweep-runner.sh
+source testing/long-tests.sh
 
 workspace=(--workspace --locked)
 with_core=("${workspace[@]}" --features synod-differential/bitcoin-core)
@@ -84,14 +85,20 @@ for package in json.load(sys.stdin)["packages"]:
             print(f"--{kind}={name}")' "${basic_programs[@]}"
 }
 
+# remaining_tests --all | --rest
 remaining_tests() {
-    local targets missing
+    local targets missing acceptance_options=(-n 3 --durations=10) rust_options=(--) name
+    if [ "$1" = --rest ]; then
+        acceptance_options+=("${long_acceptance_tests[@]/#/--deselect=}")
+        for name in "${long_rust_tests[@]}"; do rust_options+=(--skip "$name"); done
+        skip "long tests" "--rest leaves out those in testing/long-tests.sh; ./test.sh --all runs them"
+    fi
     build "${with_core[@]}"
     # Both suites spend much of their time waiting for blocks, so they run side by side.
-    in_background suite "acceptance tests" testing/acceptance/run.sh tests -n 3 --durations=10
+    in_background suite "acceptance tests" testing/acceptance/run.sh tests "${acceptance_options[@]}"
     # Without Python, the basic tests run again rather than none.
     targets=($(remaining_targets)) || targets=(--tests)
-    suite "other Rust tests" "${rust_tests[@]}" "${with_core[@]}" "${targets[@]}"
+    suite "other Rust tests" "${rust_tests[@]}" "${with_core[@]}" "${targets[@]}" "${rust_options[@]}"
     documentation_tests "${with_core[@]}"
     if missing=$(testing/acceptance/postgres.sh --check 2>&1) || [ -n "${CI:-}" ]; then
         suite "explorer on PostgreSQL" testing/acceptance/postgres.sh "${rust_tests[@]}" "${with_core[@]}" --test explorer
@@ -158,7 +165,7 @@ Bitcoin Core's code, third-party clients, browsers and PostgreSQL. ./test.sh --a
     timed "installation" testing/install.sh
     lints "${with_core[@]}"
     [ "$1" = --rest ] || basic_tests
-    remaining_tests
+    remaining_tests "$1"
     ;;
 --lint)
     timed "installation" testing/install.sh --quick

@@ -16,6 +16,15 @@ operations='services/validator/src/ services/node/src/tools services/node/src/st
 wallet='wallet/hot/ services/wallet/ migrations/wallet/'
 exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/replicated_volume.py testing/faults/src/replica.c"
 
+# What CI leaves out of ./test.sh --all. A contributor who has run that needs neither.
+sweep long-rust-tests 'the Rust tests in testing/long-tests.sh' \
+    'crates/bitcoin/ crates/chain/ crates/consensus/ crates/node/ lab/ migrations/ wallet/hot/ testing/differential/ xtask/ packaging/ testing/long-tests.sh' \
+    '"${rust_tests[@]}" "${with_core[@]}" --tests -- "${long_rust_tests[@]}"'
+# Their other engines belong to the sweep `engines`.
+sweep long-acceptance-tests 'the acceptance tests in testing/long-tests.sh' \
+    'services/ wallet/ synod/ migrations/ clients/ openapi/ examples/shop/ docs/testing.md docs/remote.md Dockerfile docker testing/long-tests.sh' \
+    'SYNOD_ALL_ENGINES= acceptance "${long_acceptance_tests[@]}" -n 2'
+
 # Sweeps with a build of their own.
 sweep lightning 'a channel, the generated client and the page of the Lightning service' \
     'services/lightning/ synod/src/up/lightning openapi/lightning.json' \

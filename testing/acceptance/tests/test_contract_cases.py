@@ -5,7 +5,7 @@
 3. `status` says who can spend how much, and `spend` spends exactly that.
 4. The contract file and the seed words suffice, or the error names the option.
 
-CI has a few cases. SYNOD_CONTRACT_PERCENT takes that share of all, and SYNOD_SWEEP_SEED chooses them."""
+A plain run has a few cases. SYNOD_CONTRACT_PERCENT takes that share of all, and SYNOD_SWEEP_SEED chooses them."""
 
 import hashlib
 import itertools
@@ -268,10 +268,10 @@ def labelled(case, check, *arguments):
 
 
 SCENARIOS = [(chain, coins) for chain in CHAINS for coins in COINS if COINS[coins][0] == "pow" or "--time" not in CHAINS[chain][0]]
-SCENARIOS_IN_CI = [("idle", "old, new and unconfirmed"), ("ahead", "final"), ("behind", "one of two reorganized away")]
+DEFAULT_SCENARIOS = [("idle", "old, new and unconfirmed"), ("ahead", "final"), ("behind", "one of two reorganized away")]
 
 
-@pytest.mark.parametrize(("chain", "coins"), SCENARIOS if PERCENT else SCENARIOS_IN_CI)
+@pytest.mark.parametrize(("chain", "coins"), SCENARIOS if PERCENT else DEFAULT_SCENARIOS)
 def test_status_notes_and_spends_follow_the_chain(tmp_path, chain, coins):
     (options, before), (engine, funding) = CHAINS[chain], COINS[coins]
     contracts = random.Random(f"{SEED} {chain} {coins}").sample(CONTRACTS, max(1, len(CONTRACTS) * (PERCENT or 20) // 100))

@@ -2,7 +2,7 @@
 
 A network whose files are whole and whose ports are free starts, with its own blocks and payments. Any other command names the cause
 and a command that works, which the user here runs. After a jump of the clock, the next payment works at once.
-CI has a few sequences. SYNOD_LIFE_SEQUENCES takes that many of the enumeration,
+By default there are a few sequences. SYNOD_LIFE_SEQUENCES takes that many of the enumeration,
 the shortest first, and SYNOD_LIFE_SEED orders those of one length and chooses between two remedies."""
 
 import itertools

@@ -1,7 +1,8 @@
 """What a wallet's routes and commands cost does not grow with its history.
 
-CI counts the rows that each request reads on a small wallet. With SYNOD_OLD_WALLET, the number of payments, deposits and addresses, every
-route and command also runs on such a wallet and on one with 1,000. Both are kept in target/old-wallets, beside the tables of their costs.
+A plain run counts the rows that each request reads on a small wallet. With SYNOD_OLD_WALLET, the number of payments, deposits and
+addresses, every route and command also runs on such a wallet and on one with 1,000. Both are kept in target/old-wallets, beside the
+tables of their costs.
 """
 
 import contextlib

@@ -42,6 +42,18 @@ def test_every_command_names_files_that_exist_and_variables_that_a_test_reads(fi
     assert set(re.findall(r"(SYNOD_\w+)=", commands)) - set(read) == set()
 
 
+def test_every_long_test_exists(files):
+    printed = script('source testing/long-tests.sh; printf "%s\\n" "${long_acceptance_tests[@]}" "${long_rust_tests[@]}"')
+    listed = printed.stdout.splitlines()
+    assert listed
+    for name in listed:
+        file, _, test = name.partition("[")[0].partition("::")
+        if file.endswith(".py"):
+            assert f"def {test}" in (ROOT / "testing/acceptance" / file).read_text(), name
+        else:
+            assert run("git", "grep", "-q", f"fn {name.split('::')[-1]}", "--", "*.rs").returncode == 0, name
+
+
 def test_the_list_has_each_name_once():
     names = [line.split()[0] for line in run("./test.sh", "--sweep").stdout.splitlines()]
     assert "restarts" in names and len(set(names)) == len(names)

@@ -1,4 +1,4 @@
-"""The image `testnet`, in the sweep `testnet-image`. CI runs Compose and Testcontainers against it in test_containers.py."""
+"""The image `testnet`, in the sweep `testnet-image`. test_containers.py runs Compose and Testcontainers against it."""
 
 import base64
 import json
