@@ -8,7 +8,7 @@ from urllib.parse import quote, urldefrag, urljoin, urlsplit
 
 from network import get
 
-# Of pages that differ only in a number or an id, A plain run opens this many, beside those that a test names.
+# Of pages that differ only in a number or an id, a plain run opens this many, beside those that a test names.
 PAGES_OF_A_KIND = 300 if os.environ.get("SYNOD_ALL_ENGINES") else 3
 # A shortened id: its whole text, what every screen shows first, what wide ones add on each side, and what all show last.
 SHORT = re.compile(r'class="mono short" title="(\w+)">(\w*)<i>(\w*)</i><span>.*?</span><i>(\w*)</i>(\w*)</span>')
