@@ -1,46 +1,307 @@
 # The tests that CI leaves to `./test.sh --all` and the sweeps `long-rust-tests` and `long-acceptance-tests`,
-# so that it ends in time on a slow machine.
-# Choose among random searches, repetitions, and checks of packaging and clients. CI keeps a test of each guarantee.
+# so that it ends in time on a slow machine. contributing/tests.md says which tests belong here.
 
 # Files, tests or cases, as pytest names them.
 long_acceptance_tests=(
-    'tests/test_browser.py::test_pages_are_clean_at_any_width_and_in_any_theme[empty]'
-    'tests/test_browser.py::test_pages_are_clean_at_any_width_and_in_any_theme[members]'
-    'tests/test_client_services.py::test_the_example_shop_passes_under_every_engine[bft-10]'
-    'tests/test_client_services.py::test_the_example_shop_passes_under_every_engine[dpos-11]'
+    tests/test_advice.py::test_a_new_member_that_lacks_the_change_is_not_reported_as_unreachable
+    tests/test_amendments.py::test_a_running_network_adopts_the_terms_and_grows
+    tests/test_api_reference.py::test_a_reader_filters_the_operations_and_executes_an_example
+    tests/test_api_reference.py::test_redocly_finds_no_problem
+    'tests/test_api_responses.py::test_every_operation_succeeds_on_real_objects_and_responds_as_documented[pos]'
+    'tests/test_api_responses.py::test_every_operation_succeeds_on_real_objects_and_responds_as_documented[pow]'
+    tests/test_backup_files.py::test_a_backup_of_any_size_moves_between_the_command_line_and_the_shared_port
+    tests/test_bitcoind_frameworks.py::test_core_lightnings_fixture_reorganizes
+    tests/test_bitcoind_parameters.py
+    tests/test_browser.py::test_pages_are_clean_at_any_width_and_in_any_theme
+    tests/test_busy_wallet.py::test_a_copy_finds_change_behind_the_gap_that_0_6_0_has_left
+    tests/test_busy_wallet.py::test_a_loop_of_200_waiting_payments_succeeds_on_a_test_network_that_mines_by_itself
+    tests/test_busy_wallet.py::test_a_payment_waits_if_a_recipient_has_filled_its_chain
+    tests/test_busy_wallet.py::test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_refusal
+    tests/test_busy_wallet.py::test_a_watch_only_copy_finds_the_change_after_many_payments_that_never_confirm
+    tests/test_busy_wallet.py::test_a_watch_only_copy_finds_the_change_that_followed_an_abandoned_chain
+    tests/test_busy_wallet.py::test_neither_a_payment_nor_an_address_lookup_reads_coins_or_history
+    tests/test_busy_wallet.py::test_payments_wait_for_a_block_unsigned_and_hold_up_no_other_request
+    tests/test_busy_wallet.py::test_pending_withdrawals_add_no_work_to_a_deposit
+    tests/test_busy_wallet.py::test_refused_payments_add_no_work_to_later_requests
+    tests/test_busy_wallet.py::test_refused_payments_keep_their_withdrawals_and_use_up_no_address
+    tests/test_client_services.py::test_a_writer_whose_records_stay_pending_is_removed_and_blocks_nobody
+    tests/test_client_services.py::test_the_example_shop_passes_under_every_engine
+    'tests/test_clocks.py::test_a_daily_limit_ends_with_forward_jumps_and_with_nothing_else[pow]'
+    'tests/test_clocks.py::test_shown_times_follow_a_jump_and_a_webhook_is_signed_with_the_machines_time[pos]'
+    'tests/test_clocks.py::test_shown_times_follow_a_jump_and_a_webhook_is_signed_with_the_machines_time[raft]'
+    'tests/test_closed_network.py::test_a_member_that_slept_through_the_replacement_of_all_others_catches_up[raft]'
+    tests/test_closed_network.py::test_a_public_network_is_open_and_closes_one_node_at_a_time
+    tests/test_coin.py::test_a_consortium_has_only_its_first_balances_under_their_name
+    tests/test_cold_treasury.py::test_a_bump_that_the_checks_on_fees_forbid_names_the_rate
+    tests/test_cold_treasury.py::test_a_bump_without_a_rate_reaches_the_next_block_and_signers_need_no_option
+    tests/test_cold_treasury.py::test_missing_funds_are_stated_in_the_figures_of_the_balance
+    tests/test_cold_treasury.py::test_retiring_again_does_not_report_the_coins_of_the_first_file_as_left
+    tests/test_cold_treasury.py::test_retiring_moves_coins_with_their_labels_and_names_the_rest
+    tests/test_cold_treasury.py::test_the_explorer_finalizes_a_signed_psbt_before_it_sends_it
     tests/test_command_tree.py::test_no_command_uses_another_network_than_that_of_its_data_option
     tests/test_containers.py::test_a_payout_is_kept_until_another_is_named_and_a_wrong_one_is_said
     tests/test_containers.py::test_both_networks_run_side_by_side_and_members_go_on_without_one
     tests/test_containers.py::test_the_build_context_has_the_whole_workspace
     tests/test_containers.py::test_the_profile_of_an_engine_pays_also_without_one_of_those_who_make_blocks
     tests/test_containers.py::test_the_shop_passes_from_its_own_container_against_the_test_network
-    'tests/test_contract_cases.py::test_status_notes_and_spends_follow_the_chain[ahead-final]'
-    'tests/test_contract_cases.py::test_status_notes_and_spends_follow_the_chain[idle-old, new and unconfirmed]'
+    tests/test_contract_cases.py::test_status_notes_and_spends_follow_the_chain
+    tests/test_contract_guards.py::test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are
+    tests/test_contract_guards.py::test_the_fee_bump_of_a_recurring_payment_is_no_further_repeat
+    tests/test_contract_guards.py::test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast
+    'tests/test_contracts.py::test_an_escrow_pays_out_when_two_have_signed[buyer-seller]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/bitcoind.md]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/coin.md-mining]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/contracts.md]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/deployment.md-processes]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/deposits.md-exchange]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/explorer.md]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/members.md-consortium]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/network.md-everyday-network]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/network.md]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/payouts.md-payouts]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/payouts.md-treasury]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/proofs.md-invoices]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/proofs.md-private-reserves]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/proofs.md-timestamps]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/records.md-registry]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/reference/wallet.md]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/stake.md-founders]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/stake.md-staking]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/stake.md-validator-keys]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/stake.md-validator]'
     'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/testing.md-shop]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/testing.md-start]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/tour.md-tour]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/wallet-keys.md-lost-key]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/wallet-keys.md-shared-wallets]'
+    'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/webhooks.md-webhooks]'
     tests/test_documents.py
+    tests/test_exchange_accounts.py
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[pos:301:60:]'
+    'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[pow:48209:4:hints]'
+    'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:2:16:careless]'
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:385:15:no-fees]'
+    'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:49581:4:]'
     tests/test_exchange_kits.py
     tests/test_explorer_search.py::test_every_link_has_a_page_and_search_finds_what_the_pages_show
-    tests/test_explorer_stake.py::test_each_amount_matches_the_blocks
+    tests/test_explorer_stake.py
+    tests/test_explorer_states.py::test_a_restart_changes_no_figure_of_a_validator_that_missed_slots
+    tests/test_explorer_states.py::test_a_stopped_delegate_is_jailed_and_waits_for_its_seat_once_it_is_renewed
+    tests/test_failover.py::test_a_node_of_another_chain_is_not_followed_and_a_wallet_reports_the_outage
+    tests/test_failover.py::test_a_wallet_names_the_rescan_when_the_network_has_lost_its_blocks
+    tests/test_failover.py::test_an_explorer_keeps_mined_blocks_that_its_next_node_lacks
+    tests/test_failover.py::test_an_explorer_keeps_the_blocks_of_a_network_with_a_moved_clock
+    tests/test_first_commands.py::test_a_name_stands_for_an_address_that_no_customer_gets
+    tests/test_first_commands.py::test_a_wait_follows_fee_bumps_but_no_cancellation
+    tests/test_founded_networks.py::test_a_node_counts_the_validators_that_finality_can_spare
+    tests/test_founded_networks.py::test_a_restart_with_spare_seats_jails_no_delegate_and_shows_in_its_missed_slots
     tests/test_generated_clients.py::test_a_payment_is_made_and_seen_through_generated_clients
+    tests/test_generated_clients.py::test_a_validator_is_paused_through_a_generated_client
+    tests/test_invoices.py::test_a_scenario_needs_a_unit_and_takes_the_ticker
     tests/test_js_runners.py::test_typescript_finds_the_types_and_they_have_all_endpoints
+    tests/test_kit.py::test_a_refused_reorg_leaves_the_chain
+    tests/test_kit.py::test_a_revert_does_not_give_a_wallet_the_keys_of_its_namesake
+    'tests/test_kit.py::test_only_the_users_files_outlast_a_revert_and_a_deletion[pos]'
+    'tests/test_kit.py::test_only_the_users_files_outlast_a_revert_and_a_deletion[raft]'
+    'tests/test_kit.py::test_steps_of_several_callers_add_up[pos]'
+    tests/test_large_backup.py
+    tests/test_large_network.py::test_every_read_has_a_request_that_succeeds
+    tests/test_leases.py::test_a_lease_restores_which_wallets_are_locked
+    tests/test_leases.py::test_a_restart_undoes_the_last_test_and_keeps_what_is_set_up_afterwards
+    tests/test_leases.py::test_a_test_cannot_delete_a_snapshot_that_the_next_one_expects
+    tests/test_leases.py::test_every_route_reads_the_same_after_a_test_that_changes_everything
+    'tests/test_live_pages.py::test_consensus_pages_follow_new_blocks_and_a_revert[raft]'
+    tests/test_live_pages.py::test_pages_follow_a_replacement_a_reorganization_the_clock_and_a_revert
+    tests/test_machines.py::test_payments_continue_when_the_preferred_machine_dies
+    'tests/test_members.py::test_a_change_that_leaves_no_live_quorum_is_refused_unless_forced[bft]'
+    tests/test_members.py::test_a_member_joins_and_another_leaves
+    tests/test_members.py::test_a_member_without_a_quorum_reports_the_halt_until_the_others_return
+    tests/test_members.py::test_a_slow_member_holds_nobody_up_and_keeps_up
+    'tests/test_members.py::test_members_on_machines_of_their_own_survive_kills[bft]'
+    'tests/test_members.py::test_members_on_machines_of_their_own_survive_kills[paxos]'
+    'tests/test_members.py::test_members_that_propose_at_the_same_time_settle[bft]'
+    'tests/test_members.py::test_members_that_propose_at_the_same_time_settle[raft]'
+    tests/test_members.py::test_too_few_members_decide_nothing_and_go_on_when_the_others_return
+    'tests/test_mining_on_request.py::test_many_blocks_take_few_requests_and_include_a_payment_that_is_sent_again_after_the_first[dpos]'
+    'tests/test_mining_on_request.py::test_until_final_mines_as_many_blocks_as_finality_needs[dpos]'
     tests/test_network_life.py::test_a_network_starts_with_its_payments_or_names_a_command_that_works
+    tests/test_new_networks.py::test_a_dated_output_from_a_stranger_blocks_no_withdrawal_on_a_network_without_the_term
+    tests/test_no_fees.py::test_a_founder_pays_the_first_balance_with_a_cold_key_and_an_offline_wallet
+    tests/test_no_fees.py::test_a_payment_that_other_members_refused_reaches_them_later
     tests/test_old_wallet.py
+    tests/test_operator_mistakes.py::test_a_delegate_that_discarded_its_blocks_is_told_how_to_resume_sealing
+    tests/test_operator_mistakes.py::test_random_mistakes_end_in_a_working_network
+    tests/test_peer_discovery.py::test_a_node_learns_of_those_that_join_after_it
+    tests/test_remote_browser.py::test_one_sign_in_serves_all_forms_in_chromium
+    'tests/test_repeatable_steps.py::test_a_random_script_gives_the_same_results_each_time[pow]'
+    tests/test_repeatable_steps.py::test_a_validator_that_is_cut_off_asks_no_node_of_the_other_side
+    'tests/test_replace_machine.py::test_a_validator_replaces_its_machine[snapshot-dpos]'
+    tests/test_replace_machine.py::test_any_backup_is_restored_and_the_high_water_check_stays
+    'tests/test_replace_machine.py::test_the_dangerous_option_continues_from_a_backup[validator-dpos]'
+    'tests/test_restarts.py::test_a_network_continues_after_all_nodes_are_restored_from_backups[dpos]'
+    tests/test_restarts.py::test_a_node_that_sealed_alone_does_not_halt_the_majority
+    tests/test_restarts.py::test_resuming_finality_by_a_recovery_accuses_no_key
+    tests/test_restarts.py::test_votes_that_no_block_carries_survive_an_outage
+    tests/test_rolling_amendment.py
+    tests/test_rpc_wallet_storage.py::test_a_wallet_loads_past_pruned_blocks_if_its_account_has_all_its_transactions
+    tests/test_sealed.py::test_a_second_start_goes_on_and_nothing_final_is_lost
+    tests/test_shared_port.py::test_the_first_lease_of_each_start_keeps_what_was_set_up_and_faults_are_refused
+    'tests/test_shared_port_access.py::test_every_route_needs_the_token_from_everywhere_unless_it_is_for_visitors[pow-.*]'
+    'tests/test_shared_wallet.py::test_embit_and_this_wallet_sign_for_each_other[wsh-48h/1h/0h/2h]'
+    tests/test_simulator.py::test_a_comparison_shows_what_each_way_to_agree_survives
+    tests/test_simulator.py::test_a_run_that_breaks_a_promise_is_found_shortened_and_repeated
+    tests/test_simulator.py::test_attacks_say_what_came_of_them_beside_the_published_odds
+    'tests/test_snapshot_state.py::test_every_file_of_a_service_is_in_a_snapshot[dpos]'
+    'tests/test_stake_amendment.py::test_a_running_network_adopts_the_amendment[pos]'
+    tests/test_stake_amendment.py::test_rewards_below_their_fee_are_not_reported_as_a_lack_of_coins
+    tests/test_stake_amendment.py::test_synod_up_and_the_wallet_explain_rules_version_1
     tests/test_stake_lifecycle.py::test_a_cold_delegator_collects_all_rewards_with_one_review
+    'tests/test_stake_lifecycle.py::test_every_operation_works_in_every_way[dpos-2-ways3]'
+    'tests/test_stake_lifecycle.py::test_every_operation_works_in_every_way[dpos-3-ways1]'
     'tests/test_stake_lifecycle.py::test_every_operation_works_in_every_way[pos-3-ways0]'
+    tests/test_staking.py::test_a_new_validator_takes_the_seat_and_leaves_a_cut_off_node
+    tests/test_staking.py::test_founders_start_a_long_lived_pos_network
+    tests/test_staking.py::test_the_smallest_rewards_are_collected_unless_the_fee_takes_most_of_them
+    tests/test_standalone_nodes.py::test_a_founder_reports_the_loss_of_its_only_peer
+    tests/test_standalone_nodes.py::test_a_stale_snapshot_without_a_configured_peer_is_reported_with_the_remedy
+    tests/test_test_passphrase.py::test_only_the_clients_passphrase_has_a_known_key_also_after_a_revert
+    tests/test_turnover.py::test_candidates_that_never_start_are_jailed_or_reported
+    tests/test_up_setups.py::test_mine_warns_of_the_users_validator_and_doctor_names_a_remedy_that_works
+    tests/test_voters.py::test_a_handover_names_the_key_that_it_waits_for
+    tests/test_voters.py::test_doctor_notes_a_slashed_key_that_still_has_its_seat
+    'tests/test_wallet_combinations.py::test_a_psbt_that_another_program_has_replaced_raises_an_alert[30000-keystore]'
+    'tests/test_wallet_combinations.py::test_a_returning_host_does_not_send_what_its_standby_has_paid[/payments-keystore]'
+    'tests/test_wallet_combinations.py::test_a_standby_that_merges_two_batches_leaves_no_alert[keystore-unknown_sat1]'
+    tests/test_wallet_combinations.py::test_an_unreconciled_queue_is_counted_after_a_restart_without_a_request
+    tests/test_wallet_combinations.py::test_what_has_not_ended_is_counted_after_a_restart_without_a_request
+    tests/test_wallet_copies.py::test_wallets_that_go_back_with_their_chain_are_no_copies
+    'tests/test_wallet_failover.py::test_a_final_deposit_stays_while_the_node_of_the_standby_lags_and_goes_with_a_revert[keystore]'
+    tests/test_wallet_limits.py::test_a_cold_wallet_finds_a_late_address_with_a_higher_limit
+    tests/test_wallet_limits.py::test_a_page_of_payouts_ends_after_20_000_that_do_not_match
+    tests/test_wallet_limits.py::test_an_address_beyond_index_10_000_is_verified_and_signs
+    tests/test_wallet_limits.py::test_an_offline_signer_follows_the_change_of_a_shared_wallet_past_index_10_000
+    tests/test_wallet_limits.py::test_the_200_001st_label_is_stored
+    tests/test_wallet_networks.py::test_a_command_never_uses_the_network_that_has_taken_the_port_of_its_own
+    tests/test_wallet_networks.py::test_a_database_that_names_no_network_waits_for_the_one_with_its_history
+    tests/test_wallet_networks.py::test_a_network_takes_its_records_from_a_database_that_served_several
+    tests/test_wallet_networks.py::test_a_network_that_is_recreated_with_the_same_blocks_is_another_one
+    tests/test_wallet_networks.py::test_a_new_address_follows_those_that_were_paid_or_labelled_elsewhere
+    tests/test_wallet_networks.py::test_a_running_service_uses_its_network_and_follows_a_revert
+    tests/test_wallet_networks.py::test_a_test_can_repeat_its_steps_after_each_revert
+    tests/test_wallet_networks.py::test_networks_share_addresses_and_labels_but_not_payments
+    tests/test_wallet_networks.py::test_what_a_revert_undid_stays_undone
+    tests/test_webhooks.py::test_a_receiver_can_delay_and_pause_delivery_and_the_user_can_resend_and_skip
+    tests/test_webhooks.py::test_a_wallets_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked
+    tests/test_webhooks.py::test_sequence_numbers_continue_after_a_revert
+    tests/test_webhooks.py::test_the_balance_from_events_equals_the_chain
+    tests/test_webhooks.py::test_the_same_block_after_a_revert_is_confirmed_under_a_new_id
+    tests/test_wrong_guesses.py::test_root_leaves_no_file_in_a_services_directory
 )
 
-# Parts of the names of Rust tests.
+# Parts of the names of Rust tests. With `--exact`, nextest 0.9.143 would skip none.
 long_rust_tests=(
-    compare::raft_and_paxos_tolerate_a_crashed_minority
+    amendments::a_watch_only_wallet_does_rbf_cpfp_and_cancellation_with_a_cold_signer
+    backups::the_service_and_the_command_line_restore_each_others_backups
+    bft_member_memory_grows_only_with_the_utxo_set
+    bitcoind::programs::ten_instances_run_at_once_and_only_connected_ones_share_blocks
+    bitcoind::wallet::wallets_of_every_address_type_survive_a_kill
+    command_line::a_psbt_without_previous_transactions_is_signed_once_the_explorer_has_told_them
+    command_line::a_signed_payment_that_was_not_sent_has_its_own_exit_code
+    compare::heartbeats_do_not_count_as_messages_of_a_block
+    compare::raft_and_paxos_tolerate_a_crashed_minority_and_no_byzantine_leader
+    consolidation::psbts_are_split_by_size_and_reserve_their_coins
     damage::no_flipped_bit_of_the_database_is_ever_served
-    dist::archive_and_package_hold_programs
-    kept_payments::wallet_views_are_consistent_after_random_payments
+    declared::a_config_file_gives_a_deterministic_network_and_funds_its_wallets_once
+    declared::a_load_test_needs_no_blocks_and_reports_refused_payments
+    declared::an_added_node_syncs_under_pos_and_raft
+    dist::archive_and_package_hold_programs_pages_completions_and_licences
+    engines::bft
+    engines::paxos
+    engines::pos
+    exchange::an_exchange_pays_restores_its_backup_and_stakes
+    exercises::every_exercise_has_its_expected_results
+    failover::a_forced_membership_change_halts_the_network_and_status_reports_why
+    failover::faucet_miner_and_explorer_fail_over_while_their_node_is_down
+    failover::under_bft_and_pos_setting_time_is_refused_and_invalidation_requires_the_token
+    failover::without_a_quorum_commands_report_the_reachable_and_required_member_counts
+    faucet::coins_can_be_spent_as_soon_as_wait_returns
+    faucet::many_payments_need_no_block
+    faucet::with_manual_mining_wait_mines_one_block
+    faults::a_node_receives_every_block_despite_latency_and_message_loss
+    faults::a_stopped_paused_or_killed_node_catches_up_when_it_returns
+    faults::restarted_and_added_nodes_do_not_bypass_a_delay
+    fee_rates::a_payout_waits_for_ancestors_that_would_make_its_fee_too_high
+    fee_rates::replacements_and_children_reach_the_rate_with_their_ancestors
+    fee_rates::the_fee_for_own_ancestors_counts_toward_the_limit_of_a_payment_but_not_of_its_bump
+    final_blocks::the_rescan_that_the_hint_names_gives_up_only_a_block_that_is_lost
+    gap_limits::a_copy_finds_a_payment_beyond_the_default_gap_by_the_limit_in_its_file
+    holdings::delete_names_stake_and_contracts_and_its_hint_works_as_printed
+    holdings::recovery_finds_stake_and_says_what_seed_words_do_not_restore
+    imports::a_recovery_key_spends_and_bumps_the_coins_whose_timelock_has_expired
+    imports::imported_multisig_and_liana_wallets_pay_and_bump_and_their_psbts_have_global_xpubs
+    imports::the_command_that_opens_another_recovered_account_finds_its_coins
+    kept_payments::wallet_views_are_consistent_after_random_payments_replacements_and_reorganizations
+    killed_service::a_co_signed_spend_is_the_same_after_its_service_is_killed_at_any_write
+    limits::stacks
+    linearizability::bft
+    linearizability::paxos
+    members::a_member_catches_up_across_two_full_blocks
+    messages::a_text_is_signed_and_verified_over_rest
+    messages::reserves_are_proven_until_they_are_spent
+    mine::an_interrupted_command_stops_mining_and_lets_the_next_step_run
+    mine::mining_101_blocks_leaves_the_difficulty_of_the_default_network_unchanged
+    network_page::demo_wallets_stake_and_take_their_stake_back
+    network_page::partitions::a_minority_of_members_stalls_while_the_majority_finalizes
+    network_page::partitions::only_a_side_with_more_than_two_thirds_of_the_validators_finalizes
+    networks::a_search_finds_a_reproducible_fork_of_raft_with_byzantine_members
+    networks::random_faults::under_bft
+    networks::random_faults::under_dpos
     networks::random_faults::under_paxos
     networks::random_faults::under_pos
+    networks::random_faults::under_raft
     networks::random_faults::under_raft_with_four_members
-    small_dpos_networks_with_restored_keys_and_handovers
+    opcodes::validation_of_random_scripts_matches_core
+    options::an_option_that_cannot_be_applied_is_refused
+    paying::a_broadcast_that_hangs_over_rest_ends_with_the_txid_before_the_request_times_out
+    process::consensus::kills::a_kill_during_a_1200_block_reorganization_leaves_the_old_or_the_new_chainstate
+    process::consensus::kills_in_sync::a_node_killed_during_sync_restarts_with_a_utxo_set_that_matches_its_tip
+    process::members::a_member_votes_again_after_a_reindex_and_after_a_full_disk
+    process::members::a_network_is_restored_from_backups_of_different_ages
+    process::recovery::one_of_three_paxos_members_recovers_with_a_new_one
+    process::recovery::one_of_three_raft_members_recovers
+    random_bytes_and_damaged_seeds_pass_every_target
+    records::recovery_works_with_other_explorers_and_without_one
+    records::the_cli_preserves_file_contents_and_applies_a_retried_write_once
+    recovery::a_member_that_is_elected_after_a_snapshot_builds_on_the_last_decided_block
+    recovery::a_recovery_needs_no_handover_from_the_lost_validators
+    repeated_spends::a_repeated_multisig_spend_returns_the_same_psbt_as_the_chain_advances
+    replacing::stake_transactions_are_fee_bumped
+    rest::peers::sealed::an_unverified_claim_stops_holding_validators_back_and_is_reported_with_the_clock
+    rest::peers::sync::old_blocks_are_requested_from_peers_that_have_not_pruned_them
+    restarts::after_a_long_history_a_restarted_node_decides_like_one_that_never_stopped
+    retries::a_repeat_returns_a_psbt_fee_bump_from_a_locked_wallet_without_its_explorer
+    retries::a_sweep_whose_source_has_left_the_network_is_not_in_the_balance
+    retries::sweeps_and_unbondings_are_sent_again_after_a_reorganization
+    scenario::a_partition_a_delay_and_a_killed_node_give_the_same_blocks_each_time
+    sealed_faults::after_a_revert_validators_seal_and_finalize_again
+    sealed_faults::validators_seal_on_both_sides_of_a_partition_and_finalize_after_it_heals
+    service_psbts::coins_of_what_is_given_up_are_free_at_once
+    settled_history::random_histories_and_reorganizations_give_the_results_of_a_complete_wallet
+    shared_wallet::a_cosigner_without_the_shared_wallet_is_told_to_import_it
+    shared_wallet::a_shared_wallet_pays_at_once_where_enough_keys_are
+    shared_wallet::ten_thousand_coins_are_counted_and_spent
+    shared_wallet::the_definition_reaches_others_as_a_file_and_stake_is_refused
+    shared_wallet::two_of_three_people_pay_from_their_shared_wallet
+    shared_wallet::what_was_signed_for_is_remembered_by_each_signer
+    slashing::small_dpos_networks_have_all_properties_after_a_slashing
+    small_dpos_networks_have_all_properties
+    small_dpos_networks_whose_handovers_need_votes_have_all_properties
+    small_dpos_networks_with_restored_keys_and_handovers_that_need_votes_have_all_properties
+    small_dpos_networks_with_restored_keys_have_all_properties
     spends::validation_of_every_spend_type_matches_core
-    varied_plans::the_report_of_a_varied_plan_agrees
+    stamps::a_receipt_follows_fee_bumps_and_reorganizations
+    taproot::keys_of_every_length_in_tapscript
+    taproot::op_success_in_any_position_matches_core
+    varied_exercises::the_figures_of_a_varied_exercise_agree_with_each_other
+    varied_plans::the_report_of_a_varied_plan_agrees_with_its_trace
 )

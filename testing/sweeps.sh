@@ -18,12 +18,12 @@ exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/re
 
 # What CI leaves out of ./test.sh --all. A contributor who has run that needs neither.
 sweep long-rust-tests 'the Rust tests in testing/long-tests.sh' \
-    'crates/bitcoin/ crates/chain/ crates/consensus/ crates/node/ lab/ migrations/ wallet/hot/ testing/differential/ xtask/ packaging/ testing/long-tests.sh' \
+    'crates/ services/ wallet/ synod/ lab/ migrations/ testing/differential/ testing/fuzz-targets/ xtask/ packaging/ testing/long-tests.sh' \
     '"${rust_tests[@]}" "${with_core[@]}" --tests -- "${long_rust_tests[@]}"'
 # Their other engines belong to the sweep `engines`.
 sweep long-acceptance-tests 'the acceptance tests in testing/long-tests.sh' \
-    'services/ wallet/ synod/ migrations/ clients/ openapi/ examples/shop/ docs/testing.md docs/remote.md Dockerfile docker testing/long-tests.sh' \
-    'SYNOD_ALL_ENGINES= acceptance "${long_acceptance_tests[@]}" -n 2'
+    'crates/ services/ wallet/ synod/ lab/ migrations/ clients/ openapi/ examples/ docs/ Dockerfile docker testing/long-tests.sh' \
+    'SYNOD_ALL_ENGINES= acceptance "${long_acceptance_tests[@]}" -n 3'
 
 # Sweeps with a build of their own.
 sweep lightning 'a channel, the generated client and the page of the Lightning service' \

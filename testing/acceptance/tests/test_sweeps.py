@@ -42,9 +42,12 @@ def test_every_command_names_files_that_exist_and_variables_that_a_test_reads(fi
     assert set(re.findall(r"(SYNOD_\w+)=", commands)) - set(read) == set()
 
 
+def long_tests():
+    return script('source testing/long-tests.sh; printf "%s\\n" "${long_acceptance_tests[@]}" "${long_rust_tests[@]}"').stdout.splitlines()
+
+
 def test_every_long_test_exists(files):
-    printed = script('source testing/long-tests.sh; printf "%s\\n" "${long_acceptance_tests[@]}" "${long_rust_tests[@]}"')
-    listed = printed.stdout.splitlines()
+    listed = long_tests()
     assert listed
     for name in listed:
         file, _, test = name.partition("[")[0].partition("::")
@@ -52,6 +55,16 @@ def test_every_long_test_exists(files):
             assert f"def {test}" in (ROOT / "testing/acceptance" / file).read_text(), name
         else:
             assert run("git", "grep", "-q", f"fn {name.split('::')[-1]}", "--", "*.rs").returncode == 0, name
+
+
+@pytest.mark.parametrize("page", ["guarantees.md", "attacks.md"])
+def test_ci_keeps_a_test_of_each_row(page):
+    left_out = {it.split("::")[-1] for it in long_tests()}
+    for file in [it for it in left_out if it.endswith(".py")]:
+        left_out.update(re.findall(r"def (test_\w+)", (ROOT / "testing/acceptance" / file).read_text()))
+    last_cells = re.findall(r"^\|.*\|(.*`.*)\|$", (ROOT / "testing" / page).read_text(), re.MULTILINE)
+    rows = [{it.split("::")[-1] for it in re.findall(r"`(.+?)`", cell)} for cell in last_cells]
+    assert rows and [it for it in rows if it <= left_out] == []
 
 
 def test_the_list_has_each_name_once():
