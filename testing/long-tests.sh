@@ -1,5 +1,5 @@
 # The tests that CI leaves to `./test.sh --all` and the sweeps `long-rust-tests` and `long-acceptance-tests`,
-# so that it ends in time on a slow machine. contributing/tests.md says which tests belong here.
+# so that it ends in time on a slow machine. contributing/tests.md says which tests may go here.
 
 # Files, tests or cases, as pytest names them.
 long_acceptance_tests=(
@@ -13,7 +13,8 @@ long_acceptance_tests=(
     tests/test_bitcoind_frameworks.py::test_core_lightnings_fixture_reorganizes
     tests/test_bitcoind_parameters.py
     tests/test_browser.py::test_pages_are_clean_at_any_width_and_in_any_theme
-    tests/test_busy_wallet.py::test_a_copy_finds_change_behind_the_gap_that_0_6_0_has_left
+    tests/test_browser.py::test_pages_are_small
+    tests/test_browser.py::test_twenty_tabs_load_and_stay_live
     tests/test_busy_wallet.py::test_a_loop_of_200_waiting_payments_succeeds_on_a_test_network_that_mines_by_itself
     tests/test_busy_wallet.py::test_a_payment_waits_if_a_recipient_has_filled_its_chain
     tests/test_busy_wallet.py::test_a_rename_ends_running_requests_without_an_internal_error_or_a_false_refusal
@@ -36,7 +37,6 @@ long_acceptance_tests=(
     tests/test_cold_treasury.py::test_a_bump_without_a_rate_reaches_the_next_block_and_signers_need_no_option
     tests/test_cold_treasury.py::test_missing_funds_are_stated_in_the_figures_of_the_balance
     tests/test_cold_treasury.py::test_retiring_again_does_not_report_the_coins_of_the_first_file_as_left
-    tests/test_cold_treasury.py::test_retiring_moves_coins_with_their_labels_and_names_the_rest
     tests/test_cold_treasury.py::test_the_explorer_finalizes_a_signed_psbt_before_it_sends_it
     tests/test_command_tree.py::test_no_command_uses_another_network_than_that_of_its_data_option
     tests/test_containers.py::test_a_payout_is_kept_until_another_is_named_and_a_wrong_one_is_said
@@ -45,9 +45,8 @@ long_acceptance_tests=(
     tests/test_containers.py::test_the_profile_of_an_engine_pays_also_without_one_of_those_who_make_blocks
     tests/test_containers.py::test_the_shop_passes_from_its_own_container_against_the_test_network
     tests/test_contract_cases.py::test_status_notes_and_spends_follow_the_chain
-    tests/test_contract_guards.py::test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are
+    'tests/test_contract_guards.py::test_a_funding_that_is_signed_too_late_is_not_broadcast_but_a_repeat_and_a_fee_bump_are[typed]'
     tests/test_contract_guards.py::test_the_fee_bump_of_a_recurring_payment_is_no_further_repeat
-    tests/test_contract_guards.py::test_the_funding_of_a_watch_only_wallet_is_checked_when_it_is_broadcast
     'tests/test_contracts.py::test_an_escrow_pays_out_when_two_have_signed[buyer-seller]'
     'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/bitcoind.md]'
     'tests/test_docs.py::test_the_commands_of_a_page_work_one_after_the_other[docs/coin.md-mining]'
@@ -79,7 +78,6 @@ long_acceptance_tests=(
     tests/test_exchange_accounts.py
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[pos:301:60:]'
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[pow:48209:4:hints]'
-    'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:2:16:careless]'
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:385:15:no-fees]'
     'tests/test_exchange_features.py::test_every_payment_ends_or_alerts[raft:49581:4:]'
     tests/test_exchange_kits.py
@@ -182,8 +180,6 @@ long_acceptance_tests=(
     tests/test_wallet_limits.py::test_an_offline_signer_follows_the_change_of_a_shared_wallet_past_index_10_000
     tests/test_wallet_limits.py::test_the_200_001st_label_is_stored
     tests/test_wallet_networks.py::test_a_command_never_uses_the_network_that_has_taken_the_port_of_its_own
-    tests/test_wallet_networks.py::test_a_database_that_names_no_network_waits_for_the_one_with_its_history
-    tests/test_wallet_networks.py::test_a_network_takes_its_records_from_a_database_that_served_several
     tests/test_wallet_networks.py::test_a_network_that_is_recreated_with_the_same_blocks_is_another_one
     tests/test_wallet_networks.py::test_a_new_address_follows_those_that_were_paid_or_labelled_elsewhere
     tests/test_wallet_networks.py::test_a_running_service_uses_its_network_and_follows_a_revert
@@ -254,12 +250,10 @@ long_rust_tests=(
     network_page::partitions::a_minority_of_members_stalls_while_the_majority_finalizes
     network_page::partitions::only_a_side_with_more_than_two_thirds_of_the_validators_finalizes
     networks::a_search_finds_a_reproducible_fork_of_raft_with_byzantine_members
-    networks::random_faults::under_bft
     networks::random_faults::under_dpos
     networks::random_faults::under_paxos
     networks::random_faults::under_pos
     networks::random_faults::under_raft
-    networks::random_faults::under_raft_with_four_members
     opcodes::validation_of_random_scripts_matches_core
     options::an_option_that_cannot_be_applied_is_refused
     paying::a_broadcast_that_hangs_over_rest_ends_with_the_txid_before_the_request_times_out
@@ -295,7 +289,6 @@ long_rust_tests=(
     shared_wallet::what_was_signed_for_is_remembered_by_each_signer
     slashing::small_dpos_networks_have_all_properties_after_a_slashing
     small_dpos_networks_have_all_properties
-    small_dpos_networks_whose_handovers_need_votes_have_all_properties
     small_dpos_networks_with_restored_keys_and_handovers_that_need_votes_have_all_properties
     small_dpos_networks_with_restored_keys_have_all_properties
     spends::validation_of_every_spend_type_matches_core

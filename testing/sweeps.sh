@@ -18,11 +18,11 @@ exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/re
 
 # What CI leaves out of ./test.sh --all. A contributor who has run that needs neither.
 sweep long-rust-tests 'the Rust tests in testing/long-tests.sh' \
-    'crates/ services/ wallet/ synod/ lab/ migrations/ testing/differential/ testing/fuzz-targets/ xtask/ packaging/ testing/long-tests.sh' \
+    'crates/ services/ wallet/ synod/ lab/ migrations/ docs/*agreement.md testing/differential/ testing/faults/ testing/fuzz-targets/ testing/harness/ xtask/ packaging/ testing/long-tests.sh' \
     '"${rust_tests[@]}" "${with_core[@]}" --tests -- "${long_rust_tests[@]}"'
 # Their other engines belong to the sweep `engines`.
 sweep long-acceptance-tests 'the acceptance tests in testing/long-tests.sh' \
-    'crates/ services/ wallet/ synod/ lab/ migrations/ clients/ openapi/ examples/ docs/ Dockerfile docker testing/long-tests.sh' \
+    'crates/ services/ wallet/ synod/ lab/ migrations/ clients/ openapi/ examples/ docs/ packaging/ Dockerfile docker testing/acceptance/ testing/long-tests.sh' \
     'SYNOD_ALL_ENGINES= acceptance "${long_acceptance_tests[@]}" -n 3'
 
 # Sweeps with a build of their own.

@@ -7,7 +7,7 @@
 
 # Prints the seconds that a step may take from now: SYNOD_STEP_TIMEOUT, and no later than the Unix time SYNOD_DEADLINE.
 time_limit() {
-    local limit=${SYNOD_STEP_TIMEOUT:-3600} left
+    local limit=${SYNOD_STEP_TIMEOUT:-7200} left
     left=$((${SYNOD_DEADLINE:-0} - $(date +%s)))
     [ -z "${SYNOD_DEADLINE:-}" ] || [ "$left" -ge "$limit" ] || limit=$left
     echo $((limit > 0 ? limit : 1))

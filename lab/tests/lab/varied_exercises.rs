@@ -22,7 +22,7 @@ const VALUES: [(&str, &[&str]); 13] = [
     ("--bursts", &["1"]),
 ];
 
-/// Checks an even sample of the cases, and names all that fail: a tenth in CI, all in the sweep `varied-exercises`.
+/// Checks an even sample of the cases, and names all that fail: a tenth by default, all in the sweep `varied-exercises`.
 pub(crate) fn check_sample(cases: &[String], check: fn(&str)) {
     let percent: u64 = synod_harness::sweep_size("SYNOD_VARIED_PERCENT", 10);
     let numbered = (0..).zip(cases);

@@ -42,29 +42,34 @@ def test_every_command_names_files_that_exist_and_variables_that_a_test_reads(fi
     assert set(re.findall(r"(SYNOD_\w+)=", commands)) - set(read) == set()
 
 
-def long_tests():
-    return script('source testing/long-tests.sh; printf "%s\\n" "${long_acceptance_tests[@]}" "${long_rust_tests[@]}"').stdout.splitlines()
+def long_tests(kind):
+    return script(f'source testing/long-tests.sh; printf "%s\\n" "${{long_{kind}_tests[@]}}"').stdout.splitlines()
 
 
 def test_every_long_test_exists(files):
-    listed = long_tests()
-    assert listed
-    for name in listed:
+    assert long_tests("acceptance") and long_tests("rust")
+    for name in long_tests("acceptance"):
         file, _, test = name.partition("[")[0].partition("::")
-        if file.endswith(".py"):
-            assert f"def {test}" in (ROOT / "testing/acceptance" / file).read_text(), name
-        else:
-            assert run("git", "grep", "-q", f"fn {name.split('::')[-1]}", "--", "*.rs").returncode == 0, name
+        assert f"def {test}" in (ROOT / "testing/acceptance" / file).read_text(), name
+    functions = run("git", "grep", "-ohE", "fn [a-z0-9_]+", "--", "*.rs").stdout
+    assert [it for it in long_tests("rust") if f"fn {it.split('::')[-1]}" not in functions] == []
 
 
-@pytest.mark.parametrize("page", ["guarantees.md", "attacks.md"])
-def test_ci_keeps_a_test_of_each_row(page):
-    left_out = {it.split("::")[-1] for it in long_tests()}
-    for file in [it for it in left_out if it.endswith(".py")]:
-        left_out.update(re.findall(r"def (test_\w+)", (ROOT / "testing/acceptance" / file).read_text()))
-    last_cells = re.findall(r"^\|.*\|(.*`.*)\|$", (ROOT / "testing" / page).read_text(), re.MULTILINE)
-    rows = [{it.split("::")[-1] for it in re.findall(r"`(.+?)`", cell)} for cell in last_cells]
-    assert rows and [it for it in rows if it <= left_out] == []
+def test_ci_keeps_a_test_of_each_guarantee_and_attack():
+    options = ["-p", "no:cacheprovider", "--collect-only", "-q", *(f"--deselect={it}" for it in long_tests("acceptance"))]
+    # pytest matches --deselect against names that begin at its root directory.
+    collected = run(sys.executable, "-m", "pytest", "--rootdir=testing/acceptance", "testing/acceptance/tests", *options).stdout
+    kept_python = set(re.findall(r"::(test_\w+)", collected))
+    left_out_rust = {it.split("::")[-1] for it in long_tests("rust")}
+
+    def is_kept(test):
+        name = test.split("::")[-1]
+        return name in kept_python if name.startswith("test_") else name not in left_out_rust
+
+    for page in ("guarantees.md", "attacks.md"):
+        last_cells = re.findall(r"^\|.*\|(.*`.*)\|$", (ROOT / "testing" / page).read_text(), re.MULTILINE)
+        assert last_cells
+        assert [it for it in last_cells if not any(map(is_kept, re.findall(r"`(.+?)`", it)))] == []
 
 
 def test_the_list_has_each_name_once():
