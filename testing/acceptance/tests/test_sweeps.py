@@ -60,11 +60,11 @@ def test_ci_keeps_a_test_of_each_guarantee_and_attack():
     # pytest matches --deselect against names that begin at its root directory.
     collected = run(sys.executable, "-m", "pytest", "--rootdir=testing/acceptance", "testing/acceptance/tests", *options).stdout
     kept_python = set(re.findall(r"::(test_\w+)", collected))
-    left_out_rust = {it.split("::")[-1] for it in long_tests("rust")}
+    left_out_rust = tuple(it.split("::")[-1] for it in long_tests("rust"))
 
     def is_kept(test):
         name = test.split("::")[-1]
-        return name in kept_python if name.startswith("test_") else name not in left_out_rust
+        return name in kept_python if name.startswith("test_") else not name.startswith(left_out_rust)
 
     for page in ("guarantees.md", "attacks.md"):
         last_cells = re.findall(r"^\|.*\|(.*`.*)\|$", (ROOT / "testing" / page).read_text(), re.MULTILINE)
