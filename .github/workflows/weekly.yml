@@ -9,6 +9,23 @@ permissions:
   contents: read
 
 jobs:
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny
+      # All workspaces share deny.toml, and none has every crate that it names.
+      - shell: bash
+        run: |
+          git ls-files ':(glob)**/Cargo.lock' | sed 's/lock$/toml/' |
+            xargs --verbose -I {} cargo deny --locked --workspace --manifest-path {} check --allow advisory-not-detected advisories
+
   list:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
