@@ -2,13 +2,9 @@
 default:
     @just --list
 
-# Formatting, lints and all tests; writes nothing.
+# The queue of lints, tests and sweeps, on the last commit.
 ci:
     .ci/run
-
-# The same without Bitcoin Core's code and third-party clients.
-quick:
-    ./test.sh --quick
 
 # One crate's tests, with the dependencies that test.sh has built: `just test synod-node --lib`.
 test CRATE *ARGS:

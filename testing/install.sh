@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what the tests need and this machine lacks; with --quick, only what the Rust tests need; with --cluster, what the sweep `kubernetes` adds;
+# Installs what the tests need and this machine lacks; with --cluster, what the sweep `kubernetes` adds;
 # with --firefox, what the sweep `firefox` adds.
 # System packages come from apt-get, after a confirmation on a terminal. Without apt-get, or with SYNOD_NO_PACKAGES=1, they are only listed.
 # A failure here is not fatal: the tests report what is missing.
@@ -99,13 +99,6 @@ cargo fetch --locked || echo "could not fetch all crates; continuing without"
 packages=()
 lacks cc && packages+=(build-essential)
 lacks curl && packages+=(curl)
-if [ "${1:-}" = --quick ]; then
-    # The list of new packages may belong to a full installation that runs beside this one.
-    [ ${#packages[@]} -gt 0 ] || trap - EXIT
-    install_packages "${packages[@]}"
-    exit
-fi
-
 lacks c++ && packages+=(g++)
 python3 -c 'import venv, ensurepip' 2>/dev/null || packages+=(python3 python3-venv)
 lacks node && packages+=(nodejs npm)

@@ -1,11 +1,12 @@
-# The list of sweeps: tests that take too long for CI. testing/sweep-runner.sh reads it, and defines the functions that the commands call.
+# The list of sweeps: the long tests. testing/commands.sh defines the functions that their commands call.
 #
-#   sweep NAME DESCRIPTION PATHS COMMAND
+#   sweep NAME DESCRIPTION PATHS COMMAND [SCALE]
 #
 # PATHS are the files that the sweep guards, as prefixes in which * matches any text. The acceptance files that COMMAND names count too.
 # In COMMAND, `$(scaled N)` is N times --scale, and `$seed` is --seed, or 1.
+# With SCALE, the sweep is in the queue at that scale and with the seed 1. Add it once the sweep has passed so, in about three minutes.
 
-previous_release=64d847f9
+previous_release=60f1bf88
 # A short, seeded run shows that every target builds and starts; it needs no optimization.
 fuzzer=(env CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_DEBUG=false testing/fuzz/run.sh)
 earlier_programs="a folder with the previous release's programs"
@@ -15,15 +16,6 @@ database='crates/node/sqlite/ crates/node/storage/ migrations/node/'
 operations='services/validator/src/ services/node/src/tools services/node/src/stake services/node/src/amendments'
 wallet='wallet/hot/ services/wallet/ migrations/wallet/'
 exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/replicated_volume.py testing/faults/src/replica.c"
-
-# What CI leaves out of ./test.sh --all. A contributor who has run that needs neither.
-sweep long-rust-tests 'the Rust tests in testing/long-tests.sh' \
-    'crates/ services/ wallet/ synod/ lab/ migrations/ docs/*agreement.md testing/differential/ testing/faults/ testing/fuzz-targets/ testing/harness/ xtask/ packaging/ testing/long-tests.sh' \
-    '"${rust_tests[@]}" "${with_core[@]}" --tests -- "${long_rust_tests[@]}"'
-# Their other engines belong to the sweep `engines`.
-sweep long-acceptance-tests 'the acceptance tests in testing/long-tests.sh' \
-    'crates/ services/ wallet/ synod/ lab/ migrations/ clients/ openapi/ examples/ docs/ packaging/ Dockerfile docker testing/acceptance/ testing/long-tests.sh' \
-    'SYNOD_ALL_ENGINES= acceptance "${long_acceptance_tests[@]}" -n 3'
 
 # Sweeps with a build of their own.
 sweep lightning 'a channel, the generated client and the page of the Lightning service' \
@@ -37,19 +29,19 @@ sweep regtest-suites 'third-party test suites against the drop-in bitcoind and e
     'testing/compat/run.sh'
 sweep fuzzer 'every fuzz target under libFuzzer' \
     'testing/fuzz crates/bitcoin/ crates/chain/seal/ crates/chain/chainspec/ crates/records/ crates/references/ wallet/core/' \
-    'FUZZ_OPTIONS="-seed=$seed -runs=$(scaled 200)" as_one_test "${fuzzer[@]}" $(scaled 10)'
+    'FUZZ_OPTIONS="-seed=$seed -runs=$(scaled 200)" "${fuzzer[@]}" $(scaled 10)'
 sweep api-documentation 'cargo doc, without warnings' \
     'crates/api/ crates/testkit/ clients/rust/ */lib.rs' \
-    'RUSTDOCFLAGS="-D warnings" as_one_test cargo doc --workspace --locked --no-deps --keep-going'
+    'RUSTDOCFLAGS="-D warnings" cargo doc --workspace --locked --no-deps --keep-going'
 sweep install 'the documented ways to cargo install synod; optimized builds' \
     'rust-toolchain.toml synod/Cargo.toml' \
-    'needs_name; SYNOD_INSTALL=1 acceptance test_install.py'
+    'SYNOD_INSTALL=1 acceptance test_install.py'
 sweep low-work-headers 'ten million low-work headers; an optimized build' \
     'crates/node/core/src/*header' \
-    'needs_name; crate synod-node-core --release --test node_core -- --ignored p01_ten_million'
+    'crate synod-node-core --release --test node_core -- --ignored p01_ten_million'
 sweep lightning-kills 'Lightning nodes killed during payments' \
     'services/lightning/' \
-    'needs_name; SYNOD_CHANNEL_KILLS=$(scaled 120) services/lightning/test.sh -s -k test_kills'
+    'SYNOD_CHANNEL_KILLS=$(scaled 120) services/lightning/test.sh -s -k test_kills'
 
 # Earlier releases.
 sweep released-data 'the stored data of every release' \
@@ -92,7 +84,7 @@ sweep long-sync 'disk space, bytes written and CPU time of a sync' \
     'SYNOD_SYNC_BLOCKS=$(scaled 20000 20000) acceptance test_standalone_nodes.py -k in_proportion'
 
 # Consensus and its operation.
-sweep engines 'the tests that CI runs under one stake engine and one member engine, under the others too' \
+sweep engines 'the tests that otherwise run under one stake engine and one member engine, under the others too' \
     "$consensus synod/src/up synod/src/data_dir synod/src/control examples/shop/ testing/acceptance/tests/engine_selection.py" \
     'crate synod --test synod -- --ignored && acceptance tests -m ci_engines -n 2'
 sweep simulated-faults 'random faults and slow periods in simulated networks of each engine' \
@@ -160,7 +152,7 @@ sweep testnet-image "the test network's image: options, restarts, the rest of it
     'SYNOD_TESTNET_IMAGE=1 acceptance test_testnet_image.py'
 sweep kubernetes 'the Helm chart and its manual on a real cluster, whose pods fail while a client pays; needs root' \
     'packaging/helm/ docs/kubernetes.md testing/acceptance/cluster/ testing/acceptance/tests/cluster services/node/src/http/chain/committed' \
-    'needs_name; testing/install.sh --cluster; SYNOD_KUBERNETES_SEED=$seed acceptance test_kubernetes.py'
+    'testing/install.sh --cluster; SYNOD_KUBERNETES_SEED=$seed acceptance test_kubernetes.py'
 
 # Explorer and JSON-RPC.
 sweep themes 'every page of the explorer in every theme' \
@@ -275,4 +267,4 @@ sweep stake-operations 'every stake operation by CLI, curl and cold key' \
     'SYNOD_STAKE_ALL_WAYS=1 acceptance test_stake_lifecycle.py -k "not one_review"'
 sweep stake-rewards "a month of a cold delegator's rewards" \
     'wallet/*stak' \
-    'needs_name; SYNOD_REWARD_BLOCKS=$(scaled 65000) acceptance test_stake_lifecycle.py -k one_review'
+    'SYNOD_REWARD_BLOCKS=$(scaled 65000) acceptance test_stake_lifecycle.py -k one_review'

@@ -12,19 +12,22 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    # The tests install Debian's packages, and create network namespaces and containers.
+    container:
+      image: rust:1.95-bookworm
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+          # The recent commits decide which jobs go first.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/rust
-      - name: Formatting and Clippy
-        run: ./test.sh --lint
-      - name: All Rust tests, with the layer check and the wallet's integration tests
-        run: ./test.sh --quick
-      - name: Open the data of earlier releases
-        run: SYNOD_JUNIT=$PWD/target/reports/releases.xml testing/acceptance/run.sh tests -n 2 -k test_release
+      - run: testing/vectors.sh
+      - run: ./test.sh --for 60
       - uses: actions/upload-artifact@v7
-        if: ${{ !cancelled() }}
+        if: ${{ failure() }}
         with:
-          name: junit
+          name: logs
           path: target/reports

@@ -39,7 +39,7 @@ jobs:
         shell: bash
         run: |
           sweeps=$(./test.sh --sweep | awk -v seed="${GITHUB_RUN_NUMBER}000" '!/\(needs / { print "--sweep " $1 (/\[--seed\]/ ? " --seed " seed : "") }')
-          echo "modes=$(jq -Rnc '["--all", "--lint-separate", inputs]' <<<"$sweeps")" >>"$GITHUB_OUTPUT"
+          echo "modes=$(jq -Rnc '["--all", inputs]' <<<"$sweeps")" >>"$GITHUB_OUTPUT"
 
   # A runner has six hours and 14 GB of disk, so each sweep gets its own.
   test:
@@ -67,10 +67,8 @@ jobs:
           save-cache: ${{ matrix.mode == '--all' }}
       - run: testing/vectors.sh
       - run: ./test.sh ${{ matrix.mode }}
-        env:
-          SYNOD_STEP_TIMEOUT: 14400
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
-          name: junit ${{ matrix.mode }}
+          name: logs ${{ matrix.mode }}
           path: target/reports

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Builds the Lightning service, checks it, and plays what its channels must survive on running networks.
-# `./test.sh --extended` runs the checks and one channel; the rest is run by hand, since it takes long.
+# `./test.sh --sweep lightning` runs the checks and one channel.
 #
 #   services/lightning/test.sh                  everything (about half an hour after the first build)
 #   services/lightning/test.sh -k "pow or up"   as pytest selects
 #   services/lightning/test.sh -s -k old_state  shows each command that is typed
-#   services/lightning/test.sh --build          only builds and lints
 #
 # The other programs are taken from $SYNOD_BIN, else target/release or target/debug, whichever is newer.
 set -euo pipefail
@@ -18,7 +17,6 @@ build=(--locked --target-dir "$target")
 export RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings
 # With the tests, whose dependencies change the features of others: the program alone would rebuild those.
 cargo build "${build[@]}" --all-targets
-[ "${1:-}" != --build ] || exit 0
 cargo fmt --check
 cargo test "${build[@]}"
 unset RUSTC_WORKSPACE_WRAPPER CLIPPY_ARGS

@@ -7,7 +7,7 @@
 #
 # The programs are taken from $SYNOD_BIN, else target/release or target/debug, whichever is
 # newer. Everything runs on loopback, in temporary folders. Where Node.js 18 or later and npm are not installed, the
-# tests that need them are skipped. $SYNOD_JUNIT is the absolute path of a JUnit report to keep.
+# tests that need them are skipped.
 set -uo pipefail
 cd "$(dirname "$0")"
 
@@ -31,19 +31,4 @@ if command -v node >/dev/null && command -v npm >/dev/null &&
 fi
 [ "${1:-}" != --install ] || exit 0
 
-report=${SYNOD_JUNIT:-$(mktemp)}
-[ -n "${SYNOD_JUNIT:-}" ] || trap 'rm -f "$report"' EXIT
-unset SYNOD_JUNIT
-"$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r sfE --junit-xml "$report" \
-    --dist loadfile --no-loadscope-reorder "${@:-tests}"
-status=$?
-"$venv/bin/python" - "$report" <<'PYTHON'
-import sys
-import xml.etree.ElementTree as tree
-
-suite = tree.parse(sys.argv[1]).getroot().find("testsuite")
-total, skipped = int(suite.get("tests")), int(suite.get("skipped"))
-failed = int(suite.get("failures")) + int(suite.get("errors"))
-print(f"{total - failed - skipped} passed, {failed} failed, {skipped} skipped")
-PYTHON
-exit $status
+exec "$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r sfE --dist loadfile "${@:-tests}"

@@ -7,7 +7,6 @@
 #   electrumx::   ElectrumX indexes the chain, and its responses are compared with ours
 #
 #   testing/compat/run.sh [TEST ARGUMENTS]
-#   testing/compat/run.sh --build     only installs and builds
 #
 # `synod` is taken from $SYNOD_BIN, else from target/debug. No program is downloaded. The output is that of `cargo test`.
 set -euo pipefail
@@ -24,8 +23,6 @@ if ! cmp --silent requirements.txt "$venv/requirements.txt"; then
 fi
 
 source ./sources.sh
-cargo test --locked --no-run
-[ "${1:-}" != --build ] || exit 0
 
 programs=$(mktemp -d)
 trap 'rm -rf "$programs"' EXIT

@@ -2,7 +2,6 @@
 # Runs fuzz targets under libFuzzer on the stable compiler.
 #
 #   testing/fuzz/run.sh SECONDS [TARGET...]      all targets when none is named
-#   testing/fuzz/run.sh --build                  only builds
 #
 # Inputs that reach something new are kept under testing/fuzz/found/TARGET (not committed); seeds come
 # from testing/fuzz-targets/corpus. Needs a C++ compiler. With FUZZ_FEATURES=differential the target
@@ -18,7 +17,6 @@ export RUSTFLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4
 -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
 -Cllvm-args=-sanitizer-coverage-trace-compares --cfg fuzzing"
 cargo build --release --locked --target "$platform" ${FUZZ_FEATURES:+--features "$FUZZ_FEATURES"}
-[ "$seconds" != --build ] || exit 0
 program=${CARGO_TARGET_DIR:-target}/$platform/release/fuzz
 corpus=../fuzz-targets/corpus
 

@@ -71,7 +71,9 @@ fn is_in_tree(root: &Path, test: &str) -> bool {
     } else {
         "fn "
     };
-    text.contains(&format!("{keyword}{name}("))
+    // pytest names one case of a test in brackets.
+    let function = name.split_once('[').map_or(name, |(function, _)| function);
+    text.contains(&format!("{keyword}{function}("))
 }
 
 #[cfg(test)]

@@ -97,10 +97,11 @@ def wait_for(what, condition, patience=PATIENCE_S):
 def own_ports():
     """Ports below those that the system gives out, so that no other test is given one while its program starts or is down.
 
-    Where tests run in several processes, each has its own."""
+    Where tests run in several processes, each has its own. The queue of test.sh gives each job a range."""
+    start, end = map(int, os.environ.get("SYNOD_PORTS", "20000-32000").split("-"))
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-    ports = range(20_000 + worker, 32_000, workers)
+    ports = range(start + worker, end, workers)
     return random.sample(ports, len(ports))
 
 

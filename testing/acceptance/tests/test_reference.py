@@ -116,7 +116,7 @@ def test_every_guarantee_names_tests_that_exist():
     rows = re.findall(r"^\| (.*) \| (?!tests )(.*) \|$", (ROOT / "testing/guarantees.md").read_text(), re.M)
     assert claims and [claim for claim, _ in rows] == claims
     for claim, tests in rows:
-        named = set(re.findall(r"`(\w+)`", tests))
+        named = set(re.findall(r"`(?:\w+::)*(\w+)(?:\[[^]]*\])?`", tests))
         assert named and not named - defined, claim
 
 

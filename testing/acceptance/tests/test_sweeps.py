@@ -1,8 +1,10 @@
 """The list of sweeps matches the checkout, and test.sh passes the scale and the seed on."""
 
+import dataclasses
 import fnmatch
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -10,17 +12,21 @@ import pytest
 
 from network import PATIENCE_S, ROOT
 
+sys.path.append(str(ROOT / "testing"))
+from runner import catalog, job, sweeps  # noqa: E402
+
+SWEEPS = sweeps.read()
+
 
 def run(*command, **options):
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=PATIENCE_S, **options)
 
 
-def script(text, **options):
-    return run("bash", "-uo", "pipefail", "-c", f"source testing/steps.sh; source testing/sweep-runner.sh; {text}", **options)
-
-
-def column(name):
-    return script(f'printf "%s\\n" "${{sweep_{name}[@]}}"').stdout.splitlines()
+@pytest.fixture
+def result_of(tmp_path, monkeypatch):
+    """Runs a sweep with this command."""
+    monkeypatch.setenv("CARGO_TARGET_DIR", str(tmp_path))
+    return lambda command, scale="1", seed=None: job.run(sweeps.Sweep("new", "", "", command, "").job(scale, seed))
 
 
 @pytest.fixture(scope="module")
@@ -31,50 +37,21 @@ def files():
 
 
 def test_every_guarded_path_exists(files):
-    prefixes = set(" ".join(column("paths")).split())
+    jobs = [it.job("1", None) for it in SWEEPS.values()] + catalog.WRITTEN + catalog.acceptance_jobs([])[0]
+    prefixes = {path for it in jobs for path in it.paths}
     assert prefixes and [it for it in prefixes if not fnmatch.filter(files, f"{it}*")] == []
 
 
 def test_every_command_names_files_that_exist_and_variables_that_a_test_reads(files):
-    commands = " ".join(column("commands"))
+    commands = " ".join(it.command for it in SWEEPS.values())
     assert {f"testing/acceptance/tests/{it}" for it in re.findall(r"test_\w+\.py", commands)} - set(files) == set()
     read = run("git", "grep", "--untracked", "-ohE", '"SYNOD_[A-Z_]+"', "--", "*.py", "*.rs").stdout.replace('"', "").split()
     assert set(re.findall(r"(SYNOD_\w+)=", commands)) - set(read) == set()
 
 
-def long_tests(kind):
-    return script(f'source testing/long-tests.sh; printf "%s\\n" "${{long_{kind}_tests[@]}}"').stdout.splitlines()
-
-
-def test_every_long_test_exists(files):
-    assert long_tests("acceptance") and long_tests("rust")
-    for name in long_tests("acceptance"):
-        file, _, test = name.partition("[")[0].partition("::")
-        assert f"def {test}" in (ROOT / "testing/acceptance" / file).read_text(), name
-    functions = run("git", "grep", "-ohE", "fn [a-z0-9_]+", "--", "*.rs").stdout
-    assert [it for it in long_tests("rust") if f"fn {it.split('::')[-1]}" not in functions] == []
-
-
-def test_ci_keeps_a_test_of_each_guarantee_and_attack():
-    options = ["-p", "no:cacheprovider", "--collect-only", "-q", *(f"--deselect={it}" for it in long_tests("acceptance"))]
-    # pytest matches --deselect against names that begin at its root directory.
-    collected = run(sys.executable, "-m", "pytest", "--rootdir=testing/acceptance", "testing/acceptance/tests", *options).stdout
-    kept_python = set(re.findall(r"::(test_\w+)", collected))
-    left_out_rust = tuple(it.split("::")[-1] for it in long_tests("rust"))
-
-    def is_kept(test):
-        name = test.split("::")[-1]
-        return name in kept_python if name.startswith("test_") else not name.startswith(left_out_rust)
-
-    for page in ("guarantees.md", "attacks.md"):
-        last_cells = re.findall(r"^\|.*\|(.*`.*)\|$", (ROOT / "testing" / page).read_text(), re.MULTILINE)
-        assert last_cells
-        assert [it for it in last_cells if not any(map(is_kept, re.findall(r"`(.+?)`", it)))] == []
-
-
 def test_the_list_has_each_name_once():
     names = [line.split()[0] for line in run("./test.sh", "--sweep").stdout.splitlines()]
-    assert "restarts" in names and len(set(names)) == len(names)
+    assert "restarts" in names and names == re.findall(r"^sweep (\S+)", (ROOT / "testing/sweeps.sh").read_text(), re.MULTILINE)
 
 
 @pytest.mark.parametrize(
@@ -82,30 +59,44 @@ def test_the_list_has_each_name_once():
     [("", "1 5"), ("--scale 10 --seed 500", "500 50"), ("--seed=08 --scale=.4", "8 2"), ("--scale 0.001 --seed 0", "0 1")],
 )
 def test_the_scale_and_the_seed_reach_the_test(options, received, tmp_path):
-    test = "acceptance() { sh -c 'echo got $SYNOD_RESTART_FIRST_SEED $SYNOD_RESTART_SEEDS'; }"
-    done = script(f"{test}; reports={tmp_path}; name_sweep restarts; read_sweep_options {options}; run_sweep $named_sweep")
-    assert f"got {received}\n" in done.stdout
+    shutil.copytree(ROOT / "testing/runner", tmp_path / "testing/runner")
+    for name in "test.sh", "testing/commands.sh", "testing/sweeps.sh":
+        shutil.copy(ROOT / name, tmp_path / name)
+    (tmp_path / "testing/install.sh").symlink_to(shutil.which("true"))
+    with open(tmp_path / "testing/commands.sh", "a") as commands:
+        commands.write("cargo() { :; }; acceptance() { sh -c 'echo got $SYNOD_RESTART_FIRST_SEED $SYNOD_RESTART_SEEDS'; }\n")
+    done = run(tmp_path / "test.sh", "--sweep", "restarts", *options.split(), env=os.environ | {"CARGO_TARGET_DIR": str(tmp_path)})
+    assert done.returncode == 0 and f"got {received}\n" in done.stdout
 
 
-def test_a_sweep_has_the_engines_that_ci_leaves_out(tmp_path):
-    def engines(text):
-        done = script(text, env=os.environ | {"SYNOD_ALL_ENGINES": "", "CARGO_TARGET_DIR": str(tmp_path)})
-        return re.findall(r"test_steps_of_several_callers_add_up\[(\w+)\]", done.stdout)
+def test_in_the_queue_a_sweep_has_its_scale_and_one_seed(result_of, monkeypatch):
+    manual = sweeps.Sweep("manual", "", "", "echo $(scaled 50) $seed ${given_seed:-$RANDOM}", "")
+    monkeypatch.setattr(sweeps, "read", lambda: {"manual": manual, "joined": dataclasses.replace(manual, scale_in_queue="0.2")})
+    assert [job.run(it).output for it in sweeps.in_queue()] == ["10 1 1\n"]
+
+
+def test_a_sweep_has_the_engines_that_other_jobs_leave_out(result_of):
+    def engines(command):
+        return re.findall(r"test_steps_of_several_callers_add_up\[(\w+)\]", result_of(command).output)
 
     collect = f"{sys.executable} -m pytest -p no:cacheprovider --collect-only -q -m ci_engines testing/acceptance/tests/test_kit.py"
-    assert engines(collect) == ["pow", "pos", "paxos"]
-    assert engines(f"sweep new '' '' '{collect}'; run_sweep -1") == ["pow", "pos", "dpos", "bft", "raft", "paxos"]
+    assert engines(f"SYNOD_ALL_ENGINES= {collect}") == ["pow", "pos", "paxos"]
+    assert engines(collect) == ["pow", "pos", "dpos", "bft", "raft", "paxos"]
 
 
 @pytest.mark.parametrize(
     "arguments,message",
     [
         ("--sweep restart", 'no sweep named "restart"'),
-        ("--sweep restarts 10", 'unexpected argument "10"'),
-        ("--sweep restarts --scale", "--scale needs"),
-        ("--sweep restarts --scale 0", "--scale needs"),
-        ("--sweep restarts --scale 0,5", "--scale needs"),
-        ("--extended --seed -1", "--seed needs"),
+        ("--sweep restarts 10", "unrecognized arguments: 10"),
+        ("--sweep restarts --scale", "--scale: expected one argument"),
+        ("--sweep restarts --scale 0", "--scale: needs"),
+        ("--sweep restarts --scale 0,5", "--scale: needs"),
+        ("--sweep restarts --seed -1", "--seed: needs"),
+        ("--all --seed 2", "--seed belongs to --sweep NAME"),
+        ("--for soon", "--for: needs a whole number of minutes"),
+        ("--for 10 --all", "not allowed with"),
+        ("--quick", "one of the arguments --all --for --sweep is required"),
         ("--sweep dead-peers --seed 2", "takes no --seed"),
         ("--sweep dead-peers --scale 2", "takes no --scale"),
         ("--sweep rolling-upgrade", "set SYNOD_EARLIER_BIN to"),
@@ -116,7 +107,7 @@ def test_a_mistake_is_refused_before_anything_is_built(arguments, message):
     assert (done.returncode, done.stdout) == (2, "") and message in done.stderr
 
 
-@pytest.mark.parametrize("arguments", ["--help", "--sweep --help", "--sweep restarts -h", "--extended --help"])
+@pytest.mark.parametrize("arguments", ["--help", "--sweep --help", "--sweep restarts -h", "--for 10 --help"])
 def test_help_is_printed_after_any_mode(arguments):
     done = run("./test.sh", *arguments.split())
     assert done.returncode == 0 and "--scale FACTOR" in done.stdout
@@ -127,31 +118,21 @@ def test_help_is_printed_after_any_mode(arguments):
     [("A=$seed it", True), ("A=$((seed + 1)) it", True), ("A=${given_seed:-2} it", True), ("crate it over_many_seeds", False)],
 )
 def test_a_seed_is_offered_only_if_the_command_uses_it(command, is_offered):
-    assert ("--seed" in script(f"sweep new '' '' '{command}'; options_of -1").stdout) == is_offered
+    assert ("--seed" in sweeps.Sweep("new", "", "", command, "").options) == is_offered
 
 
 @pytest.mark.parametrize("given,received", [("testing", ROOT / "testing"), ("/usr", "/usr"), ("python3", "python3")])
 def test_a_path_in_a_variable_is_valid_in_any_directory(given, received):
-    done = script("needs_variable GIVEN it; printenv GIVEN", env=os.environ | {"GIVEN": given})
+    done = run(*job.bash("needs_variable GIVEN it; printenv GIVEN"), env=os.environ | {"GIVEN": given})
     assert done.stdout == f"{received}\n"
 
 
 @pytest.mark.parametrize(
-    "command,result",
-    [
-        ("as_one_test true", "1 passed, 0 failed, 0 skipped"),
-        ("as_one_test false", "0 passed, 1 failed, 0 skipped"),
-        ("needs_name; false", "0 passed, 0 failed, 1 skipped"),
-        ("needs_variable ABSENT it; false", "0 passed, 0 failed, 1 skipped"),
-        ("named_sweep=0; needs_variable ABSENT it", "0 passed, 1 failed, 0 skipped"),
-        ("crate 2", "2 passed, 0 failed, 0 skipped"),
-        ("crate 0", "0 passed, 1 failed, 0 skipped"),
-    ],
+    "command,totals",
+    [("needs_commit 012345; false", (0, 0, 1)), ("needs_variable ABSENT it", (0, 1, 0)), ("crate 2", (2, 0, 0)), ("crate 0", (0, 1, 0))],
 )
-def test_the_result_of_a_sweep_is_counted(command, result, tmp_path):
-    cargo = 'cargo() { echo "test result: ok. $2 passed; 0 failed; 0 ignored"; }'
-    text = f"{cargo}; sweep new '' '' '{command}'; run_sweep -1; summary"
-    assert script(text, env=os.environ | {"CARGO_TARGET_DIR": str(tmp_path)}).stdout.splitlines()[-1] == result
+def test_the_result_of_a_sweep_is_counted(command, totals, result_of):
+    assert result_of(f'cargo() {{ echo "test result: ok. $2 passed; 0 failed; 0 ignored"; }}; {command}').totals == totals
 
 
 @pytest.mark.parametrize(
@@ -164,6 +145,6 @@ def test_the_result_of_a_sweep_is_counted(command, result, tmp_path):
         ("testing/acceptance/tests/test_exchange.py", "exchange", "exchange-accounts"),
     ],
 )
-def test_a_change_names_the_sweeps_that_guard_it(path, named, spared):
-    sweeps = set(re.findall(r"^sweep (.*)", run("testing/affected.sh", input=f"{path}\n").stdout, re.M))
-    assert sweeps >= set(named.split()) and not sweeps & set(spared.split())
+def test_a_sweep_guards_its_paths_and_its_tests(path, named, spared):
+    guarding = {name for name, it in SWEEPS.items() if any(fnmatch.fnmatch(path, f"{start}*") for start in it.job("1", None).paths)}
+    assert guarding >= set(named.split()) and not guarding & set(spared.split())
