@@ -193,9 +193,6 @@ impl NodeClient {
     }
 
     /// Like [`Self::submit_transaction_unless_orphan`], and rejects a fee rate above a limit.
-    ///
-    /// Correctness: during a rolling upgrade the node may not know the limit. `handling=strict` makes it refuse the
-    /// request, where it would otherwise accept any fee.
     pub async fn submit_transaction_within(
         &self,
         transaction: impl Into<Bytes>,
@@ -207,7 +204,6 @@ impl NodeClient {
         let request = self
             .http
             .request(Method::POST, &["v1", "transactions"], &query)
-            .header("prefer", "handling=strict")
             .header(CONTENT_TYPE, OCTETS)
             .body(transaction.into());
         self.http.json(request).await
