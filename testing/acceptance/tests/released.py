@@ -21,17 +21,24 @@ VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared"
 COMMITTED = ROOT / "testing" / "released"
 # The oldest first. From 0.6.0 on, a release has two sets: one by its commit, and one by its version.
 SETS = ["82bae49", "7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3", "0.6.0", "9829c410", "0.7.0", "f95d1cf8", "0.8.0"]
-SETS += ["64d847f9", "0.9.0", "0.10.0"]
+SETS += ["64d847f9", "0.9.0", "60f1bf88", "0.10.0"]
+# These have only the archives of the engines, and `cold`.
+PARTIAL = ["60f1bf88"]
 FOLDERS = {name: COMMITTED / name if "." in name else VECTORS / f"released-{name}" for name in SETS}
 FOLDERS["82bae49"] = VECTORS / "released" / "82bae49"
-# The oldest set and the three newest. The sweep `released-data` opens every set.
-OPENED = SETS if os.environ.get("SYNOD_ALL_RELEASES") else [SETS[0], *SETS[-3:]]
+# The oldest set and the four newest. The sweep `released-data` opens every set.
+OPENED = SETS if os.environ.get("SYNOD_ALL_RELEASES") else [SETS[0], *SETS[-4:]]
 PASSWORD = "fixture passphrase"
 
 
 def releases(since="82bae49"):
     """The names of a release and of all later ones that this run opens, for `parametrize`."""
     return [name for name in SETS[SETS.index(since) :] if name in OPENED]
+
+
+def full_releases(since):
+    """As `releases`, for a test of an archive that the partial sets lack."""
+    return [name for name in releases(since) if name not in PARTIAL]
 
 
 def file(release, name):

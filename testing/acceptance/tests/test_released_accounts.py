@@ -40,7 +40,7 @@ def set_age(data, age_s):
         database.execute("UPDATE payments SET expires_at = expires_at - created_at + ?", [created_at])
 
 
-@pytest.fixture(scope="module", params=released.releases("4a06b028"))
+@pytest.fixture(scope="module", params=released.full_releases("4a06b028"))
 def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("accounts")
     released.unpack(request.param, "accounts", folder)
@@ -101,7 +101,7 @@ def test_a_request_id_keeps_its_payment_on_each_network(stored, name, total_sat)
     assert received_sat(stored.networks[name]) == total_sat
 
 
-@pytest.mark.parametrize("release", released.releases("4a06b028"))
+@pytest.mark.parametrize("release", released.full_releases("4a06b028"))
 def test_a_draft_that_expired_before_the_upgrade_is_suspended_and_frees_its_coins(release, tmp_path):
     released.unpack(release, "accounts", tmp_path)
     facts = read_facts(tmp_path)

@@ -13,7 +13,7 @@ import pytest
 import released
 from network import PATIENCE_S, SOMEBODY, Network, Person, Process, bearer, free_port, get, post
 
-BITCOIND_TOKENS = {"eaeb0ee3": "synod/node/token"} | dict.fromkeys(released.releases("6e8a08b9"), "wallets/synod/wallet.token")
+BITCOIND_TOKENS = {"eaeb0ee3": "synod/node/token"} | dict.fromkeys(released.full_releases("6e8a08b9"), "wallets/synod/wallet.token")
 
 
 @contextlib.contextmanager
@@ -40,7 +40,7 @@ def redirect_webhooks(data, url):
         return [json.loads(body) for [body] in database.execute("SELECT body FROM webhook_messages ORDER BY sequence")]
 
 
-@pytest.fixture(scope="module", params=released.releases("eaeb0ee3"))
+@pytest.fixture(scope="module", params=released.full_releases("eaeb0ee3"))
 def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("features")
     released.unpack(request.param, "features", folder)

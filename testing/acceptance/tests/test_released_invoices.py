@@ -12,7 +12,7 @@ FUNDS_SAT, PAID_SAT, QUEUED_SAT = 50_000_000_000, 12_540_000_000, 500_000_000
 PAID, QUEUED = "发票-1001", "INV-1002"
 
 
-@pytest.fixture(scope="module", params=released.releases("f95d1cf8"))
+@pytest.fixture(scope="module", params=released.full_releases("f95d1cf8"))
 def stored(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("invoices")
     released.unpack(request.param, "invoices", folder)

@@ -11,7 +11,7 @@ PROVEN, REFUSED, NEEDS_NODE = 0, 1, 3
 
 
 @pytest.mark.parametrize("engine,result", [("bft", PROVEN), ("raft", PROVEN), ("paxos", PROVEN), ("pow", NEEDS_NODE)])
-@pytest.mark.parametrize("release", released.releases("9829c410"))
+@pytest.mark.parametrize("release", released.full_releases("9829c410"))
 def test_a_stored_proof_shows_its_amount_and_no_more(release, engine, result, tmp_path):
     released.unpack(release, "proofs", tmp_path)
     for amount, code in ("0.1btc", result), ("0.2btc", REFUSED):

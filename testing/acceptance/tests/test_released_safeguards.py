@@ -14,7 +14,7 @@ from network import SOMEBODY, Network, Node, Person, bearer, get, post, wait_for
 from test_released_features import redirect_webhooks
 from test_webhooks import Receiver
 
-RELEASES = released.releases("0.10.0")
+RELEASES = released.full_releases("0.10.0")
 CLAIM = ("-w", "trader", "contract", "spend", "files/swap.json", "--to", SOMEBODY, "--preimage-file", "files/swap.secret")
 WATCHED = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 

@@ -15,7 +15,7 @@ from test_released_features import receiver
 PAYOUTS = {"paid": 10_000, "cancelled": 20_000, "queued": 40_000}
 
 
-@pytest.mark.parametrize("release", released.releases("6e8a08b9"))
+@pytest.mark.parametrize("release", released.full_releases("6e8a08b9"))
 def test_the_wallet_service_continues_where_the_release_stopped(release, tmp_path):
     released.unpack(release, "service", tmp_path)
     data = (tmp_path / "net").rename(tmp_path / "data")

@@ -9,7 +9,7 @@ import released
 from network import Person
 
 
-@pytest.fixture(params=released.releases("0.9.0"))
+@pytest.fixture(params=released.full_releases("0.9.0"))
 def sign(request, tmp_path):
     released.unpack(request.param, "signers", tmp_path)
     person = Person(tmp_path / "signers", types.SimpleNamespace(api=""), released.PASSWORD)

@@ -16,7 +16,7 @@ def summary(payout):
     return {name: payout.get(name) for name in ("id", "txid", "amount_sat")} | {"by": payout["requested_by"]["label"], "decided": decided}
 
 
-@pytest.mark.parametrize("release", released.releases("d3c0c8a3"))
+@pytest.mark.parametrize("release", released.full_releases("d3c0c8a3"))
 def test_terms_and_treasury_continue_where_the_release_stopped(release, tmp_path):
     released.unpack(release, "terms", tmp_path)
     data = (tmp_path / "net").rename(tmp_path / "data")

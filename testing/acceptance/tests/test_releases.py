@@ -83,7 +83,7 @@ class Stored:
 
 def stored_cases():
     """CI opens what every engine stored only in the newest set."""
-    in_ci = {"82bae49": ("dpos",), released.SETS[-3]: ("pos", "bft"), released.SETS[-2]: ("dpos", "paxos")}
+    in_ci = {"82bae49": ("dpos",), released.SETS[-4]: ("pos", "bft"), released.SETS[-3]: ("dpos", "paxos"), released.SETS[-2]: ("raft",)}
     for release in released.releases():
         mark = pytest.mark.ci_engines(*in_ci.get(release, ENGINES[release]))
         yield from (pytest.param((release, it), marks=mark, id=f"{release}-{it}") for it in ENGINES[release])

@@ -36,6 +36,12 @@ def test_every_committed_set_is_listed_and_the_two_newest_are_opened():
     assert {"82bae49", *versions[-2:]} <= set(released.releases())
 
 
+@pytest.mark.parametrize("release", released.PARTIAL)
+def test_a_partial_set_has_no_archive_that_its_tests_leave_out(release):
+    archives = {path.name.partition(".")[0] for path in released.file(release, "facts.json").parent.glob("*.tar.*")}
+    assert archives == {"pow", "pos", "dpos", "bft", "raft", "paxos", "cold"}
+
+
 @pytest.mark.parametrize("fault", [None, "busy", "changed", "absent"])
 def test_cores_vectors_are_downloaded_whole_or_not_at_all(fault, tmp_path):
     vectors = next((it for it in (released.VECTORS, ROOT / "target/vectors") if (it / "script_tests.json").exists()), None)
