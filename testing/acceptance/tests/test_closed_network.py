@@ -178,7 +178,7 @@ def test_a_network_keeps_its_quorum_while_each_node_is_upgraded_and_closed(site,
     with pytest.MonkeyPatch.context() as patch:
         for module in "founders", "test_replace_machine":
             patch.setattr(f"{module}.program", lambda _: earlier)
-        network = Consortium(tmp_path, site.stack, engine)
+        network = Consortium(tmp_path, site.stack, engine, "--public")
         network.start_members()
         outsider = network.machine("outsider")
         network.start(outsider)

@@ -40,11 +40,6 @@ HASH = re.compile(r"\b([0-9a-f]{64})(?::(\d+))?")
 NAME = re.compile(r"<(tx|coin) [^>]+>")
 
 
-def unmarked(sequence):
-    """The inputs of a batch have a mark, which an earlier release may lack."""
-    return 0xFFFFFFFD if sequence == 0xFFFFBAFF else sequence
-
-
 class Side:
     """A network with the wallet `shop`, and the programs of one release."""
 
@@ -64,7 +59,7 @@ class Side:
         transaction = CTransaction.deserialize(raw)
         txid, outputs = b2lx(transaction.GetTxid()), [f"{it.nValue} to {it.scriptPubKey.hex()}" for it in transaction.vout]
         if deposit is None:
-            inputs = [(self.names[f"{b2lx(it.prevout.hash)}:{it.prevout.n}"], unmarked(it.nSequence)) for it in transaction.vin]
+            inputs = [(self.names[f"{b2lx(it.prevout.hash)}:{it.prevout.n}"], it.nSequence) for it in transaction.vin]
             contents = {"version": transaction.nVersion, "inputs": sorted(inputs), "outputs": sorted(outputs)}
         else:
             contents = deposit
