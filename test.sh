@@ -14,7 +14,7 @@ case " $* " in
 esac
 if [ $# -gt 0 ]; then
     command -v python3 >/dev/null || testing/install.sh
-    PYTHONPATH=testing exec python3 -m runner "$@"
+    cd testing && exec python3 -m runner "$@"
 fi
 
 source testing/commands.sh

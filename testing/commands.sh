@@ -25,6 +25,7 @@ basic_targets() {
 totals() {
     awk -v status="$1" '
         /SKIPPED [A-Za-z][^ ]*: / { p--; s++ }
+        /^running [0-9]+ test/ { has_started = 1 }
         /^test result:|^ +Summary \[|^=+ [0-9].* in [0-9.]+s/ {
             is_reported = 1
             for (i = 2; i <= NF; i++) {
@@ -34,6 +35,8 @@ totals() {
             }
         }
         END {
+            # A test that ends its program hides the later ones.
+            if (has_started && !is_reported) status = 1
             if (!is_reported && !status) p++
             if (status && !f) f++
             printf "%d passed, %d failed, %d skipped\n", p, f, s

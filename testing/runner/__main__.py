@@ -46,7 +46,8 @@ def named_sweep(options: argparse.Namespace) -> Job | None:
     if sweep.command.startswith("needs_variable") and subprocess.run(bash(sweep.command.split(";")[0]), cwd=ROOT).returncode:
         sys.exit(2)
     job = sweep.job(options.scale or "1", options.seed and int(options.seed))
-    return dataclasses.replace(job, is_required=True, max_silence_s=int(max(4 * float(options.scale or 1), 1) * 3600))
+    seconds = int(max(4 * float(options.scale or 1), 1) * 3600)
+    return dataclasses.replace(job, is_required=True, max_s=seconds, max_silence_s=seconds)
 
 
 def main() -> int:
@@ -55,10 +56,11 @@ def main() -> int:
     if options.sweep == "":
         print(*sweeps.read().values(), sep="\n")
         return 0
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, lambda *_: interrupted.set())
     # Not a job, because it may ask on the terminal. The tests report what is missing.
-    subprocess.run([ROOT / "testing/install.sh"])
+    subprocess.run([ROOT / "testing/install.sh"], timeout=3600)
+    is_under_nohup = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
+    for number in [signal.SIGINT, signal.SIGTERM] + ([] if is_under_nohup else [signal.SIGHUP]):
+        signal.signal(number, lambda *_: interrupted.set())
     if sweep:
         run.one_by_one([Job("build", 'cargo build "${with_core[@]}" --bins', is_required=True), sweep])
     elif run.one_by_one(catalog.PREPARATION):

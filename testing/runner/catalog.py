@@ -5,7 +5,6 @@ import json
 import pathlib
 import re
 import shlex
-import subprocess
 
 from .job import ROOT, Job, output_of
 
@@ -18,12 +17,12 @@ PREPARATION = [
     Job("build", BUILD, is_required=True),
 ]
 
-# Beside the tests of guarantees and attacks: the README's commands, the generated files, and the checks of the workspace.
+# Beside the tests of guarantees and attacks: the README's commands, the generated files, stored data, and the checks of the workspace.
 REQUIRED_TESTS = [
     "test_the_commands_of_a_page_work_one_after_the_other[README.md-readme]",
     "test_the_generated_types_are_up_to_date",
 ]
-REQUIRED_RUST_TESTS = re.compile(r"openapi|^(workspace|build|input|layers)::")
+REQUIRED_RUST_TESTS = re.compile(r"openapi|migrat|upgrade|earlier_(release|schema)|^(workspace|build|input)::")
 REQUIRED_FILES = re.compile(r"test_(lint|reference|releases|released_\w+)\.py")
 # The paths that acceptance files guard besides themselves, by the start of their names.
 GUARDED = {
@@ -33,7 +32,7 @@ GUARDED = {
     "test_chart": "packaging/helm/",
     "test_machines": "packaging/",
     "test_container": "Dockerfile .dockerignore docker",
-    "test_queue|test_sweeps|test_ci": "test.sh .ci/ testing/*.sh testing/runner/",
+    "test_queue|test_sweeps|test_ci|test_modes": "test.sh .ci/ testing/*.sh testing/runner/",
 }
 # A Rust program with more tests has a job for each of its modules.
 MAX_TESTS_OF_A_PROGRAM = 40
@@ -80,9 +79,10 @@ def acceptance_jobs(required: list[str]) -> tuple[list[Job], set[str]]:
     """The jobs of the acceptance tests, and the required tests among them."""
     jobs, found = [], set()
     for file in sorted((ROOT / ACCEPTANCE).glob("test_*.py")):
-        defined = re.findall(r"^def (test_\w+)", file.read_text(), re.MULTILINE)
-        named = [it for it in required if it.partition("[")[0] in defined]
+        bodies = dict(re.findall(r"^def (test_\w+)(.*?)(?=^def |\Z)", file.read_text(), re.MULTILINE | re.DOTALL))
+        named = [it for it in required if it.partition("[")[0] in bodies]
         found.update(named)
+        named += [name for name, body in bodies.items() if re.search(r"released\.unpack\(", body)]
         is_required = bool(REQUIRED_FILES.fullmatch(file.name))
         if named and not is_required:
             jobs.append(Job(f"{file.name}, required tests", pytest(*(f"{file.name}::{it}" for it in named)), is_required=True))
@@ -90,6 +90,10 @@ def acceptance_jobs(required: list[str]) -> tuple[list[Job], set[str]]:
         guarded = [path for start, paths in GUARDED.items() if re.match(start, file.name) for path in paths.split()]
         jobs.append(Job(file.name, pytest(file.name), (f"{ACCEPTANCE}/{file.name}", *guarded), is_required))
     return jobs, found
+
+
+def tests_of(program: str, *options: str) -> list[str]:
+    return re.findall(r"^(.*): test$", output_of(shlex.join([program, "--list", *options])), re.MULTILINE)
 
 
 def rust_jobs(required: list[str]) -> tuple[list[Job], set[str]]:
@@ -101,12 +105,11 @@ def rust_jobs(required: list[str]) -> tuple[list[Job], set[str]]:
             continue
         kind, program = message["target"]["kind"][0], message["target"]["name"]
         crate = pathlib.Path(message["manifest_path"]).parent.relative_to(ROOT)
-        listed = subprocess.run([message["executable"], "--list"], stdout=subprocess.PIPE, text=True, check=True).stdout
-        tests = re.findall(r"^(.*): test$", listed, re.MULTILINE)
+        tests, ignored = (tests_of(message["executable"], *options) for options in ([], ["--ignored"]))
         parts = collections.defaultdict(list)
         for test in tests:
             names = {it for it in required if f"::{test}".endswith(f"::{it}")}
-            found |= names
+            found |= set() if test in ignored else names
             module = test.rpartition("::")[0].split("::")[0] if len(tests) > MAX_TESTS_OF_A_PROGRAM else ""
             parts[None if names or REQUIRED_RUST_TESTS.search(test) else module].append(test)
         for part, selected in parts.items() if kind != "lib" and program not in basic else ():
@@ -121,5 +124,5 @@ def tests() -> list[Job]:
     required = required_tests()
     (python, in_python), (programs, in_programs) = acceptance_jobs(required), rust_jobs(required)
     missing = set(required) - in_python - in_programs
-    complaints = [Job(it, f"echo {shlex.quote(f'the required test {it} does not exist')}; false", is_required=True) for it in missing]
+    complaints = [Job(it, "echo this required test does not exist, or is ignored; false", is_required=True) for it in missing]
     return complaints + WRITTEN + python + programs

@@ -4,10 +4,12 @@ import dataclasses
 import fnmatch
 import functools
 import hashlib
+import itertools
 import json
 import os
 import pathlib
 import subprocess
+import threading
 import time
 import urllib.parse
 
@@ -15,8 +17,6 @@ from .job import ROOT, Job, Outcome
 
 # A job that has never passed here is compared with the state so many commits ago.
 RECENT_COMMITS = 50
-# So many commits touch the paths of half the sweeps, which would leave no time for the tests that have waited longest.
-MAX_NEAR_SWEEPS = 4
 
 
 @dataclasses.dataclass
@@ -54,7 +54,9 @@ class History:
 
     def save(self, job: Job, record: Record) -> None:
         self.records[job.name] = record
-        self.file(job).write_text(json.dumps(dataclasses.asdict(record)))
+        partial = self.folder / f"{os.getpid()}-{threading.get_ident()}"
+        partial.write_text(json.dumps(dataclasses.asdict(record)))
+        partial.replace(self.file(job))
 
     def find_changes(self, commit: str) -> list[str]:
         """The paths that differ from a commit, or from the oldest recent one if the checkout lacks it."""
@@ -68,20 +70,18 @@ class History:
         return any(fnmatch.filter(changed, f"{path}*") for path in job.paths)
 
     def queue(self) -> list[Job]:
-        """The jobs in their order. A sweep that has failed is required."""
+        """The jobs in their order. One that has failed is required, so that no run passes without it."""
 
         def place(job: Job) -> tuple[float, bytes]:
             return self.records[job.name].last_turn, hashlib.sha256(f"{self.commits[0]} {job.name}".encode()).digest()
 
-        waiting = sorted(self.jobs, key=place)
-        failed = [it for it in waiting if self.records[it.name].has_failed]
-        required = [it for it in self.jobs if it.is_required] + [dataclasses.replace(it, is_required=True) for it in failed if it.is_sweep]
-        near = list(filter(self.is_near, waiting))
-        further_sweeps = [it for it in near if it.is_sweep][MAX_NEAR_SWEEPS:]
-        queue: dict[str, Job] = {}
-        for job in required + failed + [it for it in near if it not in further_sweeps] + waiting:
-            queue.setdefault(job.name, job)
-        return list(queue.values())
+        waiting = sorted((it for it in self.jobs if not it.is_required), key=place)
+        failed = [dataclasses.replace(it, is_required=True) for it in waiting if self.records[it.name].has_failed]
+        optional = [it for it in waiting if not self.records[it.name].has_failed]
+        near = sorted(filter(self.is_near, optional), key=lambda it: it.is_sweep)
+        # In turns, because a large change is near more jobs than a run has time for.
+        others = itertools.chain(*itertools.zip_longest(near, itertools.filterfalse(self.is_near, optional)))
+        return [it for it in self.jobs if it.is_required] + failed + list(filter(None, others))
 
     def note(self, job: Job, outcome: Outcome) -> None:
         """A stopped job keeps its place once, so that it starts early in the next run. One that never fits then blocks no other."""

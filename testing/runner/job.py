@@ -30,12 +30,13 @@ class Job:
     paths: tuple[str, ...] = ()
     is_required: bool = False
     is_sweep: bool = False
+    max_s: int = 3600
     # Tests wait up to five minutes for a condition, so a job that is silent for fifteen has hung.
     max_silence_s: int = 900
 
     @property
     def log(self) -> pathlib.Path:
-        return pathlib.Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target", "reports", re.sub(r"[^\w.]+", "-", self.name) + ".log")
+        return ROOT / (os.environ.get("CARGO_TARGET_DIR") or "target") / "reports" / ("-".join(re.findall(r"\w+", self.name)) + ".log")
 
 
 class Outcome(enum.Enum):
@@ -58,7 +59,7 @@ def bash(command: str) -> list[str]:
 
 
 def output_of(command: str) -> str:
-    return subprocess.run(bash(command), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout
+    return subprocess.run(bash(command), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True, start_new_session=True).stdout
 
 
 def run(job: Job, deadline: float = float("inf"), variables: dict[str, str] | None = None, is_shown: bool = False) -> Result:
@@ -71,23 +72,25 @@ def run(job: Job, deadline: float = float("inf"), variables: dict[str, str] | No
             bash(job.command), cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
         )
         try:
-            output, status, heard = "", None, time.monotonic()
+            output, status = "", None
+            start = heard = time.monotonic()
             while status is None and time.monotonic() < deadline and not interrupted.is_set():
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     status = process.wait(0.5)
                 if new := reader.read():
                     output, heard = output + new, time.monotonic()
                     print(new if is_shown else "", end="", flush=True)
-                if status is None and time.monotonic() - heard > job.max_silence_s:
+                if status is None and time.monotonic() > min(start + job.max_s, heard + job.max_silence_s):
                     running = "".join(f"    {line}\n" for line in processes(mark).values())
-                    output, status = f"{output}\nStill running:\n{running}FAILED: no output for {job.max_silence_s} s\n", 1
+                    output, status = f"{output}\nStill running:\n{running}FAILED: timeout after {time.monotonic() - start:.0f} s\n", 1
             output += reader.read()
         finally:
             # What the job prints from here on is caused by the signals, and is no result.
             end(process, mark)
     if status is None and not FAILURE.search(output):
         return Result(Outcome.STOPPED, output, (0, 0, 0))
-    totals = subprocess.run(bash(f"totals {int(status != 0)}"), cwd=ROOT, input=output, stdout=subprocess.PIPE, text=True)
+    count = bash(f"totals {int(status != 0)}")
+    totals = subprocess.run(count, cwd=ROOT, input=output, stdout=subprocess.PIPE, text=True, start_new_session=True)
     return Result(Outcome.FAILED if totals.returncode else Outcome.PASSED, output, tuple(map(int, totals.stdout.split()[::2])))
 
 

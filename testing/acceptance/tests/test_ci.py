@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 
+import psutil
 import pytest
 
 from network import PATIENCE_S, ROOT
@@ -18,11 +19,13 @@ FILES = {
     "src/build/module.rs": "\n",
     "testing/acceptance/requirements.txt": "pytest\n",
     ".gitignore": "/target\n/ignored\n.venv/\n",
-    "test.sh": """#!/bin/sh
+    "test.sh": """#!/usr/bin/env bash
+[ -z "$HANG" ] || { setsid sleep 905 9>&- &>/dev/null & echo $!; exit; }
 echo "arguments $* vectors $SYNOD_VECTORS."
 cargo build --offline 2>&1 && target/debug/toy || exit
 find . -name .git -prune -o -path './target/debug/*/*' -prune -o -type f -print
-mkdir -p testing/acceptance/.venv && touch testing/acceptance/.venv/package untracked ignored target/report
+mkdir -p testing/acceptance/{.venv,node_modules,.tools} && touch testing/acceptance/{.venv,node_modules,.tools}/package
+touch untracked ignored target/report
 echo '// Left by a test.' >>src/build/module.rs
 """,
 }
@@ -45,13 +48,14 @@ class Project:
         self.git("add", "--all")
         self.git("commit", "--quiet", "--message", "A change")
 
-    def ci(self, status=0, folder=None):
+    def ci(self, status=0, folder=None, **given):
         """Runs CI, by default in a new clone."""
         if not folder:
             self.clones += 1
             folder = self.folder / f"clone-{self.clones}"
             self.git("clone", "--quiet", ".", folder)
-        variables = {name: value for name, value in os.environ.items() if name != "SYNOD_VECTORS"} | {"XDG_CACHE_HOME": str(self.folder)}
+        variables = {name: value for name, value in os.environ.items() if name != "SYNOD_VECTORS"}
+        variables |= {"XDG_CACHE_HOME": str(self.folder), "CARGO_TARGET_DIR": str(self.folder / "unused"), **given}
         done = subprocess.run(["bash", ".ci/run"], cwd=folder, env=variables, capture_output=True, text=True, timeout=PATIENCE_S)
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
@@ -86,15 +90,28 @@ def test_only_the_build_and_the_installed_packages_outlast_a_run(project):
     project.commit({"src/build/other.rs": "\n"})
     files = project.ci()
     assert [it for it in ("second", "module.rs", "untracked", "./ignored", "report") if it in files] == []
-    assert ".venv/package" in files
+    assert files.count("/package\n") == 3
     project.commit({"testing/acceptance/requirements.txt": "\n"})
     assert ".venv/package" not in project.ci()
 
 
 def test_changes_that_are_not_committed_are_neither_tested_nor_touched(project):
     (project.origin / "src/main.rs").write_text("no Rust\n")
-    assert "not committed" in project.ci(folder=project.origin)
-    assert (project.origin / "src/main.rs").read_text() == "no Rust\n"
+    project.git("add", "src/main.rs")
+    # Git sets the variable for a hook.
+    assert "not committed" in project.ci(folder=project.origin, GIT_DIR=str(project.origin / ".git"))
+    assert subprocess.check_output(["git", "status", "--short"], cwd=project.origin) == b"M  src/main.rs\n"
+
+
+def test_a_run_that_has_built_nothing_does_not_shorten_the_next(project):
+    project.commit({"src/main.rs": "no Rust\n", "src/bin/second.rs": "no Rust\n"})
+    assert "--for 70" in project.ci(status=101) and "--for 70" in project.ci(status=101)
+
+
+def test_the_processes_of_an_earlier_run_are_ended(project):
+    left = psutil.Process(int(project.ci(HANG="1")))
+    project.ci()
+    assert not left.is_running() or left.status() == psutil.STATUS_ZOMBIE
 
 
 def test_a_second_run_at_the_same_time_is_refused(project):

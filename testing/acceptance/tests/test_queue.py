@@ -12,7 +12,7 @@ from network import PATIENCE_S, ROOT
 
 sys.path.append(str(ROOT / "testing"))
 from runner import catalog, queue  # noqa: E402
-from runner.history import MAX_NEAR_SWEEPS, History  # noqa: E402
+from runner.history import History  # noqa: E402
 from runner.job import Job, Outcome, run  # noqa: E402
 
 CARGO = "test result: ok. 5 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out; finished in 0.01s"
@@ -53,6 +53,8 @@ class Checkout:
 def checkout(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("CARGO_TARGET_DIR", str(tmp_path / "target"))
+    for name in "PYTEST_XDIST_WORKER", "PYTEST_XDIST_WORKER_COUNT":
+        monkeypatch.delenv(name, raising=False)
     return Checkout(tmp_path / "checkout", capsys)
 
 
@@ -77,6 +79,7 @@ def inner_tests(folder, text):
         (f"echo '{NEXTEST}'; false", (6, 3, 4)),
         (f"echo 'test a ... SKIPPED a: why'; echo '{CARGO}'", (4, 0, 2)),
         (f"echo '{CARGO}'; kill -KILL $$", (5, 1, 1)),
+        ("echo 'running 2 tests'", (0, 1, 0)),
         ("true", (1, 0, 0)),
         ("false", (0, 1, 0)),
         ("skip missing; false", (0, 0, 1)),
@@ -112,7 +115,7 @@ def test_a_job_that_the_deadline_stops_has_not_run_and_leaves_no_process(checkou
     assert len(pids) == 2 and [it for it in psutil.wait_procs(left, timeout=10)[1] if it.status() != psutil.STATUS_ZOMBIE] == []
 
 
-@pytest.mark.parametrize("line", ["test a::b ... FAILED", "FAILED", "        FAIL [   0.1s] synod-node a"])
+@pytest.mark.parametrize("line", ["test a::b ... FAILED", "FAILED", "        FAIL [   0.1s] synod-node a"], ids=["cargo", "own", "nextest"])
 def test_the_deadline_hides_no_failure_of_a_rust_test(checkout, line, late):
     has_passed, printed = checkout.run([Job("slow", f"echo '{line}'; touch {late}; sleep 900")], PATIENCE_S)
     assert not has_passed and "FAILED: slow\n" in printed
@@ -121,9 +124,10 @@ def test_the_deadline_hides_no_failure_of_a_rust_test(checkout, line, late):
 @pytest.mark.parametrize("first,outcome", [("assert 1 == 2", Outcome.FAILED), ("pass", Outcome.STOPPED)])
 def test_a_stopped_acceptance_file_fails_only_if_a_test_had_failed(tmp_path, late, first, outcome):
     # The failure of the second test's cleanup is caused by the stop.
-    tests = f"def test_first(): {first}\n@pytest.fixture\ndef fragile():\n    yield\n    1/0\n"
+    tests = f"def test_first(): {first}\n@pytest.fixture\ndef fragile():\n    yield\n    open('{tmp_path}/cleaned', 'w')\n    1/0\n"
     tests += f"def test_slow(fragile): open('{late}', 'w'); time.sleep(900)\n"
     result = run(Job("inner", inner_tests(tmp_path, tests)), time.monotonic() + PATIENCE_S)
+    assert (tmp_path / "cleaned").exists()
     assert result.outcome is outcome and ("assert 1 == 2" in result.output) == (outcome is Outcome.FAILED)
 
 
@@ -133,14 +137,30 @@ def test_required_jobs_run_after_the_deadline(checkout):
     assert has_passed and "5 jobs ran, 1 did not." in printed and printed.endswith("\n5 passed, 0 failed, 0 skipped\n")
 
 
+def test_no_run_passes_without_a_job_that_has_failed(checkout):
+    jobs = [Job("broken", "false")]
+    assert not checkout.run(jobs)[0]
+    checkout.history(jobs).note(jobs[0], Outcome.STOPPED)
+    assert not checkout.run(jobs, seconds=0)[0]
+
+
+def test_the_summary_names_the_longest_wait(checkout, monkeypatch):
+    with monkeypatch.context() as earlier:
+        earlier.setattr(time, "time", lambda now=time.time: now() - 2 * 3600)
+        checkout.history([Job("old", "true")])
+    assert "2 did not. The longest wait is 2.0 hours: old." in checkout.run([Job("young", "true"), Job("old", "true")], seconds=0)[1]
+
+
 def test_a_failed_preparation_ends_the_run(capsys):
     it = queue.Run()
     assert not it.one_by_one([Job("lints", "false", is_required=True), Job("build", "true", is_required=True)])
     assert not it.report() and "NOT RUN: build\nFAILED: lints\n" in capsys.readouterr().out
 
 
-def test_a_job_that_hangs_fails_and_names_what_was_running():
-    result = run(Job("hung", "echo started; sleep 904; true", max_silence_s=2))
+@pytest.mark.parametrize("meanwhile,limit", [("true", "max_silence_s"), ("while sleep 0.1; do echo waiting; done", "max_s")])
+def test_a_job_that_hangs_fails_and_names_what_was_running(late, meanwhile, limit):
+    command = f"sleep 904 & until grep -q ^sleep /proc/$!/cmdline; do :; done; touch {late}; {meanwhile}; wait"
+    result = run(Job("hung", command, **{limit: 200}))
     assert result.outcome is Outcome.FAILED and "\n    sleep 904" in result.output
 
 
@@ -172,11 +192,13 @@ def test_without_a_usable_record_the_recent_commits_count_as_the_change(checkout
     assert checkout.order(jobs)[0] == "7"
 
 
-def test_only_some_of_the_sweeps_near_a_change_go_before_a_test_that_has_waited_longer(checkout):
-    test, sweeps = Job("test", "true"), [Job(f"sweep {it}", "true", ("src/",), is_sweep=True) for it in range(9)]
-    checkout.history([test])
+def test_near_jobs_take_turns_with_the_others_and_near_sweeps_follow_near_tests(checkout):
+    jobs = [Job("near sweep", "", ("src/",), is_sweep=True), Job("old", ""), Job("near test", "", ("new",)), Job("young", "")]
+    for job in jobs:
+        checkout.history([job])
     checkout.commit("src/file")
-    assert checkout.order([*sweeps, test]).index("test") == MAX_NEAR_SWEEPS
+    (checkout.folder / "new and untracked").touch()
+    assert checkout.order(jobs) == ["near test", "old", "near sweep", "young"]
 
 
 def test_a_new_machine_starts_at_a_place_that_depends_on_the_commit(checkout, monkeypatch, tmp_path):
@@ -190,11 +212,12 @@ def test_a_new_machine_starts_at_a_place_that_depends_on_the_commit(checkout, mo
     assert order_on("three") != first
 
 
-def test_every_job_has_its_turn_although_some_never_fit(checkout):
-    jobs = [Job(str(it), "true") for it in range(20)]
-    endless, finished = checkout.history(jobs).queue()[:4], set()
-    # Each run has time for four jobs. The endless ones fill two runs, and the others four.
-    for _ in range(6):
+def test_every_job_has_its_turn_although_those_near_the_change_never_fit(checkout):
+    jobs = [Job(str(it), "true", ("src/",) if it < 4 else ()) for it in range(20)]
+    endless, finished = jobs[:4], set()
+    checkout.commit("src/file")
+    # Each run has time for four jobs, of which two are not near the change.
+    for _ in range(8):
         history = checkout.history(jobs)
         for job in history.queue()[:4]:
             history.note(job, Outcome.STOPPED if job in endless else Outcome.PASSED)
@@ -235,19 +258,5 @@ def test_every_acceptance_file_is_a_job_and_those_of_stored_data_are_required():
     required = {it.name for it in jobs if it.is_required}
     assert {it.name for it in (ROOT / catalog.ACCEPTANCE).glob("test_*.py")} <= {it.name for it in jobs}
     assert required >= {"test_releases.py", "test_released_terms.py", "test_lint.py", "test_client_services.py, required tests"}
+    assert "test_wallet_database.py, required tests" in required
     assert "test_client_services.py" not in required and found == {"test_the_generated_types_are_up_to_date"}
-
-
-def test_every_rust_test_is_in_one_job_and_a_required_one_cannot_vanish(monkeypatch, tmp_path):
-    tests = [f"{module}::case_{number}" for module in ("one", "two") for number in range(30)] + ["alone", "one::attack", "two::an_attack"]
-    program = tmp_path / "program"
-    program.write_text("#!/bin/sh\n" + "".join(f"echo '{it}: test'\n" for it in tests))
-    program.chmod(0o755)
-    built = '{"executable": "%s", "profile": {"test": true}, "target": {"kind": ["test"], "name": "%s"}, "manifest_path": "%s"}'
-    monkeypatch.setattr(catalog, "BUILD", f"echo '{built % (program, 'node', ROOT / 'services/node/Cargo.toml')}'; :")
-    monkeypatch.setattr(catalog, "required_tests", lambda: ["attack", "renamed"])
-    jobs = {it.name: it for it in catalog.tests()}
-    selected = {name: job.command.split("--exact ")[1].split() for name, job in jobs.items() if name.startswith("services/node ")}
-    assert sorted(sum(selected.values(), [])) == sorted(tests)
-    assert {name: selected[name] for name in selected if jobs[name].is_required} == {"services/node node, required tests": ["one::attack"]}
-    assert jobs["renamed"].is_required and run(jobs["renamed"]).outcome is Outcome.FAILED
