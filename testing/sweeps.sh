@@ -45,8 +45,8 @@ sweep lightning-kills 'Lightning nodes killed during payments' \
 
 # Earlier releases.
 sweep released-data 'the stored data of every release' \
-    'migrations/ testing/released/ testing/acceptance/tests/released.py crates/support/schema/ crates/support/keyfile/ crates/chain/chainspec/ wallet/core/src/keystore wallet/hot/src/store wallet/*/upgrade synod/src/up/options/file synod/src/data_dir/saved_options' \
-    'SYNOD_ALL_RELEASES=1 acceptance test_releases.py test_released_accounts.py test_released_features.py test_released_invoices.py test_released_proofs.py test_released_safeguards.py test_released_service.py test_released_signers.py test_released_terms.py -n 2'
+    'migrations/ testing/released/ testing/acceptance/tests/released crates/support/schema/ crates/support/keyfile/ crates/chain/chainspec/ wallet/core/src/keystore wallet/hot/src/store wallet/*/upgrade synod/src/up/options/file synod/src/data_dir/saved_options' \
+    'SYNOD_ALL_RELEASES=1 acceptance test_releases.py test_released_accounts.py test_released_features.py test_released_invoices.py test_released_killed.py test_released_proofs.py test_released_restores.py test_released_safeguards.py test_released_service.py test_released_signers.py test_released_terms.py -n 2'
 sweep previous-manual "the commands and examples of the previous release's README and manual, with today's programs" \
     'CHANGELOG.md openapi/ docs/reference/ clients/ testing/releases.sh testing/acceptance/plugins/' \
     'needs_commit $previous_release; testing/releases.sh manual $previous_release'
