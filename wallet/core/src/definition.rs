@@ -26,7 +26,7 @@ use crate::{
     text::{decode, json_text},
     watch_only::{WatchOnly, WatchOnlyError},
 };
-use accounts::Accounts;
+use accounts::{Accounts, describe};
 pub use signer::read_signer;
 
 /// Longest definition that is read, in bytes; wallet files of other programs hold their history too.
@@ -92,6 +92,9 @@ pub enum DefinitionError {
     /// No account matches the requested one.
     #[error("account not found; the wallet definition has only {0}")]
     Missing(String),
+    /// A device's export lacks the key for this kind of multisig wallet, whose BIP48 script type is the number.
+    #[error("the signer's export has no multisig account of type {0} (m/48h/1h/ACCOUNTh/{1}h)")]
+    NoSigner(ScriptKind, u32),
     /// An own file that is damaged, or of another version or network.
     #[error(transparent)]
     WatchOnly(#[from] WatchOnlyError),
@@ -112,7 +115,7 @@ impl DefinitionError {
             Self::Key(..) => "descriptor-malformed",
             Self::FirstAddress(..) => "first-address",
             Self::Several(..) => "definition-ambiguous",
-            Self::Missing(_) => "definition-no-account",
+            Self::Missing(_) | Self::NoSigner(..) => "definition-no-account",
             Self::WatchOnly(e) => e.code(),
             Self::Descriptor(e) => e.code(),
         }
@@ -141,6 +144,9 @@ impl DefinitionError {
                 Some("select one with --account N, or remove the others from the file")
             }
             Self::Missing(_) => Some("see --type and --account"),
+            Self::NoSigner(..) => Some(
+                "export that account from the device, choose a type that it has, or give a key as [FINGERPRINT/PATH]KEY",
+            ),
             Self::WatchOnly(WatchOnlyError::Descriptor(e)) | Self::Descriptor(e) => e.hint(),
             Self::WatchOnly(_) => None,
         }
@@ -154,6 +160,20 @@ pub struct AccountFilter {
     pub kind: Option<ScriptKind>,
     /// The account number (BIP44).
     pub account: Option<u32>,
+}
+
+impl AccountFilter {
+    /// Returns whether a wallet is the wanted one. Each signer numbers its own accounts, so one signer's number is enough.
+    fn matches(self, descriptors: &Descriptors) -> bool {
+        let has_account = |number| {
+            descriptors
+                .signers()
+                .iter()
+                .any(|it| it.account() == number)
+        };
+        self.kind.is_none_or(|kind| kind == descriptors.kind())
+            && self.account.is_none_or(has_account)
+    }
 }
 
 /// The account that a definition is about.
@@ -209,6 +229,7 @@ impl Definition {
             None => setup::read_text(template.unwrap_or(text), &mut accounts)?,
         }
         accounts.drop_signers();
+        accounts.drop_master_keys();
         if let Some(refusal) = accounts.take_refusal() {
             return Err(refusal);
         }
@@ -242,8 +263,8 @@ impl Definition {
     fn of_own_file(file: &Value, wanted: AccountFilter) -> Result<Self, DefinitionError> {
         let file = WatchOnly::parse(&file.to_string())?;
         let descriptors = file.descriptors()?;
-        if wanted.kind.is_some_and(|kind| kind != descriptors.kind()) {
-            return Err(DefinitionError::Missing(descriptors.kind().to_string()));
+        if !wanted.matches(&descriptors) {
+            return Err(DefinitionError::Missing(describe(&descriptors)));
         }
         Ok(Self {
             descriptors,

@@ -63,7 +63,7 @@ pub fn devices() -> Result<Vec<Device>, Failure> {
 /// Returns the public descriptors of an account of a device, one pair for each kind of address that it signs for.
 ///
 /// # Errors
-/// When the device refuses, or gives back keys of another one.
+/// When the device refuses, or gives back keys of another device or account.
 pub fn accounts(signer: Fingerprint, account: u32) -> Result<Vec<Descriptors>, Failure> {
     let words = ["getdescriptors", "--account", &account.to_string()];
     let response = call_hwi(Some(signer), &words)?;
@@ -80,10 +80,13 @@ pub fn accounts(signer: Fingerprint, account: u32) -> Result<Vec<Descriptors>, F
     let accounts = pairs.map(|(receive, change)| {
         let read = Descriptors::parse(receive, change);
         let read = read.map_err(|error| invalid_response(&error.to_string()))?;
-        match read.fingerprint() == signer {
-            true => Ok(read),
-            false => Err(invalid_response("keys of another device")),
+        if read.fingerprint() != signer {
+            return Err(invalid_response("keys of another device"));
         }
+        if read.signers().iter().any(|key| key.account() != account) {
+            return Err(invalid_response("keys of another account"));
+        }
+        Ok(read)
     });
     accounts.collect()
 }

@@ -31,7 +31,7 @@ pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, F
         return Ok(offline::public_output(&watched)?.warn_all(warning));
     }
     let secrets = offline::Secrets::ask(&hot.session, args)?;
-    let search = recover::look(hot, args, secrets.words()).await;
+    let search = recover::look(hot, args, secrets.words()).await?;
     let (kind, account) = match recover::chosen(search.as_ref()) {
         Some(found) => found,
         None => (

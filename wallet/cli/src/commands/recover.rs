@@ -3,36 +3,44 @@
 use serde_json::json;
 use synod_wallet_core::{amount::format_btc, keys::ScriptKind, mnemonic::SeedWords, text::counted};
 use synod_wallet_hot::{
-    hot::HotWallet,
+    hot::{HotError, HotWallet},
     recovery::{FAR, FoundAccount, Search, scan, search},
 };
-use synod_wallet_offline::{commands::create::CreateArgs, home::MAX_NAME_CHARS, output::Output};
+use synod_wallet_offline::{
+    commands::create::CreateArgs, exit::Failure, home::MAX_NAME_CHARS, output::Output,
+};
 
-use super::HotSession;
+use super::{HotSession, failure};
 
 /// Searches for used accounts and reports the search on standard error, unless the user selected an account.
-pub(crate) async fn look(hot: &HotSession, args: &CreateArgs, words: &SeedWords) -> Option<Search> {
+///
+/// # Errors
+/// When the search fails: an account that was guessed would show a balance of 0 for good.
+pub(crate) async fn look(
+    hot: &HotSession,
+    args: &CreateArgs,
+    words: &SeedWords,
+) -> Result<Option<Search>, Failure> {
     if !args.recover || args.kind.is_some() || args.account.is_some() || hot.offline {
-        return None;
+        return Ok(None);
     }
-    match search(&hot.explorer, words).await {
-        Ok(search) => {
-            eprintln!("{}: {}", hot.local.name, reach_text(&search));
-            for found in &search.found {
-                eprintln!("found: {}", found_text(found));
-            }
-            Some(search)
-        }
-        Err(error) => {
-            let warning = format!(
-                "could not search for used accounts ({error}); using account 0 of type wpkh. If coins are missing, run \
-                 `synod-wallet create NAME{}` when the explorer is reachable",
-                args.seed_options()
-            );
-            eprintln!("warning: {}", hot.invocation.complete_text(&warning));
-            None
-        }
+    let search = search(&hot.explorer, words).await.map_err(search_failure)?;
+    eprintln!("{}: {}", hot.local.name, reach_text(&search));
+    for found in &search.found {
+        eprintln!("found: {}", found_text(found));
     }
+    Ok(Some(search))
+}
+
+fn search_failure(error: HotError) -> Failure {
+    let cause = failure(error);
+    let message = format!(
+        "could not search for used accounts, so no wallet was created: {}",
+        cause.message()
+    );
+    let skip = "if you know the account, --type and --account select it without a search";
+    let hints = Vec::from_iter(cause.hint_text().into_iter().chain([skip]));
+    Failure::new(cause.exit(), cause.code(), message).hint(hints.join("; "))
 }
 
 /// Returns the account to make a wallet of: the one that holds most.

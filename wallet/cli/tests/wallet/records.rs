@@ -72,7 +72,7 @@ fn recovery_finds_far_addresses_of_every_type_and_account() {
 }
 
 #[test]
-fn recovery_works_with_other_explorers_and_without_one() {
+fn recovery_searches_a_plain_explorer_and_is_refused_if_the_search_fails() {
     let mut program = HotProgram::new();
     fs::write(program.path("words"), WORDS).expect("file");
     program.mock = MockExplorer::start_plain();
@@ -86,15 +86,16 @@ fn recovery_works_with_other_explorers_and_without_one() {
         (&"sh-wpkh".into(), &3.into())
     );
     program.mock.chain().broken = Some(404);
-    let blind = program
-        .command(&["create", "blind"])
-        .args(recover)
-        .output()
-        .expect("runs");
-    assert!(
-        blind.status.success()
-            && text(&blind.stderr).contains("could not search for used accounts")
+    let create = |name, more: &[&'static str]| [&["create", name], &recover[..], more].concat();
+    let code = program.fails(&create("blind", &[]), 7);
+    assert_eq!(code, "explorer-unreachable");
+    // The name is still free.
+    program.ok(&create("blind", &["--offline"]));
+    assert_eq!(
+        program.ok(&create("typed", &["--type", "tr"]))["type"],
+        "tr"
     );
+    program.ok(&create("numbered", &["--account", "1"]));
 }
 
 #[test]

@@ -67,6 +67,23 @@ fn with_hwi(program: &HotProgram, words: &[&str]) -> Command {
 }
 
 #[test]
+fn a_device_that_returns_another_account_is_refused() {
+    let program = program("wpkh");
+    let exported = program.ok(&["export", "descriptors", "-w", "device"]);
+    let external = exported["external"].as_str().expect("a descriptor");
+    let export = |account| {
+        let mut command = with_hwi(
+            &program,
+            &["signer", "export", FINGERPRINT, "--account", account],
+        );
+        command.env("RECEIVE", external.split('#').next().expect("text"));
+        command.output().expect("runs")
+    };
+    assert!(export("0").status.success());
+    assert!(String::from_utf8_lossy(&export("1").stderr).contains("keys of another account"));
+}
+
+#[test]
 fn a_device_signs_and_its_signatures_are_verified() {
     for kind in ["wpkh", "tr", "pkh"] {
         let program = program(kind);

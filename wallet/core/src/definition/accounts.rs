@@ -1,12 +1,12 @@
 //! Collects the accounts found in an imported file and selects one.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use bdk_wallet::bitcoin::bip32::{ChildNumber, KeySource, Xpub};
 
 use super::{AccountFilter, DefinitionError};
 use crate::{
-    descriptors::{DescriptorError, Descriptors},
+    descriptors::{DescriptorError, Descriptors, SignerKey},
     keys::ScriptKind,
     wallet::LOOKAHEAD,
     watch_only::MAX_GAP_LIMIT,
@@ -54,12 +54,8 @@ impl Account {
         )
     }
 
-    fn number(&self) -> Option<u32> {
-        let (_, path) = self.origin.as_ref()?;
-        match path.into_iter().nth(2) {
-            Some(ChildNumber::Hardened { index }) => Some(*index),
-            _ => None,
-        }
+    fn number(&self) -> u32 {
+        SignerKey::new(self.origin.clone(), self.key).account()
     }
 }
 
@@ -69,10 +65,7 @@ impl fmt::Display for Account {
             Some(kind) => write!(f, "{kind}")?,
             None => f.write_str("a key")?,
         }
-        match self.number() {
-            Some(number) => write!(f, " (account {number})"),
-            None => Ok(()),
-        }
+        write!(f, " (account {})", self.number())
     }
 }
 
@@ -158,10 +151,8 @@ impl Accounts {
         if has_active {
             shared.retain(|(_, is_active)| *is_active);
         }
-        let there: Vec<String> = shared.iter().map(|(it, _)| it.kind().to_string()).collect();
-        if let Some(kind) = wanted.kind {
-            shared.retain(|(it, _)| it.kind() == kind);
-        }
+        let there = Vec::from_iter(shared.iter().map(|(it, _)| describe(it)));
+        shared.retain(|(it, _)| wanted.matches(it));
         let count = shared.len();
         match shared.pop() {
             Some((descriptors, _)) if count == 1 => Ok(Some(descriptors)),
@@ -239,6 +230,14 @@ impl Accounts {
         });
     }
 
+    /// Drops the keys of unknown kind, unless the file has nothing else: beside other keys, such a key is the master's.
+    pub(super) fn drop_master_keys(&mut self) {
+        let has_account = self.found.iter().any(|account| account.kind.is_some());
+        if has_account || self.has_unsupported || !self.shared.is_empty() {
+            self.found.retain(|account| account.kind.is_some());
+        }
+    }
+
     pub(super) fn has_unsupported(&self) -> bool {
         self.has_unsupported
     }
@@ -253,9 +252,9 @@ impl Accounts {
         wanted: AccountFilter,
     ) -> Result<(Account, Vec<String>), DefinitionError> {
         let mut found = self.found;
-        // A key of unknown kind beside others is the master's, from which they come.
-        prefer(&mut found, |account| account.kind.is_some());
-        prefer(&mut found, |account| account.is_active);
+        if found.iter().any(|account| account.is_active) {
+            found.retain(|account| account.is_active);
+        }
         let kinds: Vec<ScriptKind> = ScriptKind::ALL
             .into_iter()
             .filter(|kind| found.iter().any(|account| account.kind == Some(*kind)))
@@ -265,7 +264,7 @@ impl Accounts {
         let kind = wanted.kind.or(kinds.first().copied()).unwrap_or_default();
         found.retain(|account| account.kind.unwrap_or(kind) == kind);
         if let Some(number) = wanted.account {
-            found.retain(|account| account.number().is_none_or(|known| known == number));
+            found.retain(|account| account.number() == number);
         }
         let mut notes = Vec::new();
         if let [account] = found.as_mut_slice() {
@@ -299,9 +298,9 @@ impl Accounts {
     }
 }
 
-/// Drops the accounts that are not so, where any is.
-fn prefer(accounts: &mut Vec<Account>, is_so: impl Fn(&Account) -> bool) {
-    if accounts.iter().any(&is_so) {
-        accounts.retain(is_so);
-    }
+/// Names a wallet's type and the account numbers of its keys.
+pub(super) fn describe(descriptors: &Descriptors) -> String {
+    let numbers = BTreeSet::from_iter(descriptors.signers().iter().map(SignerKey::account));
+    let numbers = Vec::from_iter(numbers.iter().map(u32::to_string));
+    format!("{} (account {})", descriptors.kind(), numbers.join(", "))
 }

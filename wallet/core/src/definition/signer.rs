@@ -1,6 +1,8 @@
 //! Import of one signer's key for a multisig wallet.
 
-use bdk_wallet::bitcoin::bip32::DerivationPath;
+use std::collections::BTreeSet;
+
+use bdk_wallet::bitcoin::bip32::{DerivationPath, Xpub};
 use serde_json::{Map, Value};
 
 use super::{
@@ -14,16 +16,12 @@ use crate::{
     text::{compact, decode},
 };
 
-/// Fields of Coldcard's exports: an object for each kind of account, or a key and a path beside each other.
-const COLDCARD: [(ScriptKind, &str, &str, &str); 3] = [
-    (
-        ScriptKind::ShWsh,
-        "bip48_1",
-        "p2sh_p2wsh",
-        "p2sh_p2wsh_deriv",
-    ),
-    (ScriptKind::Wsh, "bip48_2", "p2wsh", "p2wsh_deriv"),
-    (ScriptKind::Tr, "bip48_3", "p2tr", "p2tr_deriv"),
+/// The kinds of multisig wallets with their BIP48 script type, and what Coldcard's multisig export calls their keys. Older
+/// firmware writes `p2wsh_p2sh`.
+const COLDCARD: [(ScriptKind, u32, &[&str]); 3] = [
+    (ScriptKind::ShWsh, 1, &["p2sh_p2wsh", "p2wsh_p2sh"]),
+    (ScriptKind::Wsh, 2, &["p2wsh"]),
+    (ScriptKind::Tr, 3, &["p2tr"]),
 ];
 
 /// Reads the key of one signer: `[FINGERPRINT/PATH]KEY`, a key alone, what `export key` writes, or an export of
@@ -77,16 +75,35 @@ fn of_document(
         Ok(SignerKey::new(origin, key::decode_signer(text.trim())?))
     };
     let path_of = |fields, names: &[&str]| text_of(fields, names).and_then(key::read_path);
-    for (_, account, name, path) in COLDCARD.iter().filter(|(it, ..)| *it == kind) {
-        if let Some(Value::Object(inner)) = fields.get(*account)
-            && let Some(text) = text_of(inner, &KEYS)
-        {
-            return read(text, path_of(inner, &PATHS));
-        }
+    let known = COLDCARD.into_iter().find(|(it, ..)| *it == kind);
+    let (_, script, names) = known.ok_or(DescriptorError::Kind)?;
+    // The generic export has an object for each account, the multisig export a key and a path beside each other.
+    if let Some(Value::Object(inner)) = fields.get(&format!("bip48_{script}"))
+        && let Some(text) = text_of(inner, &KEYS)
+    {
+        return read(text, path_of(inner, &PATHS));
+    }
+    for name in names {
         if let Some(text) = text_of(fields, &[name]) {
-            return read(text, path_of(fields, &[path]));
+            return read(text, path_of(fields, &[&format!("{name}_deriv")]));
         }
     }
-    let text = text_of(fields, &KEYS).ok_or(DefinitionError::Unknown)?;
-    read(text, path_of(fields, &PATHS))
+    // Correctness: a file's only key is what the user chose, unless it is the master key that devices put into every export.
+    let keys = BTreeSet::from_iter(fields.values().flat_map(keys_in));
+    let is_choice = keys.len() > 1 || keys.iter().any(|key| key.depth == 0);
+    match text_of(fields, &KEYS) {
+        Some(text) if !is_choice => read(text, path_of(fields, &PATHS)),
+        None if keys.is_empty() => Err(DefinitionError::Unknown),
+        _ => Err(DefinitionError::NoSigner(kind, script)),
+    }
+}
+
+/// Returns the extended public keys at any depth of a document.
+fn keys_in(value: &Value) -> Vec<Xpub> {
+    match value {
+        Value::String(text) => Vec::from_iter(key::decode_signer(text.trim())),
+        Value::Array(values) => values.iter().flat_map(keys_in).collect(),
+        Value::Object(fields) => fields.values().flat_map(keys_in).collect(),
+        _ => Vec::new(),
+    }
 }

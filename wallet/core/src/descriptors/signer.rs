@@ -46,6 +46,16 @@ impl SignerKey {
         known.unwrap_or_default()
     }
 
+    /// Returns the account number: the third step of the key's path (BIP44, BIP48), which a key of depth 3 shows even without
+    /// an origin. A key that shows none is account 0.
+    pub fn account(&self) -> u32 {
+        let named = self.path().as_ref().get(2).copied();
+        match named.or((self.key.depth == 3).then_some(self.key.child_number)) {
+            Some(ChildNumber::Hardened { index }) => index,
+            _ => 0,
+        }
+    }
+
     /// Reads a key source of a PSBT as a claim on a key that is two unhardened steps below this one.
     pub(super) fn claimed_steps(&self, source: &KeySource) -> Option<(u32, u32)> {
         if source.0 != self.fingerprint() {

@@ -1,6 +1,13 @@
 //! Wallets with several signers as other programs write them.
 
-use bdk_wallet::{KeychainKind, bitcoin::base58};
+use bdk_wallet::{
+    KeychainKind,
+    bitcoin::{
+        base58,
+        bip32::{Xpriv, Xpub},
+        key::Secp256k1,
+    },
+};
 use serde_json::json;
 
 use super::*;
@@ -160,4 +167,115 @@ fn keys_of_signers_are_read_from_other_programs() {
         code(&key.replacen("tpub", "xpub", 1)),
         "descriptor-malformed"
     );
+}
+
+/// The master key of the first signer.
+fn master() -> Xpub {
+    let key = Xpriv::new_master(crate::NETWORK, &[1; 32]).expect("a key");
+    Xpub::from_priv(&Secp256k1::new(), &key)
+}
+
+#[test]
+fn a_device_gives_the_account_for_the_type_or_nothing() {
+    let accounts = [
+        (ScriptKind::ShWsh, "bip48_1", "p2sh_p2wsh"),
+        (ScriptKind::ShWsh, "bip48_1", "p2wsh_p2sh"),
+        (ScriptKind::Wsh, "bip48_2", "p2wsh"),
+        (ScriptKind::Tr, "bip48_3", "p2tr"),
+    ];
+    let (master, xfp) = (master(), master().fingerprint());
+    for (exported, object, name) in accounts {
+        let signer = &signers(exported)[0];
+        let (key, path) = (signer.key(), format!("m/{}", signer.path()));
+        for export in [
+            json!({"xfp": xfp, "xpub": master, object: {"deriv": path, "xpub": key}}),
+            json!({"xfp": xfp, name: key, format!("{name}_deriv"): path}),
+        ] {
+            for (wanted, ..) in accounts {
+                let read = read_signer(export.to_string().as_bytes(), wanted);
+                let expected = (wanted == exported).then_some(signer);
+                assert_eq!(
+                    read.as_ref().map_err(DefinitionError::code),
+                    expected.ok_or("definition-no-account"),
+                    "{wanted} of {export}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_signers_key_without_a_type_is_taken_only_if_it_is_alone_and_derived() {
+    let (wsh, tr) = (&signers(ScriptKind::Wsh)[0], &signers(ScriptKind::Tr)[0]);
+    let read = |export: Value| {
+        read_signer(export.to_string().as_bytes(), ScriptKind::Wsh).map_err(|it| it.code())
+    };
+    let alone = json!({
+        "masterFingerprint": wsh.fingerprint(), "path": wsh.path(), "xpub": wsh.key(), "_pub": vpub(wsh),
+    });
+    assert_eq!(read(alone).as_ref(), Ok(wsh));
+    for export in [
+        json!({"xfp": wsh.fingerprint(), "xpub": master()}),
+        json!({"ExtPubKey": wsh.key(), "TaprootExtPubKey": tr.key()}),
+        json!({"xpub": wsh.key(), "accounts": [{"xpub": tr.key()}]}),
+    ] {
+        assert_eq!(read(export), Err("definition-no-account"));
+    }
+}
+
+#[test]
+fn the_master_key_beside_multisig_accounts_is_no_watch_only_wallet() {
+    let (master, xfp) = (master(), master().fingerprint());
+    let signer = &signers(ScriptKind::Wsh)[0];
+    let (key, path) = (signer.key(), format!("m/{}", signer.path()));
+    for text in [
+        json!({"xfp": xfp, "xpub": master, "bip48_2": {"deriv": path, "xpub": key}}).to_string(),
+        format!("# master key fingerprint: {xfp}\n{master}\n{path} => {key}\n"),
+    ] {
+        assert_eq!(code(&text), "descriptor-kind");
+    }
+    let beside = json!({"xpub": master, "wallet": wallet(ScriptKind::Wsh).multipath()});
+    is_read(ScriptKind::Wsh, &beside.to_string());
+}
+
+#[test]
+fn no_format_gives_another_account_than_the_wanted_one() {
+    let single = AccountKeys::from_seed(&[1; 32], ScriptKind::Wpkh, 1).expect("keys");
+    let single = single.descriptors();
+    let key = single.signers()[0].key();
+    let shared = |account| {
+        let keys = [[1; 32], [2; 32]].map(|seed| signer_key(&seed, ScriptKind::Wsh, account));
+        Descriptors::of_signers(ScriptKind::Wsh, 2, &keys.map(|it| it.expect("a key")))
+            .expect("two")
+    };
+    let read = |text: &str, account| {
+        let wanted = AccountFilter {
+            kind: None,
+            account: Some(account),
+        };
+        let read = Definition::read(text.as_bytes(), wanted);
+        read.map(|it| it.descriptors).map_err(|it| it.code())
+    };
+    for (text, account) in [
+        (single.multipath(), 1),
+        (key.to_string(), 1),
+        (format!("wpkh({key}/<0;1>/*)"), 1),
+        (json!({"xpub": key, "path": "m/84h/1h/1h"}).to_string(), 1),
+        (
+            json!({"wallet_type": "standard", "keystore": {"xpub": key}}).to_string(),
+            1,
+        ),
+        (json!(WatchOnly::new(&single, 0)).to_string(), 1),
+        (json!(WatchOnly::new(&shared(1), 0)).to_string(), 1),
+        (shared(1).multipath(), 1),
+        (shared(1).secure_setup().expect("a record"), 1),
+        (master().to_string(), 0),
+    ] {
+        for wanted in 0..3 {
+            let refusal = (wanted != account).then_some("definition-no-account");
+            assert_eq!(read(&text, wanted).err(), refusal, "{wanted} of {text}");
+        }
+    }
+    let both = format!("{}\n{}", shared(0).multipath(), shared(1).multipath());
+    assert_eq!(read(&both, 1), Ok(shared(1)));
 }
