@@ -1,11 +1,12 @@
 //! Files, standard input and output, and prompts.
 
 use std::{
-    fs::File,
+    fs::{File, OpenOptions},
     io::{self, BufRead, IsTerminal, Read, Write},
     path::Path,
 };
 
+use synod_atomic_file::{AtomicFile, private};
 use synod_wallet_core::{
     psbt::{self, MAX_PSBT_BYTES, PsbtError},
     text,
@@ -102,35 +103,57 @@ pub fn read_secret_text(
     }
 }
 
-/// Writes a result file; it must not exist unless `force` is set.
+/// Writes a result file that only its owner can read; it must not exist unless `force` is set.
+///
+/// Security: any PSBT or transaction may hold the secret of a swap. An existing file is replaced instead of rewritten, because
+/// others may be able to read it, or have it open.
 ///
 /// # Errors
 /// When it exists or cannot be written.
 pub fn write_output(path: &Path, bytes: &[u8], force: bool) -> Result<(), Failure> {
-    copy_output(path, bytes, force)
+    let written = match path.canonicalize() {
+        Ok(old) if force && old.is_file() => {
+            AtomicFile::private_with(&old, bytes).and_then(|file| file.commit().map(drop))
+        }
+        _ => write_in_place(private::options(), path, bytes, force),
+    };
+    written.map_err(|error| output_failure(path, &error))
 }
 
-/// As [`write_output`], from a stream.
+/// As [`write_output`], for content that can never be secret: the umask decides who can read the file.
 ///
 /// # Errors
 /// When the file exists or cannot be written.
-pub fn copy_output(path: &Path, mut source: impl io::Read, force: bool) -> Result<(), Failure> {
-    let opened = File::options()
+pub fn write_public(path: &Path, source: impl Read, force: bool) -> Result<(), Failure> {
+    write_in_place(File::options(), path, source, force)
+        .map_err(|error| output_failure(path, &error))
+}
+
+fn write_in_place(
+    mut options: OpenOptions,
+    path: &Path,
+    mut source: impl Read,
+    force: bool,
+) -> io::Result<()> {
+    options
         .write(true)
         .create(true)
         .create_new(!force)
-        .truncate(force)
-        .open(path);
-    let written =
-        opened.and_then(|mut file| io::copy(&mut source, &mut file).and_then(|_| file.sync_all()));
-    written.map_err(|e| match e.kind() {
+        .truncate(force);
+    let mut file = options.open(path)?;
+    io::copy(&mut source, &mut file)?;
+    file.sync_all()
+}
+
+fn output_failure(path: &Path, error: &io::Error) -> Failure {
+    match error.kind() {
         io::ErrorKind::AlreadyExists => file_exists(path),
         _ => Failure::new(
             Exit::Internal,
             "file-io",
-            format!("{}: {e}", path.display()),
+            format!("{}: {error}", path.display()),
         ),
-    })
+    }
 }
 
 /// Refuses a file that [`write_output`] would refuse, before the user is asked for anything.

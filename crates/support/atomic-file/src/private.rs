@@ -1,8 +1,12 @@
 //! Directories and files that only their owner can access, and directory locks.
 
-use std::fs::{DirBuilder, File, Metadata, OpenOptions, TryLockError};
+use std::fs::{
+    DirBuilder, File, Metadata, OpenOptions, Permissions, TryLockError, set_permissions,
+};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{
+    DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _,
+};
 use std::path::Path;
 
 use rustix::fs::{Access, StatVfsMountFlags, access, statvfs};
@@ -57,6 +61,22 @@ pub fn open_or_create(path: &Path) -> io::Result<File> {
         .create(true)
         .truncate(false)
         .open(path)
+}
+
+/// Gives mode 0600 to an SQLite database with secrets, and to its logs, if every user has access to them, as after a copy.
+/// Access of a group is left, because an administrator or a platform has granted it.
+pub fn restrict_database(path: &Path) {
+    for suffix in ["", "-wal", "-shm", "-journal"] {
+        let file = crate::with_suffix(path, suffix);
+        // Correctness: closing a descriptor of the file would release this process's locks on it.
+        if file
+            .metadata()
+            .is_ok_and(|it| it.is_file() && is_public(&it))
+        {
+            // Only the owner may do this, and not on every file system. The database must open all the same.
+            let _ = set_permissions(&file, Permissions::from_mode(0o600));
+        }
+    }
 }
 
 /// Returns whether other users have access to a secret file, except in the ways that platforms deliver secrets.
@@ -126,9 +146,6 @@ impl Drop for DirectoryLock {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::{Permissions, set_permissions};
-    use std::os::unix::fs::PermissionsExt as _;
-
     use super::*;
 
     #[test]

@@ -26,6 +26,7 @@ impl Database {
         // Security: it holds keys. SQLite gives its other files the rights of this one.
         private::create_directory(directory)?;
         private::append(&directory.join(FILE))?;
+        private::restrict_database(&directory.join(FILE));
         // The layout is the library's: its own store makes the table, and cannot join changes.
         let (file, table) = (Some(FILE.to_owned()), Some(TABLE.to_owned()));
         drop(SqliteStore::new(directory.to_owned(), file, table)?);

@@ -29,7 +29,7 @@ use synod_wallet_hot::{
 use synod_wallet_offline::{
     commands::label::shown,
     exit::Failure,
-    io::copy_output,
+    io::write_public,
     output::{Output, print_file},
 };
 
@@ -244,7 +244,7 @@ fn write(
     transactions: usize,
     force: bool,
 ) -> Result<Output, Failure> {
-    copy_output(path, table, force)?;
+    write_public(path, table, force)?;
     let text = format!(
         "{} written to {}",
         counted(transactions, "transaction"),

@@ -28,7 +28,7 @@ use synod_wallet_hot::{
 use synod_wallet_offline::{
     commands::message::TextArgs,
     exit::{Exit, Failure},
-    io::{read_text, write_output},
+    io::{read_text, write_public},
     output::Output,
 };
 
@@ -143,7 +143,7 @@ fn deliver(
     let Some(path) = &args.output else {
         return Ok(Output::new(data, proof));
     };
-    write_output(path, format!("{proof}\n").as_bytes(), args.force)?;
+    write_public(path, format!("{proof}\n").as_bytes(), args.force)?;
     data["file"] = json!(path);
     let text = format!("{summary}, written to {}", path.display());
     Ok(Output::new(data, text))

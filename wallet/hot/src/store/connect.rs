@@ -6,7 +6,7 @@ use sqlx::{
     ConnectOptions as _, Connection as _, SqliteConnection,
     sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous},
 };
-use synod_service::atomic_file::{AtomicFile, Mode, with_suffix};
+use synod_service::atomic_file::{AtomicFile, Mode, private, with_suffix};
 use tokio::{
     sync::OnceCell,
     time::{Instant, sleep},
@@ -40,6 +40,7 @@ pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError>
     if !path.exists() {
         create(path).await?;
     }
+    private::restrict_database(path);
     let mut connection = wal::connect(&options(path)).await?;
     if SCHEMA.is_outdated(&mut connection).await? {
         connection.close().await?;

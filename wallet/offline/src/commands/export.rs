@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use synod_wallet_core::{keys::ScriptKind, watch_only::WatchOnly};
 
 use super::Session;
-use crate::{exit::Failure, io::write_output, output::Output};
+use crate::{exit::Failure, io::write_public, output::Output};
 
 /// What to export.
 #[derive(Debug, Clone, Subcommand)]
@@ -105,7 +105,7 @@ pub(super) fn write(data: Value, text: String, args: &ExportArgs) -> Result<Outp
     let Some(path) = &args.output else {
         return Ok(Output::new(data, text));
     };
-    write_output(path, format!("{text}\n").as_bytes(), args.force)?;
+    write_public(path, format!("{text}\n").as_bytes(), args.force)?;
     Ok(Output::new(
         json!({"file": path}),
         format!("Written to {}", path.display()),

@@ -250,6 +250,7 @@ impl Store {
             // Security: it holds the secrets of webhooks. SQLite gives its log the same mode.
             private::open_or_create(path).map_err(sqlx::Error::Io)?;
         }
+        private::restrict_database(path);
         let mut connection = options(path).page_size(page_bytes).connect().await?;
         SCHEMA.update(&mut connection).await?;
         connection.execute(WRITER_SETTINGS).await?;

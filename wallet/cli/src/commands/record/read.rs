@@ -16,7 +16,7 @@ use synod_wallet_core::text::displayable;
 use synod_wallet_hot::records::check_key;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
-    io::write_output,
+    io::write_public,
     output::{Output, table},
 };
 
@@ -136,7 +136,7 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
         .map_err(failure)?;
     let record = &response.record;
     if let Some(path) = &args.proof {
-        write_output(
+        write_public(
             path,
             format!("{:#}\n", json!(response)).as_bytes(),
             args.force,

@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::json;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
-    io::write_output,
+    io::write_public,
     output::Output,
 };
 
@@ -40,7 +40,7 @@ pub(super) async fn run(hot: &HotSession, args: &ProofArgs) -> Result<Output, Fa
     let proof = json!(hot.explorer.payment_proof(txid).await.map_err(failure)?);
     let mut text = format!("{proof:#}");
     if let Some(path) = &args.output {
-        write_output(path, format!("{text}\n").as_bytes(), args.force)?;
+        write_public(path, format!("{text}\n").as_bytes(), args.force)?;
         text = format!("The proof of {txid} was written to {}", path.display());
     }
     let file = args.output.as_ref().map(|it| it.display().to_string());

@@ -18,7 +18,7 @@ use synod_wallet_core::{
 use crate::{
     commands::Session,
     exit::{Exit, Failure},
-    io::{read_text, write_output},
+    io::{read_text, write_public},
     output::Output,
 };
 
@@ -134,7 +134,7 @@ fn written(args: &CompileArgs, file: &ContractFile) -> Result<Output, Failure> {
     let Some(path) = &args.output else {
         return Ok(Output::new(data, content));
     };
-    write_output(path, content.as_bytes(), args.force)?;
+    write_public(path, content.as_bytes(), args.force)?;
     let mut lines = vec![format!("Written to {}", path.display())];
     lines.push(format!("address  {}", file.contract.address()));
     let branches = file.contract.branches().iter();
