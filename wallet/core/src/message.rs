@@ -46,7 +46,7 @@ pub enum MessageError {
     #[error("cannot verify the signature: {0}")]
     Inconclusive(&'static str),
     /// The oldest form of signatures, with an address that it does not go with.
-    #[error("a legacy signature is valid only for P2PKH addresses, which begin with m or n")]
+    #[error("a legacy signature is valid only for addresses of type pkh, wpkh or sh-wpkh")]
     LegacyAddress,
     /// A proof of reserves where a signature was expected.
     #[error("this is a proof of reserves, not a message signature")]

@@ -25,7 +25,7 @@ const LEGACY_BYTES: usize = 65;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Form {
-    /// From before BIP322, for `pkh` only.
+    /// From before BIP322, for `pkh`, `wpkh` and `sh-wpkh`.
     Legacy,
     /// The witness alone.
     Simple,

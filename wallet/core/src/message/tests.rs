@@ -141,7 +141,7 @@ fn one_changed_character_is_never_accepted() {
 }
 
 #[test]
-fn signatures_of_bitcoin_core_are_verified_for_pkh_only() {
+fn signatures_of_bitcoin_core_are_verified_for_their_key_only() {
     // Bitcoin Core, test/functional/rpc_signmessagewithprivkey.py (MIT).
     let address = "mpLQjfK79b7CCV4VMJWEWAj5Mpx8Up5zxB";
     let signature =
@@ -153,7 +153,9 @@ fn signatures_of_bitcoin_core_are_verified_for_pkh_only() {
     let other = verify(&script, signature, b"This is just a test message.");
     assert_eq!(other, Err(MessageError::Invalid));
     let segwit = verify(&own_script(ScriptKind::Wpkh), signature, message);
-    assert_eq!(segwit, Err(MessageError::LegacyAddress));
+    assert_eq!(segwit, Err(MessageError::Invalid));
+    let taproot = verify(&own_script(ScriptKind::Tr), signature, message);
+    assert_eq!(taproot, Err(MessageError::LegacyAddress));
 }
 
 #[test]
