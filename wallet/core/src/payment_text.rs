@@ -244,6 +244,29 @@ mod tests {
     }
 
     #[test]
+    fn a_link_keeps_its_label_and_its_message() {
+        for (query, label) in [
+            (
+                "label=Corner+Shop&message=Order%204711",
+                Some("Corner Shop: Order 4711"),
+            ),
+            ("message=Order+4711&label=Shop", Some("Shop: Order 4711")),
+            ("label=&message=Order+4711", Some("Order 4711")),
+            ("label=Shop&message=+", Some("Shop")),
+            ("label=Shop&message=Shop", Some("Shop")),
+            ("label=C%2B%2B+book", Some("C++ book")),
+            (
+                "label=a%E2%80%8Cb%E2%80%8Dc%E2%80%AEd",
+                Some("a\u{200c}b\u{200d}cd"),
+            ),
+            ("label=&message=", None),
+        ] {
+            let link = format!("bitcoin:{ADDRESS}?{query}");
+            assert_eq!(read(&link).2.as_deref(), label, "{query}");
+        }
+    }
+
+    #[test]
     fn a_wrong_address_is_refused_with_the_place_of_the_error() {
         let message = |text: &str| parse_address(text).expect_err(text).to_string();
         let wrong = ADDRESS.replacen("mcf", "mcg", 1);

@@ -5,6 +5,9 @@ pub use synod_input::{NotText, decode};
 /// Most characters of one foreign text that are ever shown.
 pub const MAX_SHOWN_CHARS: usize = 512;
 
+/// The zero-width non-joiner and joiner, which are part of the spelling of Persian and Indic words, and of emoji.
+pub const JOINERS: [char; 2] = ['\u{200C}', '\u{200D}'];
+
 /// Returns the text without white space and without characters that cannot be seen, which copying from
 /// pages and mails brings along.
 pub fn compact(text: &str) -> String {
@@ -22,14 +25,15 @@ pub(crate) fn json_text<'t>(document: &'t str, name: &str) -> Option<&'t str> {
     })
 }
 
-/// Returns the text without control characters and without characters that reorder or hide text.
+/// Returns the text without control characters and without characters that reorder or hide text. [`JOINERS`] do
+/// neither, and stay.
 ///
 /// Security: a label or an error text from a server may carry terminal escapes or right-to-left
 /// overrides that make an address look like another one.
 pub fn displayable(text: &str) -> String {
     let kept = text
         .chars()
-        .filter(|c| !c.is_control() && !is_invisible(*c));
+        .filter(|c| JOINERS.contains(c) || !(c.is_control() || is_invisible(*c)));
     kept.take(MAX_SHOWN_CHARS).collect()
 }
 

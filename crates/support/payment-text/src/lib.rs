@@ -34,7 +34,7 @@ pub struct Payment<'a> {
     pub address: &'a str,
     /// The amount in satoshis.
     pub amount_sat: Option<u64>,
-    /// The link's label, or else its message.
+    /// The link's label and message, as `LABEL: MESSAGE` if it has both.
     pub label: Option<String>,
 }
 
@@ -69,22 +69,29 @@ impl<'a> Payment<'a> {
         let (mut amount_sat, mut label, mut message) = (None, None, None);
         for field in query.split('&') {
             let (name, value) = field.split_once('=').unwrap_or((field, ""));
-            let value = percent_decode_str(value).decode_utf8_lossy();
+            let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+            // URL libraries write a space as `+`, and a plus sign as `%2B`.
+            let text = || Some(decode(&value.replace('+', " ")).trim().to_owned());
             match name.to_ascii_lowercase().as_str() {
                 "amount" if amount_sat.is_some() => return Err(PaymentError::TwoAmounts),
-                "amount" => amount_sat = Some(link_amount(&value).map_err(PaymentError::Amount)?),
-                "label" => label = Some(value.into_owned()),
-                "message" => message = Some(value.into_owned()),
+                "amount" => {
+                    amount_sat = Some(link_amount(&decode(value)).map_err(PaymentError::Amount)?)
+                }
+                "label" => label = text(),
+                "message" => message = text(),
                 name if name.starts_with("req-") => {
                     return Err(PaymentError::Required(name.to_owned()));
                 }
                 _ => {}
             }
         }
+        let mut texts = Vec::from_iter(label.into_iter().chain(message));
+        texts.retain(|text| !text.is_empty());
+        texts.dedup();
         Ok(Self {
             address: address.trim_start_matches('/'),
             amount_sat,
-            label: label.or(message),
+            label: (!texts.is_empty()).then(|| texts.join(": ")),
         })
     }
 }
