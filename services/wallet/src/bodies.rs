@@ -95,8 +95,11 @@ pub(crate) fn noted_draft_body(
 pub(crate) fn label(text: Option<String>) -> Result<Option<String>, ApiError> {
     let label = text.map(|label| displayable(&label));
     let label = label.filter(|label| !label.is_empty());
-    if label.as_ref().is_some_and(|label| label.len() > MAX_LABEL) {
-        let detail = format!("A label has at most {MAX_LABEL} bytes.");
+    if label
+        .as_ref()
+        .is_some_and(|label| label.chars().count() > MAX_LABEL)
+    {
+        let detail = format!("A label has at most {MAX_LABEL} characters.");
         return Err(LabelProblem::TooLong.error(detail));
     }
     Ok(label)

@@ -21,7 +21,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use synod_keyfile::{EncryptionKey, NoRandomness, lock_private_file};
+use synod_keyfile::{EncryptionKey, MAX_PASSPHRASE_BYTES, NoRandomness, lock_private_file};
 
 pub use synod_keyfile::{
     KdfError, KdfParams, PrivateFileError, create_private_file, read_private_file,
@@ -30,10 +30,7 @@ pub use synod_keyfile::{
 
 pub use self::{
     format::{Header, MAX_HEADER_BYTES, VERSION},
-    payload::{
-        MAX_LABEL_BYTES, MAX_LABELS, MAX_SIGNED_RECORDS, Payload, Revealed, SignedRecord,
-        SignedTerms,
-    },
+    payload::{MAX_LABELS, MAX_SIGNED_RECORDS, Payload, Revealed, SignedRecord, SignedTerms},
     reopen::KeystoreKey,
     test_passphrase::TEST_PASSPHRASE,
 };
@@ -75,6 +72,9 @@ pub enum KeystoreError {
     /// The password is empty.
     #[error("the password must not be empty")]
     EmptyPassword,
+    /// A new password is longer than the commands read.
+    #[error("the password must be 1 to {MAX_PASSPHRASE_BYTES} bytes long")]
+    LongPassword,
     /// A limit on what the file may hold was reached.
     #[error("the keystore is full: {0}")]
     Full(&'static str),
@@ -106,6 +106,7 @@ impl KeystoreError {
             Self::Kdf(KdfError::Failed) => "keystore-kdf",
             Self::BadPassword | Self::NulInPassword => "bad-password",
             Self::EmptyPassword => "empty-password",
+            Self::LongPassword => "password-length",
             Self::Full(_) => "keystore-full",
             Self::Mnemonic(e) => e.code(),
             Self::Descriptor(e) => e.code(),
@@ -120,7 +121,9 @@ impl KeystoreError {
             Self::File(File::Io { .. }) | Self::Kdf(KdfError::Failed) => ErrorKind::Internal,
             Self::File(File::Exists(_) | File::NotRegular(_) | File::Permissions(_))
             | Self::Full(_) => ErrorKind::Refused,
-            Self::BadPassword | Self::NulInPassword | Self::EmptyPassword => ErrorKind::Locked,
+            Self::BadPassword | Self::NulInPassword | Self::EmptyPassword | Self::LongPassword => {
+                ErrorKind::Locked
+            }
             Self::File(File::TooLarge(_))
             | Self::Kdf(KdfError::OutOfRange(_))
             | Self::Malformed(_)
@@ -188,10 +191,7 @@ impl Keystore {
     /// # Errors
     /// When the file exists, the parameters are below the floor, or the system refuses.
     pub fn create(path: &Path, new: &NewKeystore, password: &str) -> Result<Self, KeystoreError> {
-        let password = without_mark(password);
-        if password.is_empty() {
-            return Err(KeystoreError::EmptyPassword);
-        }
+        let password = new_password(password)?;
         Self::create_with(path, new, |header| header.derive_key(password))
     }
 
@@ -276,10 +276,7 @@ impl Keystore {
     /// # Errors
     /// As [`Keystore::create`].
     pub fn change_password(&mut self, password: &str, kdf: KdfParams) -> Result<(), KeystoreError> {
-        let password = without_mark(password);
-        if password.is_empty() {
-            return Err(KeystoreError::EmptyPassword);
-        }
+        let password = new_password(password)?;
         format::check_kdf(kdf)?;
         let header = Header::new(&self.descriptors()?, self.header.birthday, kdf)?;
         let key = header.derive_key(password)?;
@@ -334,6 +331,15 @@ impl Keystore {
                 "the descriptors do not match the seed",
             ))
         }
+    }
+}
+
+/// Checks the length of a new password. One of any length opens a keystore.
+fn new_password(password: &str) -> Result<&str, KeystoreError> {
+    match without_mark(password) {
+        "" => Err(KeystoreError::EmptyPassword),
+        long if long.len() > MAX_PASSPHRASE_BYTES => Err(KeystoreError::LongPassword),
+        password => Ok(password),
     }
 }
 

@@ -4,13 +4,14 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
     keystore::Keystore,
-    labels::{LabelKind, MAX_LABEL_CHARS, clean, normal_reference},
-    text::{counted, displayable},
+    labels::{LabelKind, normal_reference},
+    text::counted,
 };
 use synod_wallet_hot::{
     clock::Clock,
     hot::{HotError, HotWallet},
 };
+pub(super) use synod_wallet_offline::commands::label::parse_label;
 use synod_wallet_offline::{
     commands::{Session, label as offline},
     exit::Failure,
@@ -69,35 +70,20 @@ pub(crate) async fn run(hot: &HotSession, command: &LabelCommand) -> Result<Outp
     }
 }
 
-/// Parses the value of `--label`.
-pub(super) fn parse_label(text: &str) -> Result<String, String> {
-    match clean(text) {
-        (label, false) => Ok(label),
-        (_, true) => Err(format!("a label has at most {MAX_LABEL_CHARS} characters")),
-    }
-}
-
 async fn set(hot: &HotSession, args: &offline::SetArgs) -> Result<Output, Failure> {
-    let reference = displayable(args.reference.trim());
-    let mut reference = normal_reference(LabelKind::of(&reference), &reference);
-    let (label, is_shortened) = clean(&args.text);
+    let mut reference = normal_reference(LabelKind::of(&args.reference), &args.reference);
+    let label = &args.text;
     let wallet = hot.wallet().await?;
     if let Ok(prefix) = reference.parse::<TxidPrefix>()
         && let Ok(txid) = prefix.in_wallet(&wallet).await
     {
         reference = txid.to_string();
     }
-    wallet
-        .set_label(&reference, &label)
-        .await
-        .map_err(failure)?;
+    wallet.set_label(&reference, label).await.map_err(failure)?;
     let mut output = Output::new(
         json!({"reference": reference, "label": label}),
         String::new(),
     );
-    if is_shortened {
-        output = output.warn("the label was truncated to 255 characters");
-    }
     if !label.is_empty() && !wallet.has_reference(&reference).await.map_err(failure)? {
         output = output.warn(format!(
             "{reference} is not known to this wallet yet; the label was saved"

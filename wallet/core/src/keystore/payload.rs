@@ -12,7 +12,9 @@ use zeroize::Zeroize;
 mod marks;
 
 use super::KeystoreError;
-use crate::{descriptors::Descriptors, keys::ScriptKind, mnemonic::SeedWords};
+use crate::{
+    descriptors::Descriptors, keys::ScriptKind, labels::MAX_LABEL_CHARS, mnemonic::SeedWords,
+};
 
 /// Most signed transactions that are remembered; the oldest is forgotten first.
 pub const MAX_SIGNED_RECORDS: usize = 10_000;
@@ -24,8 +26,6 @@ const MAX_SIGNED_PAYMENT_BYTES: usize = 16 * 1024 * 1024;
 const MAX_SHARED_WALLETS: usize = 10_000;
 /// Most labels.
 pub const MAX_LABELS: usize = 10_000;
-/// Longest label, in bytes.
-pub const MAX_LABEL_BYTES: usize = 255;
 
 /// The secret part: seed, labels, what was signed, which addresses were given out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -244,14 +244,14 @@ impl Payload {
     /// Sets a label; an empty text removes it.
     ///
     /// # Errors
-    /// At [`MAX_LABELS`] labels or past [`MAX_LABEL_BYTES`] bytes.
+    /// At [`MAX_LABELS`] labels or past [`MAX_LABEL_CHARS`] characters.
     pub fn set_label(&mut self, name: &str, label: &str) -> Result<(), KeystoreError> {
         if label.is_empty() {
             self.labels.remove(name);
             return Ok(());
         }
-        if label.len() > MAX_LABEL_BYTES || name.len() > MAX_LABEL_BYTES {
-            return Err(KeystoreError::Full("a label is longer than 255 bytes"));
+        if label.chars().count() > MAX_LABEL_CHARS || name.chars().count() > MAX_LABEL_CHARS {
+            return Err(KeystoreError::Full("a label is longer than 255 characters"));
         }
         if self.labels.len() >= MAX_LABELS && !self.labels.contains_key(name) {
             return Err(KeystoreError::Full("too many labels"));

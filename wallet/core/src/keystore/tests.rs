@@ -308,12 +308,8 @@ fn records_and_labels_end_at_their_limits() {
     }
     assert_eq!(payload.signed().len(), MAX_SIGNED_RECORDS);
     assert_eq!(payload.signed()[0].txid.to_string(), format!("{:064x}", 1));
-    assert!(payload.set_label("a", &"x".repeat(MAX_LABEL_BYTES)).is_ok());
-    assert!(
-        payload
-            .set_label("a", &"x".repeat(MAX_LABEL_BYTES + 1))
-            .is_err()
-    );
+    assert!(payload.set_label("a", &"é".repeat(255)).is_ok());
+    assert!(payload.set_label("a", &"x".repeat(256)).is_err());
     payload.set_label("a", "").expect("removed");
     assert!(payload.labels().is_empty());
     for n in 0..MAX_LABELS {

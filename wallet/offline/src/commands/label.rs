@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_wallet_core::{
-    keystore::{KeystoreError, MAX_LABEL_BYTES, create_private_file},
-    labels::{Label, LabelFile, LabelKind, MAX_LABEL_FILE_BYTES, clean, normal_reference, write},
-    text::{counted, displayable},
+    keystore::{KeystoreError, create_private_file},
+    labels::{
+        Label, LabelFile, LabelKind, MAX_LABEL_CHARS, MAX_LABEL_FILE_BYTES, clean,
+        normal_reference, write,
+    },
+    text::{JOINERS, counted, displayable},
 };
 
 use super::Session;
@@ -34,10 +37,30 @@ pub enum LabelCommand {
 #[derive(Debug, Clone, Args)]
 pub struct SetArgs {
     /// The address, transaction id or outpoint
+    #[arg(value_parser = parse_reference)]
     pub reference: String,
     /// The label
-    #[arg(default_value = "")]
+    #[arg(default_value = "", value_parser = parse_label)]
     pub text: String,
+}
+
+/// Parses a label on the command line.
+///
+/// # Errors
+/// When it is too long.
+pub fn parse_label(text: &str) -> Result<String, String> {
+    match clean(text) {
+        (label, false) => Ok(label),
+        (_, true) => Err(format!("a label has at most {MAX_LABEL_CHARS} characters")),
+    }
+}
+
+/// Parses what a label names, without the invisible characters that copying brings along.
+fn parse_reference(text: &str) -> Result<String, String> {
+    match clean(&displayable(text).replace(JOINERS, "")) {
+        (reference, false) if !reference.is_empty() => Ok(reference),
+        _ => Err(format!("a reference has 1 to {MAX_LABEL_CHARS} characters")),
+    }
 }
 
 /// Options of `label import`.
@@ -136,8 +159,8 @@ pub fn export(labels: &[Label], args: &ExportArgs) -> Result<Output, Failure> {
 
 fn set(session: &Session, args: &SetArgs) -> Result<Output, Failure> {
     let mut keystore = session.keystore()?;
-    let (reference, text) = (displayable(&args.reference), displayable(&args.text));
-    keystore.payload_mut().set_label(&reference, &text)?;
+    let (reference, text) = (&args.reference, displayable(&args.text));
+    keystore.payload_mut().set_label(reference, &text)?;
     keystore.save()?;
     Ok(Output::new(
         json!({"reference": reference, "label": text}),
@@ -152,11 +175,7 @@ fn import(session: &Session, args: &ImportArgs) -> Result<Output, Failure> {
     let mut imported = 0;
     for label in &file.labels {
         if let Some(text) = &label.label {
-            // The keystore counts bytes.
-            let end = text.floor_char_boundary(MAX_LABEL_BYTES);
-            keystore
-                .payload_mut()
-                .set_label(&label.reference, &text[..end])?;
+            keystore.payload_mut().set_label(&label.reference, text)?;
             imported += 1;
         }
     }
