@@ -75,7 +75,7 @@ impl<'a> Payment<'a> {
             match name.to_ascii_lowercase().as_str() {
                 "amount" if amount_sat.is_some() => return Err(PaymentError::TwoAmounts),
                 "amount" => {
-                    amount_sat = Some(link_amount(&decode(value)).map_err(PaymentError::Amount)?)
+                    amount_sat = Some(link_amount(&decode(value)).map_err(PaymentError::Amount)?);
                 }
                 "label" => label = text(),
                 "message" => message = text(),
