@@ -279,7 +279,7 @@ def test_first_coins_can_be_given_in_the_ticker(tmp_path):
 @pytest.mark.parametrize(("rows", "code", "expected"), [
     ("address,balance\n@,100 ACME", 0, "100.00000000 ACME"),
     ("Address;Opening balance (ACME)\n@;2,5", 0, "2.50000000 ACME"),
-    ("address,balance,amount\n@,9 ACME,3 ACME", 0, "3.00000000 ACME"),
+    ("address,balance,amount\n@,9 ACME,3 ACME", 1, "--amount-column"),
     ("address,balance\n@,1 ACME\n@,1 ACME", 0, "more than once"),
     ("address,balance\n@,1000", 1, "no unit"),
     ('address,Amount (ACME)\n@,"1,000"', 1, "write 1000 "),

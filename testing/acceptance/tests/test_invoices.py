@@ -120,9 +120,9 @@ def test_three_digits_after_a_separator_are_no_cents(clerk):
 
 
 def test_a_price_in_euros_beside_satoshis_stays_a_note(clerk):
-    for header, amount in ("address;amount_sat;price", "1260"), ("", "1260sat"):
+    for header, amount, option in ("address;amount_sat;price", "1260", ""), ("", "1260sat", "--amount-column 2"):
         clerk.write(f"{SOMEBODY};{amount};12 €", header=header)
-        assert clerk.data("wallet -w bakery send --payees due.csv --dry-run")["sent_sat"] == 1260
+        assert clerk.data(f"wallet -w bakery send --payees due.csv {option} --dry-run")["sent_sat"] == 1260
 
 
 def test_refusals_on_a_terminal_are_in_euros(clerk):

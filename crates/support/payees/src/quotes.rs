@@ -13,9 +13,8 @@ pub(super) fn standardize(text: &str, delimiter: char) -> String {
         let Some(quoted) = quoted_length(start) else {
             return standard + start;
         };
-        let length = start[quoted..]
-            .find(is_end)
-            .map_or(start.len(), |at| quoted + at);
+        let end = start[quoted..].find(is_end);
+        let length = end.map_or(start.len(), |at| quoted + at);
         let cell = start[..length].trim_end();
         if quoted == 0 || (quoted == cell.len() && cell.starts_with('"')) {
             standard.push_str(cell);

@@ -5,22 +5,29 @@ use synod_payment_text::Ticker;
 use super::amount::Unit;
 
 /// Words that name an amount.
-const AMOUNTS: &str = "amount value sum";
+pub(super) const AMOUNTS: &str = "amount value sum";
 /// Words that name an amount, or the payment's number.
 const PAYMENTS: &str = "payment payout";
 /// Words that do not change the meaning of an amount's title.
 const FILLERS: &str = "in to send pay due";
 /// Words in the titles of other numbers that might be the one to pay.
-const TOTALS: &str = "total net gross due owed pay payable send amt";
+pub(super) const TOTALS: &str = "total net gross due owed pay payable send amt";
 /// Words in the titles of numbers that are never the one to pay.
-const IDENTIFIERS: &str = "# № id no nr number ref reference date";
+pub(super) const IDENTIFIERS: &str = "# № id no nr number ref reference date";
 /// Words in the titles of numbers that often accompany an amount.
-const DETAILS: &str = "fee fees price rate balance";
-const UNIT_TITLES: &str = "unit currency ccy denomination";
-const TRANSLATED_UNIT_TITLES: &str =
+pub(super) const DETAILS: &str = "fee fees price rate balance";
+/// Titles of labels, the preferred first.
+pub(super) const LABELS: &str = "label memo note description name";
+pub(super) const UNIT_TITLES: &str = "unit currency ccy denomination";
+pub(super) const TRANSLATED_UNIT_TITLES: &str =
     "währung devise moneda moeda valuta waluta валюта 通貨 货币 币种";
 /// Titles of a column that says what is paid, but not in which unit.
-pub(super) const ASSET_TITLES: [&str; 5] = ["asset", "coin", "token", "ticker", "symbol"];
+pub(super) const ASSET_TITLES: &str = "asset coin token ticker symbol";
+/// Words that a unit follows, as in "Currency: X".
+pub(super) const INTRODUCTIONS: &str = "amount amounts values figures currency unit units";
+/// Words that follow "in" without being a unit.
+const MONTHS: &str =
+    "january february march april may june july august september october november december";
 /// Units in any letter case.
 const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd eur gbp jpy cny rmb chf cad aud inr brl mxn \
     dollar dollars euro euros pounds cents usdt usdc eth ltc bch xmr doge xrp \
@@ -39,6 +46,11 @@ const CURRENCY_CODES: &str = "AED AFN ALL AMD ANG AOA ARS AWG AZN BAM BBD BDT BG
     ISK JMD JOD KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MYR \
     MZN NAD NGN NIO NOK NPR NZD OMR PAB PEN PGK PHP PKR PLN PYG QAR RON RSD RUB RWF SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD \
     SSP STN SYP SZL THB TJS TMT TND TOP TRY TTD TWD TZS UAH UGX UYU UZS VES VND VUV WST XAF XBT XCD XOF XPF YER ZAR ZMW ZWG";
+
+/// The longest sign with its country, as in US$.
+const MAX_SIGN_CHARS: usize = 3;
+/// The longest word that is taken apart.
+const MAX_JOINED_BYTES: usize = 32;
 
 pub(super) fn is_in(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
@@ -62,18 +74,55 @@ pub(super) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Returns the words of a title in lowercase.
+/// Returns the words of a title, however a program has joined them: `Amount Due`, `amount_due`, `amountDue` or `AMOUNTDUE`.
+pub(super) fn pieces(title: &str) -> Vec<&str> {
+    let mut pieces = Vec::new();
+    for mut rest in tokens(title) {
+        while !rest.is_empty() {
+            let end = first_word_bytes(rest);
+            let known = known_word_bytes(rest).or_else(|| known_word_bytes(&rest[..end]));
+            let (first, after) = rest.split_at(known.unwrap_or(end));
+            pieces.push(first);
+            rest = after;
+        }
+    }
+    pieces
+}
+
+/// A word ends at `#`, and where its case or kind of character changes. A single letter is a prefix, as in mBTC.
+fn first_word_bytes(text: &str) -> usize {
+    let mut pairs = text.char_indices().skip(1).zip(text.chars()).enumerate();
+    let end = pairs.find(|(count, ((at, this), before))| {
+        let is_capitalized = text[*at..].chars().nth(1).is_some_and(char::is_lowercase);
+        (*count > 0 && this.is_uppercase() && (before.is_lowercase() || is_capitalized))
+            || this.is_numeric() != before.is_numeric()
+            || [*this, *before].contains(&'#')
+    });
+    end.map_or(text.len(), |(_, ((at, _), _))| at)
+}
+
+/// Returns the length of the first word of a text that consists of known words.
+fn known_word_bytes(text: &str) -> Option<usize> {
+    let lists = [AMOUNTS, PAYMENTS, FILLERS, TOTALS, IDENTIFIERS, DETAILS];
+    let is_known = |word: &str| {
+        let mut lists = lists.iter().chain(&[LABELS, UNIT_TITLES, OTHER_UNITS]);
+        Unit::parse(word).is_some() || lists.any(|list| is_in(list, &word.to_lowercase()))
+    };
+    let is_end = |rest: &str| rest.is_empty() || known_word_bytes(rest).is_some();
+    let length = Some(text.len()).filter(|it| *it <= MAX_JOINED_BYTES)?;
+    let mut splits = (1..=length).filter_map(|at| text.split_at_checked(at));
+    let (first, _) = splits.rfind(|(first, rest)| is_known(first) && is_end(rest))?;
+    Some(first.len())
+}
+
+/// Returns the same words in lowercase.
 pub(super) fn words(title: &str) -> Vec<String> {
-    tokens(&title.replace('#', " # "))
-        .map(str::to_lowercase)
-        .collect()
+    Vec::from_iter(pieces(title).into_iter().map(str::to_lowercase))
 }
 
 /// Returns whether a lowercase word names the network's coin. Security: the title `value` names no unit, whatever the ticker.
 pub(super) fn is_ticker(word: &str) -> bool {
-    let is_title = [AMOUNTS, PAYMENTS, FILLERS]
-        .iter()
-        .any(|list| is_in(list, word));
+    let is_title = is_in(AMOUNTS, word) || is_in(PAYMENTS, word) || is_in(FILLERS, word);
     word.parse().is_ok_and(is_ticker_sign) || (Ticker::is_current(word) && !is_title)
 }
 
@@ -88,12 +137,32 @@ pub(super) fn is_ticker_sign(sign: char) -> bool {
     }
 }
 
-/// Returns whether a text is a currency or unit other than sat and BTC.
-pub(super) fn is_other_unit(text: &str) -> bool {
+/// Returns whether a word is a currency or unit other than sat and BTC, and could be nothing else.
+pub(super) fn is_certain_unit(word: &str) -> bool {
     let is_sign = |c| matches!(c, '$' | '¢'..='¥' | '฿' | '₠'..='₾' | '￥');
-    // A sign may follow a country, as in US$.
-    let is_symbol = text.ends_with(is_sign) && text.chars().count() <= 3;
-    is_symbol || is_in(CURRENCY_CODES, text) || is_in(OTHER_UNITS, &text.to_lowercase())
+    let is_symbol = word.ends_with(is_sign) && word.chars().count() <= MAX_SIGN_CHARS;
+    // Thousands or millions, as in kEUR and TEUR.
+    let scaled = word.strip_prefix(['k', 'K', 'T', 'm', 'M']);
+    is_symbol || scaled.and_then(Unit::parse).is_some() || is_in(OTHER_UNITS, &word.to_lowercase())
+}
+
+pub(super) fn is_other_unit(word: &str) -> bool {
+    is_certain_unit(word) || is_in(CURRENCY_CODES, word)
+}
+
+/// Returns whether a word may be a currency sign, or what a code page has left of one.
+pub(super) fn may_be_sign(word: &str) -> bool {
+    // Arrows, check marks and emoji.
+    let is_picture = |c: char| matches!(c, '\u{2190}'..='\u{2bff}' | '\u{fe0f}' | '\u{1f000}'..);
+    let mut foreign = word.chars().filter(|c| !c.is_ascii() && !is_picture(*c));
+    let length = word.chars().count();
+    let is_sign = |c: char| !c.is_alphanumeric() && !"№°·•…‘’“”«»".contains(c);
+    let is_symbol = length <= MAX_SIGN_CHARS && foreign.clone().any(is_sign);
+    // Excel writes `?` for a sign that the code page lacks. Yen and won have the code of the backslash.
+    let is_substitute = word.chars().all(|c| matches!(c, '?' | '\\'));
+    // A single character of a code page can be valid UTF-8 by chance.
+    let is_unreadable = length == 1 && foreign.next().is_some();
+    is_symbol || is_substitute || is_unreadable
 }
 
 pub(super) fn is_currency_name(word: &str) -> bool {
@@ -101,85 +170,60 @@ pub(super) fn is_currency_name(word: &str) -> bool {
     is_in(CURRENCY_NAMES, &word) || is_in(CURRENCY_NAMES, word.trim_end_matches('s'))
 }
 
-pub(super) fn is_translated_unit_title(title: &[String]) -> bool {
-    matches!(title, [word] if is_in(TRANSLATED_UNIT_TITLES, word))
+pub(super) fn is_only(title: &[String], list: &str) -> bool {
+    title.len() == 1 && has_any(title, list)
 }
 
-/// Returns whether a cell beside a number may give it a unit other than sat.
-pub(super) fn is_unit_cell(cell: &str) -> bool {
-    match Vec::from_iter(tokens(cell))[..] {
-        [only] => is_other_unit(only) || Unit::parse(only) == Some(Unit::Btc),
-        // "US dollars" and "USD net", but not "45 USD", which has its own number.
-        [_, _] => !cell.contains(char::is_numeric) && has_any(&words(cell), OTHER_UNITS),
-        _ => false,
-    }
+/// Returns whether a word in the place of a unit is neither a month or year, nor fit for the title of amounts.
+pub(super) fn is_unknown(word: &str) -> bool {
+    let word = word.to_lowercase();
+    let is_date = is_in(MONTHS, &word) || matches!(word.parse::<u16>(), Ok(2000..2100));
+    !is_date && !is_amount_title(&[word])
 }
 
-/// Returns a unit other than sat that a title or comment names. "Bitcoin payroll" names none.
-pub(super) fn unit_in_text(text: &str) -> Option<&str> {
-    let introduces_unit = has_any(&words(text), "in amount amounts unit units");
-    let names_sat = tokens(text).any(|token| Unit::parse(token) == Some(Unit::Sat));
-    tokens(text).find(|token| {
-        is_other_unit(token) || (introduces_unit && !names_sat && Unit::parse(token).is_some())
-    })
+/// Returns whether a cell is a word that passes a test, or two as in "US dollars". "45 USD" has its own number.
+pub(super) fn is_unit_cell(cell: &str, is_unit: impl Fn(&str) -> bool) -> bool {
+    tokens(cell).count() <= 2 && !cell.contains(char::is_numeric) && tokens(cell).any(is_unit)
 }
 
 pub(super) fn is_address_title(title: &[String]) -> bool {
     has_any(title, "address") && !title.iter().any(|word| word.contains("mail"))
 }
 
-pub(super) fn is_unit_title(title: &[String]) -> bool {
-    has_any(title, UNIT_TITLES)
-        && title.iter().all(|word| {
-            [UNIT_TITLES, AMOUNTS, PAYMENTS, "code"]
-                .iter()
-                .any(|list| is_in(list, word))
-        })
+/// Returns the words of a title of units that name something else than the title of the amounts does, as "fee" in "Fee currency".
+pub(super) fn unit_owners<'w>(title: &'w [String], own: &[String]) -> Vec<&'w String> {
+    let has_units = has_any(title, UNIT_TITLES) || has_any(title, ASSET_TITLES);
+    let lists = [UNIT_TITLES, ASSET_TITLES, AMOUNTS, PAYMENTS, "code"];
+    let owners = title.iter().filter(|it| has_units && !own.contains(it));
+    Vec::from_iter(owners.filter(|word| !lists.iter().any(|list| is_in(list, word))))
 }
 
-/// Returns whether a title names an amount, at most one unit, and nothing else.
+/// Returns whether a title names an amount or its unit, and nothing else.
 pub(super) fn is_amount_title(title: &[String]) -> bool {
-    let is_amount = |word: &String| {
-        is_in(AMOUNTS, word) || is_in(PAYMENTS, word) || Unit::parse(word).is_some()
-    };
-    let mut units: Vec<Unit> = title.iter().filter_map(|word| Unit::parse(word)).collect();
-    units.dedup();
-    // Without a unit, "Payment due" may be a date and "Payment to" a name.
-    let is_filler = |word: &String| !units.is_empty() && is_in(FILLERS, word);
-    !title.is_empty()
-        && units.len() <= 1
-        && title.iter().all(|word| is_amount(word) || is_filler(word))
+    let is_amount = |it: &String| Unit::parse(it).is_some() || money().any(|word| word == it);
+    title.iter().any(is_amount) && title.iter().all(|it| is_amount(it) || is_in(FILLERS, it))
 }
 
-/// As [`is_amount_title`], for titles such as "Balance (ACME)" and "Opening balance".
-pub(super) fn is_balance_title(title: &[String]) -> bool {
-    let as_amount = title.iter().map(|word| match word.as_str() {
-        "balance" | "balances" | "first" | "initial" | "opening" => "amount".to_owned(),
-        _ => word.clone(),
-    });
-    has_any(title, "balance balances") && is_amount_title(&Vec::from_iter(as_amount))
+/// Returns whether a title has a word for an amount. A long one also counts as a part, as in "subtotal".
+pub(super) fn names_money(title: &[String]) -> bool {
+    money().any(|it| (title.iter()).any(|word| word == it || (it.len() > 4 && word.contains(it))))
 }
 
-/// Returns whether a number under `title` could be meant instead of the one under `chosen`, which may have a unit.
-pub(super) fn competes(title: &[String], chosen: &[String], has_unit: bool) -> bool {
-    if has_any(title, IDENTIFIERS) {
-        return false;
-    }
-    // A sign does not count, because sheets put it on every column of money, such as the tax.
-    if title
-        .iter()
-        .any(|word| Unit::parse(word).is_some() && !word.contains(is_ticker_sign))
-    {
-        let is_detail = title.iter().all(|word| {
-            is_in(DETAILS, word)
-                || word == "in"
-                || Unit::parse(word).is_some()
-                || is_other_unit(word)
-        });
-        return !(has_unit && is_detail);
-    }
-    let is_amount = [AMOUNTS, PAYMENTS, TOTALS]
-        .iter()
-        .any(|list| has_any(title, list));
-    !has_unit && (is_amount || !has_any(chosen, AMOUNTS))
+fn money() -> impl Iterator<Item = &'static str> {
+    ([AMOUNTS, PAYMENTS, TOTALS].into_iter()).flat_map(|list| list.split(' '))
+}
+
+/// Returns whether a title is like "Network fee" or "Pay rate", and not like "Net after fee" or "Balance due".
+pub(super) fn is_detail_title(title: &[String]) -> bool {
+    let count = title.iter().filter(|it| Unit::parse(it).is_none()).count();
+    has_any(title, DETAILS)
+        && (!names_money(title) || (count == 2 && has_any(title, "fee fees rate")))
+}
+
+/// Returns the words of a title. In a file of first balances, "Opening balance" is one of amounts.
+pub(super) fn amount_words(title: &[String], has_balances: bool) -> Vec<String> {
+    let is_balance = has_balances && has_any(title, "balance balances");
+    let is_amount = |it: &str| is_balance && is_in("balance balances first initial opening", it);
+    let words = (title.iter()).map(|it| if is_amount(it) { "amount" } else { it });
+    words.map(str::to_owned).collect()
 }

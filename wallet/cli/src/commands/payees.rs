@@ -3,10 +3,12 @@
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
+mod readings;
+#[cfg(test)]
 mod signs;
 
 use clap::Args;
-use synod_payees::{Content, Doubts, LineError, MAX_FILE_BYTES};
+use synod_payees::{Doubts, LineError, MAX_FILE_BYTES, Options};
 use synod_wallet_core::{
     bitcoin::Amount,
     payment_text::{PaymentText, parse_address},
@@ -26,9 +28,15 @@ use crate::resolve::is_name;
 /// A payee with its line number.
 pub(crate) type Row = (u64, PaymentText);
 
-/// Which column of a payee file is published.
+/// Which columns of a payee file are paid, and which is published.
 #[derive(Debug, Clone, Args)]
-pub(crate) struct ReferenceArgs {
+pub(crate) struct ColumnArgs {
+    /// The payee file's column of addresses, by its title or its number from 1
+    #[arg(long, value_name = "COLUMN", requires = "payees")]
+    address_column: Option<String>,
+    /// The payee file's column of amounts, by its title or its number from 1
+    #[arg(long, value_name = "COLUMN", requires = "payees")]
+    amount_column: Option<String>,
     /// Publish this column of the payee file as the recipients' references
     #[arg(long, value_name = "TITLE", requires = "payees")]
     reference_column: Option<String>,
@@ -38,31 +46,40 @@ pub(crate) struct ReferenceArgs {
 }
 
 /// Reads the payees of a file, or of standard input for `-`. Only the column that the user names is published as references.
-pub(crate) fn read(
-    hot: &HotSession,
-    file: &str,
-    args: &ReferenceArgs,
-) -> Result<Vec<Row>, Failure> {
-    let reference_column = args.reference_column.as_deref();
+pub(crate) fn read(hot: &HotSession, file: &str, args: &ColumnArgs) -> Result<Vec<Row>, Failure> {
+    let options = Options {
+        has_balances: false,
+        address_column: args.address_column.as_deref(),
+        amount_column: args.amount_column.as_deref(),
+        reference_column: args.reference_column.as_deref(),
+    };
     let bytes = read_input(file, MAX_FILE_BYTES)?;
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         let message = format!("{file} is a workbook; save the sheet as CSV");
         return Err(Failure::new(Exit::InvalidData, "payees-invalid", message));
     }
-    let (payees, doubts) = parse_file(&bytes, reference_column).map_err(|(line, reason)| {
-        let message = format!("{file}, line {line}: {reason}");
-        Failure::new(Exit::InvalidData, "payees-invalid", message)
-    })?;
-    let is_decided = args.no_references || reference_column.is_some();
+    let (payees, doubts) = parse_file(&bytes, options).map_err(|it| invalid(file, it))?;
+    let is_decided = args.no_references || args.reference_column.is_some();
     if let Some(title) = doubts.references.filter(|_| !is_decided) {
         return Err(undecided(file, &displayable(&title)));
     }
-    hot.warn_all(doubts.unit.map(|word| format!(
-        "{}: the amounts are read as satoshis, and '{}' is not taken for their unit; a column named amount_sat makes that explicit",
-        displayable(file),
-        displayable(&word)
-    )));
+    let warnings = doubts.warnings.iter();
+    hot.warn_all(warnings.map(|it| format!("{}: {}", displayable(file), displayable(it))));
     Ok(payees)
+}
+
+/// Refuses more rows than one transaction can pay.
+pub(crate) fn check_count(file: &str, rows: &[Row]) -> Result<(), Failure> {
+    rows.get(MAX_RECIPIENTS).map_or(Ok(()), |(line, _)| {
+        let reason = format!("a payment has at most {MAX_RECIPIENTS} payees");
+        Err(invalid(file, (*line, reason))
+            .hint("`synod-wallet payout add --payees FILE --request-id ID` queues a longer file"))
+    })
+}
+
+fn invalid(file: &str, (line, reason): LineError) -> Failure {
+    let message = format!("{file}, line {line}: {reason}");
+    Failure::new(Exit::InvalidData, "payees-invalid", message)
 }
 
 /// A reference is public for ever, and cannot be added to a payment later, so neither choice is a safe default.
@@ -76,30 +93,20 @@ fn undecided(file: &str, title: &str) -> Failure {
 }
 
 /// Returns the payees, and what is doubtful about them.
-fn parse_file(
-    bytes: &[u8],
-    reference_column: Option<&str>,
-) -> Result<(Vec<Row>, Doubts), LineError> {
-    let (payees, doubts) = synod_payees::parse_with_column(
-        bytes,
-        Content::Payments,
-        |text| {
-            let address = parse_address(text).map_err(|error| match is_name(text) {
- true => format!("{error}; if it is a wallet, `synod-wallet address -w {text}` prints its address"),
- false => error.to_string(),
-})?;
-            let dust = address.script_pubkey().minimal_non_dust();
-            Ok((address, dust.to_sat()))
-        },
-        reference_column,
-    )?;
-    if let Some(payee) = payees.get(MAX_RECIPIENTS) {
-        let reason = format!("a payment has at most {MAX_RECIPIENTS} payees; split the file");
-        return Err((payee.line, reason));
-    }
+fn parse_file(bytes: &[u8], options: Options<'_>) -> Result<(Vec<Row>, Doubts), LineError> {
+    let (payees, doubts) = synod_payees::parse(bytes, options, |text| {
+        let address = parse_address(text).map_err(|error| {
+            let command = format!("synod-wallet address -w {text}");
+            match is_name(text) {
+                true => format!("{error}; if it is a wallet, `{command}` prints its address"),
+                false => error.to_string(),
+            }
+        })?;
+        let dust = address.script_pubkey().minimal_non_dust();
+        Ok((address, dust.to_sat()))
+    })?;
     let payments = payees.into_iter().map(|payee| {
-        let reference =
-            (!payee.named_cell.is_empty()).then(|| payee.named_cell.parse::<Reference>());
+        let reference = (!payee.reference.is_empty()).then(|| payee.reference.parse::<Reference>());
         let payment = PaymentText {
             reference: reference
                 .transpose()
@@ -120,7 +127,15 @@ mod tests {
     const A: &str = "bcrt1q6rz28mcfaxtmd6v789l9rrlrusdprr9pz3cppk";
 
     pub(super) fn parse(bytes: &[u8]) -> Result<Vec<PaymentText>, LineError> {
-        parse_file(bytes, None).map(|(rows, _)| rows.into_iter().map(|(_, payee)| payee).collect())
+        let (rows, _) = parse_file(bytes, Options::default())?;
+        Ok(rows.into_iter().map(|(_, payee)| payee).collect())
+    }
+
+    fn with_references(reference_column: Option<&str>) -> Options<'_> {
+        Options {
+            reference_column,
+            ..Options::default()
+        }
     }
 
     fn amounts(text: &str) -> Result<Vec<u64>, LineError> {
@@ -186,8 +201,6 @@ mod tests {
             "Amounts due\nPrizes won\nPaie à verser\n@,50000,李\n@,1250000,Ann",
             "name,address,amount,checked\nYen,@,50000,✓\nNaira,@,1250000,✓",
             "address,amount,Valuta\n@,50000,2026-05-01\n@,1250000,2026-05-01",
-            "address,amount_sat,Währung\n@,50000,EUR\n@,1250000,EUR",
-            "@,50000sat,USD\n@,0.0125btc,EUR",
         ] {
             assert_eq!(amounts(text), Ok(vec![50_000, 1_250_000]), "{text}");
         }
@@ -201,7 +214,7 @@ mod tests {
             ("address,amount\n\n\n@,0.5", 4, "no unit"),
             ("address,amount\n@,5000\n,5000", 3, "address is missing"),
             ("address,amount\n@,500,000", 2, "more cells"),
-            ("@,500,000", 1, "several cells"),
+            ("@,500,000", 1, "several columns"),
             ("address,amount (USD)\n@,5000", 1, "no column"),
             (
                 "address,amount,currency\n@,5000,EUR",
@@ -217,21 +230,22 @@ mod tests {
             ("Payment #,Address\n20260117,@", 1, "no column"),
             ("address,Payout %\n@,500", 1, "no column"),
             ("address,Amount (₹)\n@,45000", 1, "no column"),
-            ("address,BTC amount in sat\n@,500", 1, "no column"),
+            ("address,BTC amount in sat\n@,500", 2, "and so may"),
             ("Payment,Address,Salary\n20260117,@,50000", 2, "'Salary'"),
             (
                 "Address,Amount,BTC to send\n@,4500,0.05",
-                1,
+                2,
                 "'BTC to send'",
             ),
-            ("address,sat,Net sat after fee\n@,5000,4000", 2, "both"),
-            ("address,amount,x\n@,4500,0.05 BTC", 2, "both"),
+            ("address,sat,Net sat after fee\n@,5000,4000", 2, "several"),
+            ("address,amount,x\n@,4500,0.05 BTC", 2, "several"),
             ("address,amount_sat\n@,833.333", 2, "ambiguous"),
             ("address,amount_sat\n@,750.000", 2, "ambiguous"),
             ("address;amount_sat\n@;833,333", 2, "ambiguous"),
             ("address,btc\n@,\"0,5\"\n@,1.500", 3, "ambiguous"),
             ("address,amount_sat,label\n@,750,000", 2, "two cells"),
             ("address,amount_btc,label\n@,1,5", 2, "two cells"),
+            ("address,amount_btc,status\n@,1,2505", 2, "two cells"),
             ("address,usd,sat,label\n@,1,500,90000", 2, "two cells"),
             ("@,4500,USD", 1, "'USD' may be the unit"),
             ("address,amount,Währung\n@,4500,Taler", 2, "neither"),
@@ -239,7 +253,7 @@ mod tests {
             ("Löhne in Franken\n@,4500", 2, "'Franken'"),
             ("@,4500,USD?", 1, "may be the unit"),
             ("@,4500,mBTC", 1, "may be the unit"),
-            ("@,4500,Ann\n@,4500,Bo,€", 2, "may be the unit"),
+            ("@,4500,Ann\n@,4500,Bo,€", 1, "may be the unit"),
             ("Amounts in SEK\naddress,amount\n@,4500", 3, "'SEK'"),
             ("# address,amount_usd\n@,4500", 2, "'usd'"),
             ("address,amount,Currency code\n@,4500,EUR", 2, "neither"),
@@ -272,14 +286,15 @@ mod tests {
                 "{text}: {at}: {message}"
             );
         }
-        assert_eq!(
-            amounts(&"@,5000\n".repeat(1000)).map(|it| it.len()),
-            Ok(1000)
-        );
-        assert_eq!(
-            amounts(&"@,5000\n".repeat(1001)).map_err(|it| it.0),
-            Err(1001)
-        );
+    }
+
+    #[test]
+    fn a_payment_takes_a_thousand_rows() {
+        let file = format!("{A},5000\n").repeat(1001);
+        let (rows, _) = parse_file(file.as_bytes(), Options::default()).expect("payees");
+        assert!(check_count("file", &rows[..1000]).is_ok());
+        let refusal = check_count("file", &rows).expect_err("too many");
+        assert!(refusal.to_string().contains("line 1001"), "{refusal}");
     }
 
     #[test]
@@ -342,8 +357,10 @@ mod tests {
             ("Payroll in Berlin\n@,4500", Some("Berlin")),
             ("@,4500sat,Rent", None),
         ] {
-            let (_, found) = parse_file(text.replace('@', A).as_bytes(), None).expect(text);
-            assert_eq!(found.unit.as_deref(), word, "{text}");
+            let (_, found) =
+                parse_file(text.replace('@', A).as_bytes(), Options::default()).expect(text);
+            let quoted = found.warnings.first().and_then(|it| it.split('\'').nth(1));
+            assert_eq!(quoted, word, "{text}");
         }
     }
 
@@ -366,7 +383,7 @@ mod tests {
             for space in ["", " ", "  ", "\t", "\u{a0}"] {
                 let cells = [A, "5000", cell, cell].join(&format!("{space},{space}"));
                 let file = format!("address,amount_sat,label,no,,\n{cells}{space}\n");
-                let read = parse_file(file.as_bytes(), Some("no"))
+                let read = parse_file(file.as_bytes(), with_references(Some("no")))
                     .ok()
                     .map(|(rows, _)| {
                         let payee = &rows[0].1;
@@ -389,8 +406,8 @@ mod tests {
     fn only_the_named_column_gives_references() {
         let references = |rows: &str, column| {
             let text = format!("address,amount_sat,Invoice,reference,memo,memo\n{rows}");
-            let (payees, _) =
-                parse_file(text.replace('@', A).as_bytes(), column).map_err(|it| it.0)?;
+            let (payees, _) = parse_file(text.replace('@', A).as_bytes(), with_references(column))
+                .map_err(|it| it.0)?;
             Ok::<_, u64>(Vec::from_iter(
                 payees
                     .into_iter()
@@ -430,7 +447,8 @@ mod tests {
             (b"#REF!", None),
         ] {
             let file = [b"address,amount_sat,no\n", A.as_bytes(), b",5000,", cell].concat();
-            let read = parse_file(&file, Some("no")).map(|(it, _)| it[0].1.reference.clone());
+            let read = parse_file(&file, with_references(Some("no")))
+                .map(|(it, _)| it[0].1.reference.clone());
             let expected = expected.map(|it| it.parse::<Reference>().ok());
             assert_eq!(read.map_err(|it| it.0), expected.ok_or(2), "{cell:?}");
         }

@@ -46,7 +46,7 @@ pub(crate) struct PaymentArgs {
     #[arg(long, value_name = "TEXT")]
     reference: Vec<Reference>,
     #[command(flatten)]
-    published: payees::ReferenceArgs,
+    columns: payees::ColumnArgs,
     /// Label of the transaction [default: the labels of the recipients]
     #[arg(long, value_name = "TEXT", value_parser = parse_label)]
     label: Option<String>,
@@ -54,10 +54,10 @@ pub(crate) struct PaymentArgs {
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
     /// Send the whole spendable balance to one recipient; with --from, all of those coins
-    #[arg(long, conflicts_with = "reference_column")]
+    #[arg(long, conflicts_with_all = ["reference_column", "address_column", "amount_column"])]
     max: bool,
     /// With --max: spend only this many coins, the largest confirmed ones first; splits a transaction that is too large
-    #[arg(long, value_name = "N", requires = "max", conflicts_with_all = ["from", "unconfirmed", "payees", "reference_column"], value_parser = clap::value_parser!(u16).range(1..=1000))]
+    #[arg(long, value_name = "N", requires = "max", conflicts_with_all = ["from", "unconfirmed", "payees", "reference_column", "address_column", "amount_column"], value_parser = clap::value_parser!(u16).range(1..=1000))]
     max_inputs: Option<u16>,
     #[command(flatten)]
     funding: FundingArgs,
@@ -126,7 +126,8 @@ impl PaymentArgs {
                 .filter(|_| self.reference.is_empty()),
         );
         if let Some(file) = &self.payees {
-            let rows = payees::read(hot, file, &self.published)?;
+            let rows = payees::read(hot, file, &self.columns)?;
+            payees::check_count(file, &rows)?;
             payees.extend(rows.into_iter().map(|(_, payee)| payee));
         }
         Ok(payees)

@@ -13,7 +13,8 @@ pub(crate) enum FileAdmission {
     Stored(Vec<Admission>, usize),
     /// The key of the row at this position belongs to another payout.
     RequestIdTaken(usize),
-    QueueFull,
+    /// The queue has no room for the row at this position.
+    QueueFull(usize),
     /// There are new rows, and these earlier payouts of the file are missing.
     Replaces(Vec<i64>),
 }
@@ -38,7 +39,7 @@ impl Store {
                 .enumerate()
                 .find_map(|(position, it)| match it {
                     Admission::RequestIdTaken => Some(FileAdmission::RequestIdTaken(position)),
-                    Admission::QueueFull => Some(FileAdmission::QueueFull),
+                    Admission::QueueFull => Some(FileAdmission::QueueFull(position)),
                     Admission::Stored(_) | Admission::Unreconciled(_) => None,
                 });
             match refusal {

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use synod_chainspec::ChainSpec;
 use synod_ledger::Rules;
-use synod_payees::{Content, MAX_FILE_BYTES};
+use synod_payees::{MAX_FILE_BYTES, Options};
 use synod_payment_text::{MAX_MONEY_SAT, Ticker, format_btc, parse_sat};
 use synod_primitives::Height;
 use synod_script::{Address, Network};
@@ -29,6 +29,12 @@ pub(super) struct CoinArgs {
     /// A CSV file of first balances, as for `synod-wallet send --payees`.
     #[arg(long, value_name = "FILE")]
     balances: Option<PathBuf>,
+    /// That file's column of addresses, by its title or its number from 1.
+    #[arg(long, value_name = "COLUMN", requires = "balances")]
+    address_column: Option<String>,
+    /// That file's column of amounts, by its title or its number from 1.
+    #[arg(long, value_name = "COLUMN", requires = "balances")]
+    amount_column: Option<String>,
     /// The coins that all blocks together mint, or 0 [default: the rest of 21 million; under bft, raft and paxos 0 with first
     /// balances, else about 15000btc]
     #[arg(long, value_name = "AMOUNT")]
@@ -63,7 +69,14 @@ impl CoinArgs {
             balances.push(balance(text).with_context(|| format!("--balance {text}"))?);
         }
         if let Some(file) = &self.balances {
-            balances.extend(read_balances(file).with_context(|| file.display().to_string())?);
+            let options = Options {
+                has_balances: true,
+                address_column: self.address_column.as_deref(),
+                amount_column: self.amount_column.as_deref(),
+                reference_column: None,
+            };
+            let read = read_balances(file, options);
+            balances.extend(read.with_context(|| file.display().to_string())?);
         }
         let mut seen = HashSet::new();
         for (address, _) in balances
@@ -181,22 +194,18 @@ fn balance(text: &str) -> Result<(String, u64)> {
     Ok((address.to_owned(), sat))
 }
 
-fn read_balances(file: &Path) -> Result<Vec<(String, u64)>> {
+fn read_balances(file: &Path, options: Options<'_>) -> Result<Vec<(String, u64)>> {
     let bytes = synod_input::read_all(File::open(file)?, MAX_FILE_BYTES as u64)?;
-    let parsed = synod_payees::parse(&bytes, Content::Balances, |text| {
+    let parsed = synod_payees::parse(&bytes, options, |text| {
         match Address::parse(text, Network::Regtest) {
             Ok(_) => Ok((text.to_owned(), MIN_BALANCE_SAT)),
             Err(error) => Err(format!("{text:?}: {error}")),
         }
     });
-    let (payees, _) = parsed.map_err(|(line, reason)| anyhow!("line {line}: {reason}"))?;
-    if let Some(payee) = payees.iter().find(|it| !it.has_unit) {
-        bail!(
-            "line {}: '{}' has no unit: add {unit} or sat, or name the column amount_{unit} or amount_sat",
-            payee.line,
-            payee.amount_sat,
-            unit = Ticker::unit()
-        );
+    let (payees, doubts) = parsed.map_err(|(line, reason)| anyhow!("line {line}: {reason}"))?;
+    for warning in doubts.warnings {
+        let text = warning.replace(char::is_control, " ");
+        eprintln!("warning: {}: {text}", file.display());
     }
     Ok(payees
         .into_iter()

@@ -20,7 +20,6 @@ fn a_sign_is_the_unit_only_under_its_ticker() {
         ("EUR", "address;amount\n@;1.250,40\u{a0}€", 125_040),
         ("EUR", "@,\"€ 1,250.40\"", 125_040),
         ("EUR", "@;1250;€", 125_000),
-        ("EUR", "address;VAT (€);Amount (€)\n@;19;119", 11_900),
         ("USD", "address,Amount ($)\n@,1250.40", 125_040),
         ("USD", "@,\"$1,250.40\"", 125_040),
         ("USD", "address,Amount ($)\n@,\"1,250\"", 125_000),
@@ -46,6 +45,7 @@ fn a_sign_makes_no_doubtful_amount_payable() {
         ("EUR", "address,Amount (€)\n@,1.250"),
         ("EUR", "address,amount,currency\n@,1.250,€"),
         ("EUR", "@;12 €;13 €"),
+        ("EUR", "address;VAT (€);Amount (€)\n@;19;119"),
         ("EUR", "@,-5 €"),
         ("EUR", "address,amount_sat\n@,5000 €"),
         ("EUR", "address,amount,label\n@,1.250,40 €"),
@@ -90,10 +90,4 @@ fn three_digits_after_a_separator_need_another_row_however_the_unit_is_named() {
     }
     let bitcoin = format!("address,amount_btc\n{ADDRESS},1.250");
     assert_eq!(cents("", bitcoin.as_bytes()), Some(125));
-}
-
-#[test]
-fn a_column_with_a_sign_stays_ignored_beside_one_with_a_unit() {
-    let file = format!("address,amount_eur,Value (€)\n{ADDRESS},12.50,14.20");
-    assert_eq!(cents("EUR", file.as_bytes()), Some(1250));
 }

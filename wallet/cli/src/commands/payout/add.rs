@@ -7,9 +7,9 @@ use synod_wallet_core::{
     labels::clean, payment_text::PaymentText, references::Reference, text::counted,
 };
 use synod_wallet_hot::{
-    hot::{FileError, HotError, HotWallet},
+    hot::{FileError, HotError, HotWallet, PayoutError},
     request::Caller,
-    store::NewPayout,
+    store::{MAX_QUEUED_PAYOUTS, NewPayout},
 };
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -32,16 +32,16 @@ pub(crate) struct AddArgs {
         long,
         value_name = "ADDRESS:AMOUNT",
         required_unless_present = "payees",
-        conflicts_with_all = ["reference_column", "no_references"]
+        conflicts_with_all = ["address_column", "amount_column", "reference_column", "no_references"]
     )]
     to: Option<String>,
     /// Queue each row of a CSV file, as for `send`; an address can have several. Needs --request-id
     #[arg(long, value_name = "FILE", requires = "request_id", conflicts_with_all = ["to", "reference"])]
     payees: Option<String>,
     #[command(flatten)]
-    published: payees::ReferenceArgs,
+    columns: payees::ColumnArgs,
     /// Label of the payout [default: that of the payment URI or row]
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", value_parser = crate::commands::label::parse_label)]
     label: Option<String>,
     /// Public text of up to 35 bytes that the payee sees, such as an invoice number
     #[arg(long, value_name = "TEXT")]
@@ -126,7 +126,7 @@ async fn add_file(
             "the request id is empty; name the file's payments, as in --request-id 2027-01";
         return Err(Failure::new(Exit::Usage, "usage", message));
     }
-    let rows = payees::read(hot, file, &args.published)?;
+    let rows = payees::read(hot, file, &args.columns)?;
     let (lines, rows): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
     let rows = rows.into_iter().map(|payee| args.payout(payee));
     let rows = rows.collect::<Result<Vec<_>, _>>()?;
@@ -171,6 +171,16 @@ fn refusal(error: FileError, file: &str, lines: &[u64]) -> Failure {
                 lines[position]
             );
             Failure::of_kind(error.kind(), error.code(), message)
+        }
+        FileError::QueueFull(position) => {
+            let error = HotError::from(PayoutError::QueueFull);
+            let message = format!(
+                "{file}, line {}: the payout queue, which holds {MAX_QUEUED_PAYOUTS}, has no room from this row on; nothing was queued",
+                lines[position]
+            );
+            Failure::of_kind(error.kind(), error.code(), message).hint(
+                "repeat the command once the queue has paid enough, or split the file and give each part its own --request-id",
+            )
         }
         FileError::Replaces(ids) => {
             let named = Vec::from_iter(ids.iter().take(MAX_NAMED_PAYOUTS).map(ToString::to_string));

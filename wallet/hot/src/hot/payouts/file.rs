@@ -8,7 +8,7 @@ use synod_wallet_core::{
     references::Reference,
 };
 
-use super::{PayoutError, intake::check_payout};
+use super::intake::check_payout;
 use crate::{
     hot::{HotError, Payouts},
     request::Caller,
@@ -33,6 +33,8 @@ pub struct QueuedFile {
 pub enum FileError {
     /// The row at this position is refused.
     Row(usize, HotError),
+    /// The queue has no room for the row at this position.
+    QueueFull(usize),
     /// The file has new rows, and lacks these payouts of its request id, which the new rows may be corrections of.
     Replaces(Vec<i64>),
 }
@@ -63,7 +65,7 @@ impl Payouts<'_> {
             FileAdmission::RequestIdTaken(position) => {
                 return Ok(Err(FileError::Row(position, HotError::RequestMismatch)));
             }
-            FileAdmission::QueueFull => return Err(PayoutError::QueueFull.into()),
+            FileAdmission::QueueFull(position) => return Ok(Err(FileError::QueueFull(position))),
             FileAdmission::Replaces(ids) => return Ok(Err(FileError::Replaces(ids))),
         };
         let mut payouts = Vec::new();
