@@ -63,8 +63,9 @@ pub struct Search {
 /// Looks for the used accounts of seed words.
 ///
 /// # Errors
-/// When a request to the explorer fails.
+/// When a request to the explorer fails, or the explorer may lack the blocks that show an account's use.
 pub async fn search(explorer: &Explorer, words: &SeedWords) -> Result<Search, HotError> {
+    explorer.require_current().await?;
     let seed = words.seed();
     let derived = tokio::task::spawn_blocking(move || derive(&seed[..])).await;
     let accounts = derived.map_err(|error| HotError::Lock(std::io::Error::other(error)))?;

@@ -73,6 +73,18 @@ impl Explorer {
         Ok(response.map_or((None, None), |(body, problem)| (Some(body.state), problem)))
     }
 
+    /// Refuses an explorer that may lack recent blocks, because it has lost its node or is still indexing.
+    pub(crate) async fn require_current(&self) -> Result<(), ExplorerError> {
+        let (_, problem) = self.condition(None, Duration::ZERO).await?;
+        problem.map_or(Ok(()), |reason| {
+            Err(ExplorerError::Unreachable {
+                url: self.http.url(),
+                reason,
+                status: None,
+            })
+        })
+    }
+
     /// Fetches the new transactions of some scripts, with the state token of the response; `None` for a plain Esplora server.
     ///
     /// # Errors
