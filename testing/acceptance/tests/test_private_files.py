@@ -65,6 +65,10 @@ def test_a_claim_does_not_reach_the_readers_of_the_file_that_it_overwrites(alice
     assert link.is_symlink() and set(tmp_path.iterdir()) == {old, link}
 
 
+def test_a_claim_can_be_written_to_a_pipe(alice):
+    claim(alice, "/dev/stdout", "--force")
+
+
 def test_files_for_others_follow_the_umask(alice):
     alice.hot("export", "descriptors", "-o", "descriptors.txt")
     assert {mode(alice.folder / name) for name in ("descriptors.txt", "swap.json")} == {0o666}

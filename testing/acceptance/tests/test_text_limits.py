@@ -40,8 +40,8 @@ class User(Person):
     def sends(self, path, body, method="POST"):
         path = path if path.startswith("/") else f"/v1/wallets/payer/{path}"
         response = request(method, self.service["url"] + path, body, bearer(self.service["token"]))
-        self.said = response.text
-        assert response.status < 500, response.text
+        self.said = response.body[:1000].decode(errors="replace")
+        assert response.status < 500, self.said
         return response.status < 300
 
     def file(self, text):
@@ -56,6 +56,8 @@ def user(tmp_path_factory):
     try:
         user = User(folder, network)
         user.cold("create", "safe")
+        descriptors = user.cold("-w", "safe", "export", "descriptors")
+        assert user.sends("/v1/wallets", {"name": "watched", "definition": descriptors}), user.said
         user.address = user.json("address", "new")["address"]
         assert user.sends("stores", {"store": "shelf"}), user.said
         yield user
@@ -112,6 +114,7 @@ WAYS = {
     },
     "a password or passphrase": {
         "POST wallets": lambda user, text: user.sends("/v1/wallets", {"name": name(), "passphrase": text}),
+        "POST backup/file": lambda user, text: user.sends("/v1/wallets/watched/backup/file", {"passphrase": text}),
         "create": lambda user, text: user.types_cold("create", name(), "--password-file", user.file(text)),
     },
     "`metadata` of a payment or payout": {

@@ -335,7 +335,10 @@ impl Keystore {
 }
 
 /// Checks the length of a new password. One of any length opens a keystore.
-fn new_password(password: &str) -> Result<&str, KeystoreError> {
+///
+/// # Errors
+/// When it is empty, or longer than the commands read.
+pub fn new_password(password: &str) -> Result<&str, KeystoreError> {
     match without_mark(password) {
         "" => Err(KeystoreError::EmptyPassword),
         long if long.len() > MAX_PASSPHRASE_BYTES => Err(KeystoreError::LongPassword),

@@ -6,6 +6,7 @@ use synod_payment_text::{Payment, PaymentError};
 use crate::{
     ErrorKind, NETWORK,
     amount::AmountError,
+    labels::clean,
     references::Reference,
     text::{compact, displayable},
     typing_error,
@@ -115,7 +116,7 @@ impl PaymentText {
             label: payment
                 .label
                 .as_deref()
-                .map(displayable)
+                .map(|label| clean(&displayable(label)).0)
                 .filter(|label| !label.is_empty()),
             reference: None,
         })
@@ -264,6 +265,8 @@ mod tests {
             let link = format!("bitcoin:{ADDRESS}?{query}");
             assert_eq!(read(&link).2.as_deref(), label, "{query}");
         }
+        let long = format!("bitcoin:{ADDRESS}?label=Shop&message={}", "é".repeat(300));
+        assert_eq!(read(&long).2, Some(format!("Shop: {}", "é".repeat(249))));
     }
 
     #[test]

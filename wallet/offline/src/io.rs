@@ -142,7 +142,11 @@ fn write_in_place(
         .truncate(force);
     let mut file = options.open(path)?;
     io::copy(&mut source, &mut file)?;
-    file.sync_all()
+    // A pipe or a terminal cannot be synced.
+    if file.metadata()?.is_file() {
+        file.sync_all()?;
+    }
+    Ok(())
 }
 
 fn output_failure(path: &Path, error: &io::Error) -> Failure {

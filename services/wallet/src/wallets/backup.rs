@@ -6,6 +6,7 @@ use std::{
 };
 
 use synod_service::ApiError;
+use synod_wallet_core::keystore::new_password;
 use synod_wallet_hot::recovery::scan_restored;
 use synod_wallet_offline::{
     backup::{Backup, BackupFile, Progress, SealedBackup},
@@ -33,6 +34,8 @@ impl Wallets {
         let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::Keys {
             self.open_keystore(name, passphrase.clone()).await?;
+        } else {
+            new_password(&passphrase)?;
         }
         let wallet = self.find(name).await?;
         let databases = wallet.hot().copy_databases(&mut logged(name)).await?;

@@ -148,6 +148,10 @@ fn account(
     let path = text_of(fields, &PATHS).and_then(key::read_path);
     let source = path.map(|path| (master.unwrap_or_default(), path));
     let kind = kind.or_else(|| source.as_ref().and_then(kind_of_purpose));
+    // A device writes its master key beside its fingerprint, whichever accounts it exports.
+    if kind.is_none() && key.depth == 0 && master.is_some() {
+        return Ok(None);
+    }
     let is_foreign = source.as_ref().is_some_and(|(_, path)| !path.is_empty()) && kind.is_none();
     if is_foreign {
         return Err(DescriptorError::Kind.into());

@@ -234,6 +234,8 @@ fn the_master_key_beside_multisig_accounts_is_no_watch_only_wallet() {
     ] {
         assert_eq!(code(&text), "descriptor-kind");
     }
+    let alone = json!({"xfp": xfp, "account": 0, "xpub": master}).to_string();
+    assert!(Definition::read(alone.as_bytes(), AccountFilter::default()).is_err());
     let beside = json!({"xpub": master, "wallet": wallet(ScriptKind::Wsh).multipath()});
     is_read(ScriptKind::Wsh, &beside.to_string());
 }
