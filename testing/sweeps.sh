@@ -134,7 +134,7 @@ sweep leaked-key "the procedure after a validator's key has leaked" \
     'SYNOD_OPERATOR_SEEDS=1 acceptance test_leaked_key.py'
 sweep reindex 'reindexes of long and pruned chains, and beside rival ones' \
     'services/node/src/tools/reindex services/node/src/amendments' \
-    'SYNOD_OPERATOR_SEEDS=1 acceptance test_reindex_guard.py -k "pruned or rival"'
+    'SYNOD_OPERATOR_SEEDS=1 acceptance test_reindex_guard.py -k "pruned or rival"' 1
 sweep recoveries "the manual's procedures for lost machines and keys" \
     "$operations docs/recovery.md" \
     'SYNOD_RECOVERIES=1 acceptance test_replace_machine.py test_recovery_procedures.py test_founded_networks.py test_closed_network.py -n 2'
@@ -143,7 +143,7 @@ sweep outages 'each machine of a deployment killed, unplugged and left behind; n
     'SYNOD_OUTAGE_SECONDS=$(scaled 20) acceptance test_machines.py'
 sweep dead-peers 'a dead peer whose connection stays open' \
     'crates/node/gossip/ services/node/src/peers' \
-    'SYNOD_DEAD_PEERS=1 acceptance test_peer_discovery.py -k dead'
+    'SYNOD_DEAD_PEERS=1 acceptance test_peer_discovery.py -k dead' 1
 sweep containers "the container profiles of the other engines, and the shop's container under raft" \
     'Dockerfile docker docs/remote.md testing/acceptance/tests/testnet_image.py' \
     'SYNOD_PROFILES="dpos bft raft paxos members.yml" acceptance test_containers.py -k "profile_of_an_engine or members_run_alone or shop_passes"'
@@ -184,7 +184,7 @@ sweep electrum-messages 'random messages of the Electrum protocol' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_ELECTRUM_SEEDS=$(scaled 50000) crate synod-explorer --lib electrum::message'
 sweep own-writes 'rounds of pay, look, mine, look, without any wait' \
     'synod/src/rest services/explorer/index/ wallet/hot/src/hot/sync' \
-    'SYNOD_ROUNDS=$(scaled 50) acceptance test_own_writes.py'
+    'SYNOD_ROUNDS=$(scaled 50) acceptance test_own_writes.py' 0.2
 sweep repeated-steps 'random scripts of control steps, each twenty times under each engine; run it on a busy machine' \
     'synod/src/rest synod/src/control/converge synod/src/control/mine synod/src/control/produce services/wallet/src/wallets/steps services/wallet/src/payouts' \
     'SYNOD_STEP_SEED=$seed SYNOD_STEP_SCRIPTS=$(scaled 1) SYNOD_STEP_LENGTH=16 SYNOD_STEP_REPEATS=20 acceptance test_repeatable_steps.py -k random'
@@ -193,7 +193,7 @@ sweep leases 'every route before and after tests that change everything, in rand
     'SYNOD_LEASE_SEED=$seed SYNOD_LEASE_ROUNDS=$(scaled 5) acceptance test_leases.py -k every_route'
 sweep leftovers 'networks of tests, one after the other, leave no process, port or file' \
     'synod/src/up synod/src/data_dir synod/src/control/down.rs synod/src/process.rs clients/python/' \
-    'SYNOD_NETWORKS_IN_A_ROW=$(scaled 50) acceptance test_leftovers.py'
+    'SYNOD_NETWORKS_IN_A_ROW=$(scaled 50) acceptance test_leftovers.py' 0.4
 sweep faucet-payments 'payments of the faucet without a block; the size that the manual promises' \
     'synod/src/up/nodes/bootstrap services/explorer/src/state/faucet wallet/core/src/wallet/selection wallet/core/src/wallet/chain_limits crates/chain/mempool/ synod/tests/synod/faucet' \
     'SYNOD_FAUCET_PAYMENTS=1000 crate synod --test synod many_payments_need_no_block'
@@ -202,7 +202,7 @@ sweep benchmarks 'every benchmark at its smallest size, and the report' \
     'crate synod-bench --test report -- --ignored'
 sweep changed-proofs 'random changes to proofs of payments' \
     'services/node/src/tools/check_payment services/node/src/tools/inclusion' \
-    'SYNOD_PROOF_SEED=$seed SYNOD_PROOF_MUTATIONS=$(scaled 2000) acceptance test_payment_proofs.py -k changed'
+    'SYNOD_PROOF_SEED=$seed SYNOD_PROOF_MUTATIONS=$(scaled 2000) acceptance test_payment_proofs.py -k changed' 0.25
 sweep rpc-parameters 'mutated parameters for every JSON-RPC method' \
     'services/rpc/' \
     'SYNOD_RPC_SEED=$seed SYNOD_RPC_CALLS=$(scaled 300) acceptance test_bitcoind_parameters.py'
@@ -213,16 +213,16 @@ sweep specter 'Specter against the drop-in bitcoind' \
 # Wallets. SYNOD_EXCHANGE_ENGINE chooses another engine than pow for exchange, exchange-accounts and wallet-restores.
 sweep exchange 'an exchange with concurrent clients, payouts, webhooks, reorganizations and crashes' \
     "$exchange" \
-    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120) acceptance test_exchange.py'
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120) acceptance test_exchange.py' 0.5
 sweep exchange-accounts 'the accounts of examples/exchange under restores of backups, fee spikes and partitions' \
     "$exchange examples/exchange/" \
-    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) acceptance test_exchange_accounts.py'
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) acceptance test_exchange_accounts.py' 1
 sweep exchange-partitions 'those accounts under pos and dpos, with the wallet on either side of partitions' \
     "$exchange examples/exchange/" \
-    'export SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120); SYNOD_EXCHANGE_ENGINE=pos acceptance test_exchange_accounts.py && SYNOD_EXCHANGE_ENGINE=dpos acceptance test_exchange_accounts.py'
+    'export SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 120); SYNOD_EXCHANGE_ENGINE=pos acceptance test_exchange_accounts.py && SYNOD_EXCHANGE_ENGINE=dpos acceptance test_exchange_accounts.py' 0.4
 sweep wallet-restores "restores of a wallet's copied files, beside a second application" \
     "$exchange examples/exchange/" \
-    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) SYNOD_EXCHANGE_VOLUMES=1 acceptance test_exchange_accounts.py'
+    'SYNOD_EXCHANGE_SEED=$seed SYNOD_EXCHANGE_SECONDS=$(scaled 60) SYNOD_EXCHANGE_VOLUMES=1 acceptance test_exchange_accounts.py' 1
 sweep wallet-features 'combinations of limits, sweeps, PSBTs, stake, failovers, restores and faults; its default seed is random' \
     "$exchange" \
     'SYNOD_EXCHANGE_SEED=${given_seed:-$RANDOM} SYNOD_FEATURE_MINUTES=$(scaled 15) acceptance test_exchange_features.py -k search'
