@@ -79,7 +79,8 @@ def test_a_file_fills_the_queue_and_a_longer_one_queues_nothing(network, clerk):
     assert (len(first["payouts"]), first["repeated"]) == (1001, 0)
     assert "payout add --payees" in clerk.run("wallet -w payroll send --payees long.csv", code=10)
     error = add(9000, "june")["error"]
-    assert error["code"] == "payout-queue-full" and "line 9001" in error["message"]
+    assert error["code"] == "payout-queue-full" and "line 9001" in error["message"] and "repeat" in error["hint"]
+    assert add(10_001, "june")["error"]["hint"].startswith("split the file")
     assert clerk.data("wallet -w payroll payout queue")["queued"] == 1001
     again = add(10_000, "may")["data"]
     assert (len(again["payouts"]), again["repeated"]) == (10_000, 1001)

@@ -4,7 +4,11 @@ use std::collections::BTreeSet;
 
 use synod_payment_text::{Ticker, parse_sat};
 
-use super::vocabulary::{is_other_unit, is_ticker, is_ticker_sign};
+use super::{
+    columns::Reading,
+    table::Row,
+    vocabulary::{is_other_unit, is_ticker, is_ticker_sign},
+};
 
 /// Characters that only ever separate groups of thousands.
 const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '\u{2019}'];
@@ -29,6 +33,10 @@ impl Unit {
             word => is_ticker(word).then_some(Self::Ticker),
         }
     }
+}
+
+pub(super) fn is_payable(word: &str) -> bool {
+    Unit::parse(word).is_some()
 }
 
 /// Splits a cell into its number and the unit after it, or the ticker's sign on either side.
@@ -63,8 +71,14 @@ pub(super) fn figure(cell: &str) -> Option<(&str, &str)> {
     let (before, after) = cell.split_once(number).filter(|_| is_number(number))?;
     let (before, after) = (before.trim_matches(is_mark), after.trim_matches(is_mark));
     let unit = if after.is_empty() { before } else { after };
-    let is_currency = unit.is_empty() || Unit::parse(unit).is_some() || is_other_unit(unit);
+    let is_currency = unit.is_empty() || is_payable(unit) || is_other_unit(unit);
     is_currency.then_some((number, unit))
+}
+
+/// Returns whether a cell contains a number with a separator or a currency.
+pub(super) fn has_money(cell: &str) -> bool {
+    let mut figures = cell.split([' ', ';']).chain([cell]).filter_map(figure);
+    figures.any(|(number, unit)| number.contains(['.', ',']) || !unit.is_empty())
 }
 
 pub(super) fn no_unit() -> String {
@@ -94,15 +108,9 @@ fn expand(number: &str) -> Option<String> {
     (first.len() == 1).then(|| format!("0.{zeros}{first}{rest}"))
 }
 
-/// Refuses the amount in `cells[at]` if it may be one part of a number with an unquoted comma.
-/// It `is_followed` if no row lacks a cell and the next column is not for labels, and `is_chosen` if the user has named its column.
-pub(super) fn check_split(
-    cells: &[String],
-    at: usize,
-    unit: Option<Unit>,
-    is_followed: bool,
-    is_chosen: bool,
-) -> Result<(), String> {
+/// Refuses an amount that may be one part of a number with an unquoted comma.
+pub(super) fn check_split(row: &Row, by: &Reading<'_>, unit: Option<Unit>) -> Result<(), String> {
+    let (cells, at) = (&row.cells, by.amount);
     // A split number moves a number into the next cell.
     let Some([amount, next]) = cells.get(at..at + 2) else {
         return Ok(());
@@ -112,7 +120,8 @@ pub(super) fn check_split(
     let has_end = has_unit(amount) && !amount.starts_with(is_ticker_sign);
     // A ticker's coins are not written with four decimals, so such digits are an invoice number or a fee.
     let is_long = next.len() > 3 && next.find('.') != Some(3) && next.parse::<f64>().is_ok();
-    let is_apart = is_followed && (is_chosen || (is_long && unit == Some(Unit::Ticker)));
+    let is_followed = by.table.is_regular && !by.columns[at + 1].is_text();
+    let is_apart = is_followed && (by.is_chosen || (is_long && unit == Some(Unit::Ticker)));
     if has_end || !(is_thousands || (is_number(next) && !is_apart)) {
         return Ok(());
     }
@@ -122,7 +131,10 @@ pub(super) fn check_split(
         let may_have_decimals = Unit::parse(own).or(unit).is_some_and(|it| it != Unit::Sat);
         let is_grouped = is_thousands || normalize(number, '.', ',').is_some();
         if is_grouped || (may_have_decimals && is_number(number)) {
-            let advice = "write the number without a comma, or put its unit after it";
+            let advice = match is_followed && !is_thousands {
+                true => "if they are two, name the first with --amount-column",
+                false => "write the number without a comma, or put its unit after it",
+            };
             return Err(format!("'{joined}' may be one or two cells: {advice}"));
         }
     }

@@ -5,13 +5,13 @@
 
 use super::{
     LineError, Options,
-    amount::{self, Unit, figure},
-    table::{Row, Table, has_address},
-    vocabulary::{self as known, has_any, is_other_unit, words},
+    amount::{self, figure, is_payable},
+    table::{IsAddress, Row, Table, has_address},
+    vocabulary::{self as known, has_any, words},
 };
 
 /// The most columns that a refusal shows.
-const MAX_NAMED_COLUMNS: usize = 5;
+const MAX_NAMED_COLUMNS: usize = 20;
 
 /// Whether a column could hold the amounts.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,13 +19,13 @@ pub(super) enum Fit {
     /// Text, dates or ids.
     #[default]
     No,
-    /// Only if no column is `Clear`: fees, conversions, and whole numbers under an unknown title.
+    /// Only if no column is `Clear`: any other digits, or an empty column.
     Unlikely,
-    /// Yes, but it is not paid unasked: `Tax (€)`, or `12.50` under an unknown title.
+    /// Yes, but it is not paid unasked: `Tax (€)`, `Payment`, or `12.50` under an unknown title.
     Possible,
-    /// It is paid if there are no other numbers: `Payment` may be a payment's number.
+    /// It is paid if all others are `No`: `Total` may be a count, and `Value` a date.
     Likely,
-    /// Its title, or its place in a table without titles, says so.
+    /// The word "amount", a unit, or its place in a table without titles says so.
     Clear,
 }
 
@@ -45,16 +45,18 @@ pub(super) struct Reading<'t> {
     pub(super) columns: Vec<Column<'t>>,
     pub(super) address: usize,
     pub(super) amount: usize,
+    /// An option has named the amounts.
+    pub(super) is_chosen: bool,
     pub(super) label: Option<usize>,
     pub(super) reference: Option<usize>,
 }
 
 impl<'t> Reading<'t> {
     /// Returns the only reading that the options leave.
-    pub(super) fn only(
+    pub(super) fn new(
         table: &'t Table,
         options: Options<'_>,
-        is_address: &dyn Fn(&str) -> bool,
+        is_address: IsAddress,
     ) -> Result<Self, LineError> {
         let (header, first) = (table.header.as_ref(), &table.rows[0]);
         let (mut columns, line) = (Column::all(table), header.unwrap_or(first).line);
@@ -64,22 +66,22 @@ impl<'t> Reading<'t> {
         };
         let chosen = named(options.amount_column, true)?;
         let reference = named(options.reference_column, false)?;
-        let could = columns.iter().filter(|it| it.has_addresses(is_address));
         let address = named(options.address_column, true)?
-            .map_or_else(|| only(&Vec::from_iter(could), true, "address", line), Ok)?;
+            .map_or_else(|| addresses(&columns, is_address, line), Ok)?;
         // Without a header the amount follows the address, or precedes it where the address is last.
         let is_last = address > 0 && address + 1 == first.cells.len();
         let usual = if is_last { address - 1 } else { address + 1 };
         for column in columns.iter_mut().filter(|it| it.at != address) {
+            let has_figures = column.cells().any(|it| figure(it).is_some());
             column.fit = match column.fit(options.has_balances) {
                 _ if header.is_none() && column.at == usual => Fit::Clear,
-                Fit::Unlikely if header.is_none() && !column.is_foreign() => Fit::Possible,
+                _ if header.is_none() && has_figures => Fit::Possible,
                 fit if fit < Fit::Clear && reference == Some(column.at) => Fit::No,
                 fit => fit,
             };
         }
         let amount = chosen.map_or_else(|| amounts(&columns, line), Ok)?;
-        let unit = Unit::parse(first.cell(amount + 1)).map(|_| amount + 1);
+        let unit = is_payable(first.cell(amount + 1)).then_some(amount + 1);
         let titled = |title: &str| columns.iter().position(|it| it.words == [title]);
         let label = match header {
             Some(_) => known::LABELS.split(' ').find_map(titled),
@@ -90,6 +92,7 @@ impl<'t> Reading<'t> {
             columns,
             address,
             amount,
+            is_chosen: chosen.is_some(),
             label,
             reference,
         })
@@ -98,12 +101,28 @@ impl<'t> Reading<'t> {
 
 /// Finds the column that an option names.
 fn find(columns: &[Column<'_>], name: &str, by_number: bool) -> Result<usize, String> {
-    let (wanted, number) = (words(name), name.parse().ok().filter(|_| by_number));
-    let is_named = |it: &&Column<'_>| it.words == wanted || number == Some(it.at + 1);
+    let wanted = words(name).concat();
+    let number = name.parse().ok().filter(|_| by_number);
+    let is_named = |it: &&Column<'_>| it.words.concat() == wanted || number == Some(it.at + 1);
+    let all = Vec::from_iter(columns.iter().take(MAX_NAMED_COLUMNS).map(Column::name)).join(", ");
     match Vec::from_iter(columns.iter().filter(is_named))[..] {
         [column] if !wanted.is_empty() => Ok(column.at),
-        _ => Err(format!("the file must have exactly one column '{name}'")),
+        _ => Err(format!("'{name}' must be exactly one of {all}")),
     }
+}
+
+/// Returns the only column that could hold the addresses. Damaged or missing ones count, or the senders' could be left.
+fn addresses(columns: &[Column], is_address: IsAddress, line: u64) -> Result<usize, LineError> {
+    let is_street = |cell: &str| cell.contains(' ') && cell.contains(char::is_numeric);
+    let is_iban = |it: &str| (15..35).contains(&it.len()) && it.chars().all(char::is_alphanumeric);
+    let is_plain = columns.iter().any(|it| it.words == ["address"]);
+    let could = columns.iter().filter(|it| {
+        let is_unknown = !it.words.is_empty() && !it.words.iter().any(|it| known::is_known(it));
+        it.cells().any(|it| has_address(it) || is_address(it))
+            || (known::is_address_title(&it.words) && !it.all_cells(is_street))
+            || (!is_plain && is_unknown && it.cells().all(is_iban))
+    });
+    decide(&Vec::from_iter(could), true, "address", line)
 }
 
 /// Returns the only column that could hold the amounts.
@@ -116,11 +135,11 @@ fn amounts(columns: &[Column<'_>], line: u64) -> Result<usize, LineError> {
         let is_rest = has_any(&it.words, "balance") && it.rows.iter().all(is_less);
         it.fit > Fit::Unlikely || (it.fit == Fit::Unlikely && (fit < Fit::Clear || is_rest))
     }));
-    only(&could, fit >= Fit::Likely, "amount", line)
+    decide(&could, fit >= Fit::Likely, "amount", line)
 }
 
 /// Returns the only column that could hold `what`, or shows those that could with the values of a row.
-fn only(could: &[&Column<'_>], is_clear: bool, what: &str, line: u64) -> Result<usize, LineError> {
+fn decide(could: &[&Column], is_clear: bool, what: &str, line: u64) -> Result<usize, LineError> {
     let advice = format!("choose one with --{what}-column, by its title or number");
     if let ([column], true) = (could, is_clear) {
         return Ok(column.at);
@@ -134,9 +153,8 @@ fn only(could: &[&Column<'_>], is_clear: bool, what: &str, line: u64) -> Result<
     let rows = shown.iter().flat_map(|it| &it.rows);
     let row = rows.min_by_key(|row| shown.iter().filter(|it| row.cell(it.at).is_empty()).count());
     let values = Vec::from_iter(shown.iter().map(|it| {
-        let title = format!(" '{}'", it.title).replace(" ''", "");
         let value = row.map_or("", |row| row.cell(it.at));
-        format!("column {}{title} has '{value}'", it.at + 1)
+        format!("{} has '{value}'", it.name())
     }));
     let cause = format!("several columns could hold the {what}");
     let reason = format!("{cause}: {}; {advice}", values.join(", "));
@@ -160,6 +178,10 @@ impl<'t> Column<'t> {
         columns
     }
 
+    fn name(&self) -> String {
+        format!("column {} '{}'", self.at + 1, self.title).replace(" ''", "")
+    }
+
     /// Returns the cells that are filled.
     pub(super) fn cells(&self) -> impl Iterator<Item = &'t str> {
         self.rows.iter().map(|row| row.cell(self.at))
@@ -180,42 +202,37 @@ impl<'t> Column<'t> {
     /// Returns the unknown word that the column has in every row of a table, as a unit would.
     pub(super) fn repeated_word(&self, table: &'t Table) -> Option<&'t str> {
         let word = table.rows[0].cell(self.at);
-        let is_word = known::tokens(word).count() == 1 && !self.has_digits();
         let is_repeated = table.rows.iter().all(|row| row.cell(self.at) == word);
-        (is_word && is_repeated && known::is_unknown(word)).then_some(word)
-    }
-
-    /// Damaged addresses count, so that a mistake in the payees' column does not leave the senders' as the only one.
-    fn has_addresses(&self, is_address: &dyn Fn(&str) -> bool) -> bool {
-        let is_street = |cell: &str| cell.contains(' ') && cell.contains(char::is_numeric);
-        (known::is_address_title(&self.words) && !self.all_cells(is_street))
-            || (self.cells()).any(|it| has_address(it) || is_address(it))
-    }
-
-    /// Returns whether the numbers are in a currency that cannot be paid.
-    fn is_foreign(&self) -> bool {
-        let is_foreign = |word: &str| is_other_unit(word) && Unit::parse(word).is_none();
-        known::pieces(self.title).into_iter().any(is_foreign)
-            || self.all_cells(|cell| figure(cell).is_some_and(|(_, unit)| is_foreign(unit)))
+        (known::tokens(word).count() == 1 && is_repeated && known::is_unknown(word)).then_some(word)
     }
 
     fn fit(&self, has_balances: bool) -> Fit {
         let title = known::amount_words(&self.words, has_balances);
-        let figures = Vec::from_iter(self.cells().filter_map(figure));
-        let is_money = (figures.iter()).any(|it| it.0.contains(['.', ',']) || !it.1.is_empty());
-        let has_unit = title.iter().any(|word| Unit::parse(word).is_some());
+        let has_unit = title.iter().any(|word| is_payable(word));
+        let is_firm = has_unit || has_any(&title, "amount") || self.cells().any(amount::has_unit);
         let is_named = known::names_money(&title);
-        let is_id = has_any(&title, known::IDENTIFIERS) || self.title.contains('%');
+        let has_money = self.cells().any(amount::has_money);
+        let is_id = (has_any(&title, known::IDENTIFIERS) || self.title.contains('%')) && !has_unit;
         let is_aside = known::is_detail_title(&title)
-            || (self.is_foreign() && !has_any(&title, known::TOTALS))
+            || (is_id && !has_money)
             || (self.is_text() && !is_named && !self.all_cells(amount::has_unit));
+        let is_blank = self.rows.is_empty() && !title.is_empty() && !self.is_text();
+        let is_text = |it: &str| !it.contains(char::is_numeric) || is_date(it);
         match known::is_amount_title(&title) {
-            true if has_unit || is_money || has_any(&title, known::AMOUNTS) => Fit::Clear,
-            true if figures.is_empty() => Fit::Unlikely,
-            true => Fit::Likely,
-            _ if figures.is_empty() || (is_id && !has_unit && !(is_named && is_money)) => Fit::No,
-            _ if !is_aside && (is_named || is_money || has_unit) => Fit::Possible,
+            true if is_firm => Fit::Clear,
+            _ if is_id && !is_named => Fit::No,
+            _ if is_blank => Fit::Unlikely,
+            _ if self.cells().all(is_text) => Fit::No,
+            true if !has_any(&title, known::PAYMENTS) && !has_any(&title, "due") => Fit::Likely,
+            _ if !is_aside && (is_named || has_money || has_unit) => Fit::Possible,
             _ => Fit::Unlikely,
         }
     }
+}
+
+/// Returns whether a cell begins like 2027-01-31 or 31.1.27.
+fn is_date(cell: &str) -> bool {
+    let day = cell.split([' ', 'T']).next().unwrap_or(cell);
+    let is_part = |it: &str| it.len() != 3 && it.parse::<u16>().is_ok();
+    day.split(['-', '/', '.']).map(is_part).eq([true; 3])
 }

@@ -74,18 +74,15 @@ pub fn parse<A>(
     })?;
     let is_address = |cell: &str| parse_address(cell).is_ok();
     let table = Table::split(&text, &is_address)?;
-    let reading = Reading::only(&table, options, &is_address)?;
+    let reading = Reading::new(&table, options, &is_address)?;
     let mut units = Units::new(&reading);
     let notation = Notation::detect(reading.columns[reading.amount].cells(), table.delimiter);
-    let next = reading.columns.get(reading.amount + 1);
-    let is_followed = table.is_regular && next.is_some_and(|it| !it.is_text());
     let mut payee = |row: &table::Row| {
         let (address, dust) = row.address(reading.address, parse_address)?;
         table.check_unshifted(row, reading.amount)?;
-        let currency @ (unit, _) = units.of_row(row, reading.amount)?;
+        let currency @ (unit, _) = units.of_row(row, &reading)?;
         if table.delimiter == b',' {
-            let is_chosen = options.amount_column.is_some();
-            amount::check_split(&row.cells, reading.amount, unit, is_followed, is_chosen)?;
+            amount::check_split(row, &reading, unit)?;
         }
         let sat = notation.parse(row.cell(reading.amount), currency, options.has_balances)?;
         if sat < dust {
@@ -103,7 +100,7 @@ pub fn parse<A>(
     };
     let payees = (table.rows.iter()).map(|row| payee(row).map_err(|it| (row.line, it)));
     let payees = payees.collect::<Result<_, LineError>>()?;
-    let warnings = [table.left_out(reading.amount), units.doubt(&reading)];
+    let warnings = [table.left_out(reading.amount), units.warning(&reading)];
     let mut filled = reading.columns.iter().filter(|it| !it.rows.is_empty());
     let references = filled.find(|it| has_any(&it.words, "reference references ref refs"));
     let doubts = Doubts {

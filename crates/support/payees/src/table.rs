@@ -2,13 +2,15 @@
 
 use super::{
     LineError, ParseAddress,
-    amount::{figure, is_number},
+    amount::{figure, has_money, has_unit, is_number},
     quotes,
     vocabulary::{AMOUNTS, has_any, is_address_title, is_amount_title, words},
 };
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 const TOO_WIDE: &str = "the row has more cells than the table; quote values with the delimiter";
+
+pub(super) type IsAddress<'a> = &'a dyn Fn(&str) -> bool;
 
 /// A row that is not empty.
 pub(super) struct Row {
@@ -33,7 +35,7 @@ pub(super) struct Table {
 }
 
 impl Table {
-    pub(super) fn split(text: &str, is_address: &dyn Fn(&str) -> bool) -> Result<Self, LineError> {
+    pub(super) fn split(text: &str, is_address: IsAddress) -> Result<Self, LineError> {
         // The delimiter is the first under which most rows have an address in a cell of its own.
         let tables = DELIMITERS.into_iter().rev().map(|it| (it, rows(text, it)));
         let best = tables.max_by_key(|(_, rows)| {
@@ -54,6 +56,11 @@ impl Table {
         let is_payee = |it: &&Row| header.is_none() && it.record.len() > 1 && it.has_figure();
         if let Some(row) = above.iter().find(is_payee) {
             return Err((row.line, "this row has no address".to_owned()));
+        }
+        let titles = rows.iter().find(|it| it.has_titles());
+        if let Some(titles) = titles.filter(|_| !header.as_ref().is_some_and(Row::has_titles)) {
+            let cause = format!("an address is above the titles in line {}", titles.line);
+            return Err((rows[0].line, cause + "; remove it"));
         }
         let mut widths = rows.iter().map(|row| row.record.len());
         let Some(shortest) = widths.clone().min() else {
@@ -81,11 +88,10 @@ impl Table {
         shift.map_or(Ok(()), |_| Err(TOO_WIDE.to_owned()))
     }
 
-    /// Returns a warning if a line that is no payee has a number in the column of amounts, or one with a currency.
+    /// Returns a warning if a line that is no payee has a number in the column of amounts, or a sum of money.
     pub(super) fn left_out(&self, amount: usize) -> Option<String> {
-        let is_money = |cell: &str| figure(cell).is_some_and(|(_, unit)| !unit.is_empty());
         let others = self.notes.iter().chain(&self.header);
-        let mut rows = others.filter(|it| figure(it.cell(amount)).is_some() || it.any(is_money));
+        let mut rows = others.filter(|it| figure(it.cell(amount)).is_some() || it.any(has_money));
         let (line, count) = (rows.next()?.line, 1 + rows.count());
         let cause = format!("comments and lines above the table with an amount: {count}");
         Some(format!("line {line} is not paid ({cause})"))
@@ -147,25 +153,32 @@ impl Row {
         self.any(|cell| figure(cell).is_some())
     }
 
-    /// Returns 0 unless the row could be the header. One with a known title and no number is the likeliest.
+    /// Returns 0 unless the row could be the header. One without a number is likelier, and then one with a known title.
     fn header_rank(&self) -> u8 {
         let is_known = self.any(|it| is_address_title(&words(it)) || has_any(&words(it), AMOUNTS));
-        u8::from(self.cells.len() > 1) * (2 * u8::from(is_known) + u8::from(!self.has_figure()))
+        let is_possible = self.cells.len() > 1 && !self.any(has_unit);
+        let is_clean = !self.has_figure() || self.any(|it| words(it) == ["address"]);
+        u8::from(is_possible) * (u8::from(is_known) + 2 * u8::from(is_clean))
+    }
+
+    fn has_titles(&self) -> bool {
+        let is_title = |it: &str| it == "#" || is_amount_title(&words(it));
+        !self.any(has_address) && self.header_rank() == 3 && self.any(is_title)
     }
 
     fn is_comment(&self) -> bool {
-        let first = self.cell(0);
-        // A failed formula leaves #N/A or #REF!, or a translation, in place of an address or a name.
-        let is_error_value = first.contains(char::is_alphanumeric)
-            && !first.contains(|c: char| c.is_lowercase() || c.is_whitespace())
-            && (self.cells[1..].iter()).any(|cell| is_number(cell) || cell.starts_with('#'));
-        let is_marked = ["#", "//", "sep="].iter().any(|it| first.starts_with(it));
-        let has_titles = || first == "#" || self.any(|it| is_amount_title(&words(it)));
-        let is_header = || self.header_rank() == 3 && has_titles();
-        is_marked && !is_error_value && !self.any(has_address) && !is_header()
+        // `#12` is an invoice number, and a failed formula leaves `#N/A` in place of an address or a name.
+        let is_value = self.cell(0).strip_prefix('#').is_some_and(|rest| {
+            let is_beside = |cell: &String| figure(cell).is_some() || cell.starts_with('#');
+            rest.starts_with(char::is_numeric)
+                || (rest.starts_with(char::is_alphabetic) && self.cells[1..].iter().any(is_beside))
+        });
+        let mut marks = ["#", "//", "sep="].into_iter();
+        let is_marked = marks.any(|it| self.cell(0).starts_with(it));
+        is_marked && !is_value && !self.any(has_address) && !self.has_titles()
     }
 
-    /// Refuses a row that contains other rows or too many cells, or that may be commented out: `#12` can also be an invoice number.
+    /// Refuses a row that contains other rows or too many cells, or that may be commented out.
     fn check(&self, header: Option<&Self>) -> Result<(), String> {
         quotes::check_unsplit(&self.record)?;
         let first = self.cells.iter().find(|cell| !cell.is_empty());

@@ -1,18 +1,16 @@
-//! The units that a file states, which must all agree. No list of currencies is complete, so the form and position of a text
-//! count too.
+//! The units that a file states, which must all agree. No list of currencies is complete, so a word's place counts too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_payment_text::Ticker;
 
 use super::{
-    amount::{self, Currency, Unit, figure},
+    amount::{self, Currency, Unit, figure, is_payable},
     columns::{Column, Fit, Reading},
     table::Row,
-    vocabulary::{
-        self as known, has_any, is_currency_name, is_in, is_other_unit, is_unit_cell, tokens,
-    },
+    vocabulary::{self as known, has_any, is_currency_name, is_in, is_other_unit, tokens},
 };
+use Claim::{Doubt, Gives, Hint, Implies, Names, Needs, Other};
 
 const OTHER_ADVICE: &str = "convert the amount, or remove the word if it is no unit";
 
@@ -21,12 +19,16 @@ const OTHER_ADVICE: &str = "convert the amount, or remove the word if it is no u
 enum Claim {
     /// Their unit, in their cell, their title or a column of units.
     Gives(Unit),
+    /// A unit that cannot be paid.
+    Other,
+    /// Such a unit, or something else. Naming the column of amounts makes it a warning.
+    Doubt,
+    /// Their coin, in a column such as "Asset", and their unit if they cannot be in sat.
+    Implies(Unit),
     /// Their unit, in a place that is too uncertain to be the only one: "Amounts in BTC".
     Needs(Unit),
     /// Their coin, which can also be counted in sat: "Bitcoin payroll".
     Names(Unit),
-    /// A unit that cannot be paid.
-    Other,
     /// Perhaps a unit, which matters only for a number without one.
     Hint,
 }
@@ -35,20 +37,26 @@ enum Claim {
 pub(super) struct Units {
     /// What holds for all rows, with the first word that says so.
     claims: BTreeMap<Claim, String>,
-    /// The columns with the unit of each row.
-    columns: Vec<usize>,
+    /// The columns with the unit of each row, and whether their title says so.
+    columns: Vec<(usize, bool)>,
+    may_imply: bool,
     /// The name of whole coins so far.
     coin: Option<Unit>,
-    /// A row had no unit.
     has_bare_number: bool,
 }
 
 impl Units {
     pub(super) fn new(reading: &Reading<'_>) -> Self {
         let (mut units, amounts) = (Self::default(), &reading.columns[reading.amount]);
-        let title = known::pieces(amounts.title).join(" ").to_uppercase();
+        // Programs write amount_rub, but "Total all" has no code.
+        let title = match amounts.title.contains(' ') {
+            true => known::pieces(amounts.title).join(" "),
+            false => amounts.words.join(" ").to_uppercase(),
+        };
         units.read_text(&title, true);
-        if amounts.title.contains('(') {
+        if amounts.fit == Fit::Clear {
+            units.claims.remove(&Doubt);
+        } else if amounts.title.contains('(') {
             units.read_text(amounts.title, false);
         }
         for row in &reading.table.notes {
@@ -56,73 +64,76 @@ impl Units {
         }
         let mut others = Vec::from_iter(&reading.columns);
         others.retain(|it| it.at != reading.amount && it.at != reading.address);
-        // Another amount can have its own column of units, as in "Fee currency".
-        let is_money = |it: &Column<'_>| it.fit > Fit::Unlikely || known::names_money(&it.words);
-        let money = others.iter().copied().filter(|it| is_money(it));
-        let owners = BTreeSet::from_iter(money.flat_map(|it| &it.words));
+        let is_money = |it: &&&Column| it.fit > Fit::Unlikely || known::names_money(&it.words);
+        let money = others.iter().filter(is_money).map(|it| &it.words);
+        let owners = BTreeSet::from_iter(money.filter(|it| !known::names_units(it)).flatten());
         for column in others {
+            // Another amount can have its own column of units, as in "Fee currency".
             let mut whose = known::unit_owners(&column.words, &amounts.words).into_iter();
             if !whose.any(|it| owners.contains(it) || is_in(known::DETAILS, it)) {
                 units.read_column(column, reading);
             }
         }
+        let is_fraction = |it| amount::size(it).is_some_and(|it| it.fract() != 0.0);
+        // Beside "Asset", a "Total" is often its price.
+        let is_count = has_any(&amounts.words, "amount") || !known::names_money(&amounts.words);
+        units.may_imply = !units.claims.contains_key(&Doubt)
+            && (Ticker::current().is_some() || (is_count && amounts.cells().any(is_fraction)));
         units
     }
 
-    fn claim(&mut self, claims: &[Claim], word: &str) {
+    fn claim(&mut self, claims: impl IntoIterator<Item = Claim>, word: &str) {
         for claim in claims {
-            self.claims.entry(*claim).or_insert_with(|| word.to_owned());
+            self.claims.entry(claim).or_insert_with(|| word.to_owned());
         }
     }
 
     fn read_column(&mut self, column: &Column<'_>, reading: &Reading<'_>) {
         let (title, own) = (&column.words, &reading.columns[reading.amount].words);
-        let is_next = column.at == reading.amount + 1;
-        let first = Unit::parse(reading.table.rows[0].cell(column.at));
-        // "Valuta" is also a value date.
-        if (has_any(title, known::UNIT_TITLES) && known::unit_owners(title, own).is_empty())
-            || (known::is_only(title, known::TRANSLATED_UNIT_TITLES) && !column.has_digits())
-            || (is_next && reading.table.header.is_none() && first.is_some())
-        {
-            return self.columns.push(column.at);
-        }
-        let (is_text, is_named) = (column.is_text(), has_any(title, "name"));
-        let is_word = |it: &str| is_other_unit(it) || Unit::parse(it).is_some();
+        let (is_next, is_titled) = (column.at == reading.amount + 1, known::names_units(title));
+        let is_text = column.is_text() && !is_titled;
         let is_listed = |it: &str| match it.contains(' ') {
             // In a column of text, "Euro trip" is no unit.
-            true => !is_text && is_unit_cell(it, known::is_certain_unit),
-            false => is_unit_cell(it, is_word),
+            true => !is_text && known::is_unit_cell(it, known::is_certain_unit),
+            false => known::is_unit_cell(it, |it| is_other_unit(it) || is_payable(it)),
         };
-        let is_unit = |it: &str| is_listed(it) || (is_next && is_currency_name(it));
-        let is_name = |it: &str| is_currency_name(it) || known::is_certain_unit(it);
-        let is_sign = |it: &str| is_name(it) || (!is_text && known::may_be_sign(it));
-        let count = column.cells().filter(|it| is_unit(it)).count();
-        let has_units = !is_named && 2 * count >= column.cells().count();
-        let has_assets = known::is_only(title, known::ASSET_TITLES);
+        let is_code = |it: &str| it.len() <= 5 && it.bytes().all(|it| it.is_ascii_uppercase());
+        // "Sat" is also a day, and "Valuta" a value date.
+        let is_own = |it: &str| is_payable(it) && (is_titled || it != "Sat");
+        let is_plain = known::unit_owners(title, own).is_empty() || has_any(title, "amount");
+        let is_sure = (has_any(title, known::UNIT_TITLES) && is_plain)
+            || (known::is_only(title, known::TRANSLATED_UNIT_TITLES) && !column.has_digits())
+            || (is_next && title.is_empty() && column.all_cells(is_listed));
+        let is_mostly = 2 * column.cells().filter(|it| is_listed(it)).count() >= column.rows.len();
+        // "Currency name" is about units, and "Business unit" is not.
+        let is_about = known::names_units(&title[..title.len().min(1)]);
+        let has_units = ((is_titled || is_mostly) && column.cells().any(is_own))
+            || (is_about && column.cells().any(|it| is_listed(it) || is_code(it)));
+        // A plain "Currency" after another amount may be that one's.
+        let is_later = !is_next && reading.columns[column.at.max(1) - 1].fit > Fit::Unlikely;
+        let is_foreign = column.all_cells(|it| is_other_unit(it) && !is_payable(it));
+        if (is_sure || has_units) && !(is_later && is_foreign && title.len() == 1) {
+            return self.columns.push((column.at, is_sure));
+        }
         let is_beside = column.at.abs_diff(reading.amount) == 1 && reading.label != Some(column.at);
-        let has_signs = column.all_cells(|it| is_listed(it) || is_unit_cell(it, is_sign))
+        let is_sign = |it: &str| is_currency_name(it) || (!is_text && known::may_be_sign(it));
+        let has_signs = column.all_cells(|it| is_listed(it) || known::is_unit_cell(it, is_sign))
             || (is_beside && title.is_empty() && column.repeated_word(reading.table).is_some());
-        let has_sat = column.all_cells(|it| Unit::parse(it) == Some(Unit::Sat));
+        let is_unit = |it: &str| is_listed(it) || (is_next && is_currency_name(it));
+        let is_name = title == &["name"];
+        let has_currencies = !is_name && (is_titled || column.all_cells(is_unit));
         for cell in column.cells() {
-            let is_code = cell.len() <= 5 && cell.bytes().all(|it| it.is_ascii_uppercase());
-            let unit = tokens(cell).find_map(Unit::parse).filter(|_| is_unit(cell));
-            let claims: &[_] = match unit {
-                Some(Unit::Sat) if has_sat && !is_named => &[Claim::Needs(Unit::Sat)],
-                Some(Unit::Sat) => &[],
-                Some(coin) if has_units => &[Claim::Names(coin), Claim::Hint],
-                None if (has_units && is_unit(cell)) || (has_assets && is_code) => &[Claim::Other],
-                _ if is_listed(cell) || (has_signs && !is_named) => &[Claim::Hint],
-                _ => &[],
-            };
-            self.claim(claims, cell);
+            let is_hint = cell != "Sat" && (is_listed(cell) || (has_signs && !is_name));
+            let claims = [(Doubt, has_currencies && is_unit(cell)), (Hint, is_hint)];
+            self.claim(claims.into_iter().filter(|it| it.1).map(|it| it.0), cell);
         }
         // Beside a fee in BTC, a number without a unit is hardly in sat.
         let words = known::pieces(column.title).into_iter();
         let words = words.chain(column.cells().filter_map(|it| Some(figure(it)?.1)));
         for word in words.filter(|_| column.fit > Fit::No) {
             match Unit::parse(word) {
-                Some(it) if it != Unit::Sat => self.claim(&[Claim::Names(it), Claim::Hint], word),
-                _ => self.claim(is_other_unit(word).then_some(Claim::Hint).as_slice(), word),
+                Some(it) if it != Unit::Sat => self.claim([Names(it), Hint], word),
+                _ => self.claim(is_other_unit(word).then_some(Hint), word),
             }
         }
     }
@@ -133,72 +144,81 @@ impl Units {
         let lower = Vec::from_iter(all.iter().map(|word| word.to_lowercase()));
         let is_about = has_any(&lower, known::INTRODUCTIONS);
         let units = BTreeSet::from_iter(all.iter().filter_map(|word| Unit::parse(word)));
-        let has_in = has_any(&lower, "in en");
-        let may_name = is_about || has_in || text.contains('(') || has_any(&lower, "yen yuan");
+        let may_name = is_about || has_any(&lower, "in en yen yuan") || text.contains('(');
         let is_rate = !is_about && !is_title && has_any(&lower, "price rate");
         let is_field = (all.len() == 2 && text.contains([':', '(', '='])) || text.contains('_');
-        let is_declared = is_about || !units.is_empty() || text.contains("(in");
         for (at, word) in all.iter().copied().enumerate() {
-            let before = at.checked_sub(1).map_or("", |it| lower[it].as_str());
-            let is_last = at + 1 == all.len() && !word.starts_with(char::is_numeric);
-            let is_placed = is_last || is_in("in en", before);
-            // "Amounts in X", "Currency: X" and "Amounts in EUR X", but not "Amounts due" or "Business unit: X".
-            let is_tail = is_last || word.starts_with("000");
-            let is_introduced = match before {
-                "in" | "en" => is_declared || at == 1,
-                "currency" => is_last,
-                _ if is_in(known::INTRODUCTIONS, before) => is_last && is_field,
-                _ => is_about && is_tail && Unit::parse(before).is_some(),
-            };
+            let back = |by| at.checked_sub(by).map_or("", |it| lower[it].as_str());
+            let (is_last, is_in_place) = (at + 1 == all.len(), is_in("in en", back(1)));
+            let is_placed = is_last || is_in_place;
+            let is_opened = is_in(known::INTRODUCTIONS, back(2)) || text.contains("(in");
+            // "Amounts in X", "Currency: X", "in X of EUR" and "Amounts x 1000".
+            let is_declared = (is_last && ((is_in_place && is_opened) || back(1) == "currency"))
+                || (is_in_place && all.last().is_some_and(|it| is_payable(it)))
+                || (is_about && back(1) != "amount" && known::is_scale(back(1), word));
+            // "Payroll in X", "Payroll (X)", "Unit: X" and "EUR X".
+            let is_likely = (is_in_place && (is_last || is_about || !units.is_empty()))
+                || (is_last && text.ends_with(&format!("({word})")))
+                || (is_last && is_field && is_in(known::INTRODUCTIONS, back(1)))
+                || (is_last && back(1).len() < 5 && is_payable(back(1)));
             let is_name = is_other_unit(word) || (may_name && is_currency_name(word));
-            let is_listed = known::is_certain_unit(word) || (is_name && is_placed);
-            let is_other = is_listed || (is_introduced && known::is_unknown(word));
+            let is_certain = known::is_certain_unit(word);
+            let is_unknown = known::is_unknown(word) || known::is_scale(back(1), word);
+            let is_other = (is_name && is_placed) || (is_certain && (is_about || is_title));
             let is_preposition = !is_last && word.chars().all(char::is_lowercase);
             // "Amounts in sat or BTC" and "Total amount: 5 BTC" allow rows in sat.
-            let is_sole = units.len() == 1 && !before.starts_with(char::is_numeric);
+            let is_sole = units.len() == 1 && !back(1).starts_with(char::is_numeric);
             let claims: &[_] = match Unit::parse(word) {
-                Some(unit) if is_title => &[Claim::Gives(unit)],
-                Some(unit) if is_sole && is_about => &[Claim::Needs(unit)],
-                Some(Unit::Sat) if is_sole && is_placed => &[Claim::Needs(Unit::Sat)],
-                Some(unit) if is_sole && is_placed => &[Claim::Names(unit), Claim::Hint],
-                Some(unit) => &[Claim::Names(unit)],
-                None if is_other && !is_rate => &[Claim::Other],
-                None if is_name || (known::may_be_sign(word) && !is_preposition) => &[Claim::Hint],
+                Some(unit) if is_title => &[Gives(unit)],
+                Some(unit) if is_sole && is_about => &[Needs(unit)],
+                Some(Unit::Sat) if is_sole && is_placed => &[Needs(Unit::Sat)],
+                Some(unit) if is_sole && is_placed => &[Names(unit), Hint],
+                Some(unit) => &[Names(unit)],
+                None if !is_rate && (is_other || (is_declared && is_unknown)) => &[Other],
+                None if !is_rate && is_certain => &[Doubt, Hint],
+                None if is_name || (known::may_be_sign(word) && !is_preposition) => &[Hint],
+                None if !is_rate && is_likely && is_unknown => &[Doubt],
                 None => &[],
             };
-            self.claim(claims, word);
+            self.claim(claims.iter().copied(), word);
         }
     }
 
-    /// Returns what the file says about the amount in `row.cell(at)`.
-    pub(super) fn of_row(&mut self, row: &Row, at: usize) -> Result<Currency, String> {
-        let (number, coin) = (row.cell(at), Ticker::unit());
-        let cells = self.columns.iter().map_while(|at| row.cells.get(*at));
-        let words = cells.map(String::as_str).chain([amount::split(number).1]);
-        let words = words.filter(|it| !it.is_empty());
-        let own = words.map(|it| (Unit::parse(it).map_or(Claim::Other, Claim::Gives), it));
+    /// Returns what the file says about the amount of a row.
+    pub(super) fn of_row(&mut self, row: &Row, reading: &Reading<'_>) -> Result<Currency, String> {
+        let (number, coin) = (row.cell(reading.amount), Ticker::unit());
+        let cells = self.columns.iter().map(|it| (row.cell(it.0), it.1));
+        let words = cells.chain([(amount::split(number).1, true)]);
+        let own = words.filter_map(|(word, is_sure)| match Unit::parse(word) {
+            Some(it) if is_sure || it == Unit::Sat => Some((Gives(it), word)),
+            Some(it) => Some((Implies(it), word)),
+            None => (!word.is_empty()).then_some((Other, word)),
+        });
         let general = self.claims.iter().map(|(it, word)| (*it, word.as_str()));
-        let mut claims = Vec::from_iter(own.chain(general));
-        claims.sort_by_key(|(claim, _)| *claim);
         let (mut unit, mut sign, mut name) = (None::<Unit>, None, "");
-        for (claim, word) in claims {
-            if let Claim::Gives(it) | Claim::Needs(it) | Claim::Names(it) = claim
+        for (claim, word) in BTreeSet::from_iter(own.chain(general)) {
+            if let Gives(it) | Implies(it) | Needs(it) | Names(it) = claim
                 && it != Unit::Sat
                 && *self.coin.get_or_insert(it) != it
             {
                 return Err(format!("the file names both BTC and {coin}; use only one"));
             }
             let fault = match claim {
-                Claim::Gives(it) | Claim::Needs(it) if unit.is_some_and(|unit| unit != it) => {
+                Gives(it) | Needs(it) if unit.is_some_and(|unit| unit != it) => {
                     format!("and so may '{name}'; correct one of them")
                 }
-                Claim::Gives(it) => {
+                Gives(it) | Implies(it)
+                    if claim == Gives(it) || (unit.is_none() && self.may_imply) =>
+                {
                     (unit, name) = (Some(it), word);
                     sign = sign.or(word.chars().find(|it| known::is_ticker_sign(*it)));
                     continue;
                 }
-                Claim::Other => format!("and is neither sat nor {coin}; {OTHER_ADVICE}"),
-                Claim::Hint | Claim::Needs(Unit::Btc | Unit::Ticker) if unit.is_none() => {
+                Other => format!("and is neither sat nor {coin}; {OTHER_ADVICE}"),
+                Doubt if !reading.is_chosen => {
+                    "or mean something else; if so, add --amount-column".into()
+                }
+                Hint | Implies(_) | Needs(Unit::Btc | Unit::Ticker) if unit.is_none() => {
                     format!("which {}", amount::no_unit())
                 }
                 _ => continue,
@@ -212,16 +232,12 @@ impl Units {
         Ok((unit, sign))
     }
 
-    /// Returns a warning, after the last row, about a word that is where a unit could be, but may be a label or a place.
-    pub(super) fn doubt(&self, reading: &Reading<'_>) -> Option<String> {
+    /// Returns a warning, after the last row, about a word that is where a unit could be.
+    pub(super) fn warning(&self, reading: &Reading<'_>) -> Option<String> {
         let next = reading.columns.get(reading.amount + 1);
         let label = next.filter(|it| it.title.is_empty() && self.has_bare_number);
-        let place = reading.table.notes.iter().find_map(|row| {
-            let (text, word) = row.cells.last()?.rsplit_once(' ')?;
-            let is_placed = is_in("in In IN en", tokens(text).last()?);
-            tokens(word).find(|it| is_placed && known::is_unknown(it))
-        });
-        let word = (label.and_then(|it| it.repeated_word(reading.table))).or(place)?;
+        let doubt = self.claims.get(&Doubt).map(String::as_str);
+        let word = doubt.or(label.and_then(|it| it.repeated_word(reading.table)))?;
         let mut text = format!("'{word}' is not taken for the unit of the amounts");
         if self.has_bare_number {
             text += "; they are read as satoshis, which a column named amount_sat makes explicit";

@@ -2,16 +2,16 @@
 
 use synod_payment_text::Ticker;
 
-use super::amount::Unit;
+use super::amount::is_payable;
 
 /// Words that name an amount.
 pub(super) const AMOUNTS: &str = "amount value sum";
 /// Words that name an amount, or the payment's number.
-const PAYMENTS: &str = "payment payout";
+pub(super) const PAYMENTS: &str = "payment payout";
 /// Words that do not change the meaning of an amount's title.
 const FILLERS: &str = "in to send pay due";
 /// Words in the titles of other numbers that might be the one to pay.
-pub(super) const TOTALS: &str = "total net gross due owed pay payable send amt";
+const TOTALS: &str = "total net gross due owed pay payable send amt";
 /// Words in the titles of numbers that are never the one to pay.
 pub(super) const IDENTIFIERS: &str = "# № id no nr number ref reference date";
 /// Words in the titles of numbers that often accompany an amount.
@@ -22,7 +22,7 @@ pub(super) const UNIT_TITLES: &str = "unit currency ccy denomination";
 pub(super) const TRANSLATED_UNIT_TITLES: &str =
     "währung devise moneda moeda valuta waluta валюта 通貨 货币 币种";
 /// Titles of a column that says what is paid, but not in which unit.
-pub(super) const ASSET_TITLES: &str = "asset coin token ticker symbol";
+const ASSET_TITLES: &str = "asset coin token ticker symbol";
 /// Words that a unit follows, as in "Currency: X".
 pub(super) const INTRODUCTIONS: &str = "amount amounts values figures currency unit units";
 /// Words that follow "in" without being a unit.
@@ -79,9 +79,8 @@ pub(super) fn pieces(title: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for mut rest in tokens(title) {
         while !rest.is_empty() {
-            let end = first_word_bytes(rest);
-            let known = known_word_bytes(rest).or_else(|| known_word_bytes(&rest[..end]));
-            let (first, after) = rest.split_at(known.unwrap_or(end));
+            let word = || joined_word_bytes(&rest[..first_word_bytes(rest)]);
+            let (first, after) = rest.split_at(known_word_bytes(rest).unwrap_or_else(word));
             pieces.push(first);
             rest = after;
         }
@@ -101,18 +100,33 @@ fn first_word_bytes(text: &str) -> usize {
     end.map_or(text.len(), |(_, ((at, _), _))| at)
 }
 
+pub(super) fn is_known(word: &str) -> bool {
+    let numbers = [AMOUNTS, PAYMENTS, FILLERS, TOTALS, IDENTIFIERS, DETAILS];
+    let mut lists = numbers.iter().chain(&[LABELS, UNIT_TITLES, "address code"]);
+    let lower = word.to_lowercase();
+    is_payable(word) || is_unit_word(word) || lists.any(|it| is_in(it, &lower))
+}
+
+fn splits(text: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
+    let length = Some(text.len()).filter(|it| *it <= MAX_JOINED_BYTES);
+    (1..=length.unwrap_or(0)).filter_map(|at| text.split_at_checked(at))
+}
+
 /// Returns the length of the first word of a text that consists of known words.
 fn known_word_bytes(text: &str) -> Option<usize> {
-    let lists = [AMOUNTS, PAYMENTS, FILLERS, TOTALS, IDENTIFIERS, DETAILS];
-    let is_known = |word: &str| {
-        let mut lists = lists.iter().chain(&[LABELS, UNIT_TITLES, OTHER_UNITS]);
-        Unit::parse(word).is_some() || lists.any(|list| is_in(list, &word.to_lowercase()))
-    };
     let is_end = |rest: &str| rest.is_empty() || known_word_bytes(rest).is_some();
-    let length = Some(text.len()).filter(|it| *it <= MAX_JOINED_BYTES)?;
-    let mut splits = (1..=length).filter_map(|at| text.split_at_checked(at));
-    let (first, _) = splits.rfind(|(first, rest)| is_known(first) && is_end(rest))?;
-    Some(first.len())
+    let split = splits(text).rfind(|(first, rest)| is_known(first) && is_end(rest));
+    split.map(|(first, _)| first.len())
+}
+
+/// The same if a part is unknown, as in STILLDUE and NETSALARY. The lengths keep "paid", "valeur" and "network" whole.
+fn joined_word_bytes(text: &str) -> usize {
+    let tail = splits(text).find(|(head, it)| head.len() > 3 && it.len() > 2 && is_known(it));
+    let head = splits(text).rfind(|(it, _)| money().any(|word| it.eq_ignore_ascii_case(word)));
+    let head = head.filter(|(_, rest)| rest.len() > 3 && text.len() > 7);
+    known_word_bytes(text)
+        .or_else(|| tail.map(|(head, _)| joined_word_bytes(head)))
+        .unwrap_or(head.map_or(text, |it| it.0).len())
 }
 
 /// Returns the same words in lowercase.
@@ -123,6 +137,11 @@ pub(super) fn words(title: &str) -> Vec<String> {
 /// Returns whether a lowercase word names the network's coin. Security: the title `value` names no unit, whatever the ticker.
 pub(super) fn is_ticker(word: &str) -> bool {
     let is_title = is_in(AMOUNTS, word) || is_in(PAYMENTS, word) || is_in(FILLERS, word);
+    let word = if is_in("euro euros", word) {
+        "€"
+    } else {
+        word
+    };
     word.parse().is_ok_and(is_ticker_sign) || (Ticker::is_current(word) && !is_title)
 }
 
@@ -141,9 +160,13 @@ pub(super) fn is_ticker_sign(sign: char) -> bool {
 pub(super) fn is_certain_unit(word: &str) -> bool {
     let is_sign = |c| matches!(c, '$' | '¢'..='¥' | '฿' | '₠'..='₾' | '￥');
     let is_symbol = word.ends_with(is_sign) && word.chars().count() <= MAX_SIGN_CHARS;
+    is_symbol || is_unit_word(word)
+}
+
+fn is_unit_word(word: &str) -> bool {
     // Thousands or millions, as in kEUR and TEUR.
     let scaled = word.strip_prefix(['k', 'K', 'T', 'm', 'M']);
-    is_symbol || scaled.and_then(Unit::parse).is_some() || is_in(OTHER_UNITS, &word.to_lowercase())
+    scaled.is_some_and(is_payable) || is_in(OTHER_UNITS, &word.to_lowercase())
 }
 
 pub(super) fn is_other_unit(word: &str) -> bool {
@@ -174,11 +197,10 @@ pub(super) fn is_only(title: &[String], list: &str) -> bool {
     title.len() == 1 && has_any(title, list)
 }
 
-/// Returns whether a word in the place of a unit is neither a month or year, nor fit for the title of amounts.
+/// Returns whether a word in the place of a unit is neither a month nor a number, nor fit for the title of amounts.
 pub(super) fn is_unknown(word: &str) -> bool {
     let word = word.to_lowercase();
-    let is_date = is_in(MONTHS, &word) || matches!(word.parse::<u16>(), Ok(2000..2100));
-    !is_date && !is_amount_title(&[word])
+    !is_in(MONTHS, &word) && !word.contains(char::is_numeric) && !is_amount_title(&[word])
 }
 
 /// Returns whether a cell is a word that passes a test, or two as in "US dollars". "45 USD" has its own number.
@@ -187,20 +209,28 @@ pub(super) fn is_unit_cell(cell: &str, is_unit: impl Fn(&str) -> bool) -> bool {
 }
 
 pub(super) fn is_address_title(title: &[String]) -> bool {
-    has_any(title, "address") && !title.iter().any(|word| word.contains("mail"))
+    title == ["to"] || (has_any(title, "address") && !title.iter().any(|it| it.contains("mail")))
 }
 
-/// Returns the words of a title of units that name something else than the title of the amounts does, as "fee" in "Fee currency".
+pub(super) fn is_scale(before: &str, word: &str) -> bool {
+    let is_round = is_in("100 1000 1000000", word) || word.starts_with("000");
+    is_round && (before == "1" || !before.starts_with(char::is_numeric))
+}
+
+pub(super) fn names_units(title: &[String]) -> bool {
+    has_any(title, UNIT_TITLES) || has_any(title, ASSET_TITLES)
+}
+
+/// Returns the words of a title of units that the title of the amounts lacks, as "fee" in "Fee currency".
 pub(super) fn unit_owners<'w>(title: &'w [String], own: &[String]) -> Vec<&'w String> {
-    let has_units = has_any(title, UNIT_TITLES) || has_any(title, ASSET_TITLES);
     let lists = [UNIT_TITLES, ASSET_TITLES, AMOUNTS, PAYMENTS, "code"];
-    let owners = title.iter().filter(|it| has_units && !own.contains(it));
-    Vec::from_iter(owners.filter(|word| !lists.iter().any(|list| is_in(list, word))))
+    let is_other = |word: &&String| !own.contains(word) && !lists.iter().any(|it| is_in(it, word));
+    Vec::from_iter(title.iter().filter(|it| names_units(title) && is_other(it)))
 }
 
 /// Returns whether a title names an amount or its unit, and nothing else.
 pub(super) fn is_amount_title(title: &[String]) -> bool {
-    let is_amount = |it: &String| Unit::parse(it).is_some() || money().any(|word| word == it);
+    let is_amount = |it: &String| is_payable(it) || money().any(|word| word == it);
     title.iter().any(is_amount) && title.iter().all(|it| is_amount(it) || is_in(FILLERS, it))
 }
 
@@ -215,7 +245,7 @@ fn money() -> impl Iterator<Item = &'static str> {
 
 /// Returns whether a title is like "Network fee" or "Pay rate", and not like "Net after fee" or "Balance due".
 pub(super) fn is_detail_title(title: &[String]) -> bool {
-    let count = title.iter().filter(|it| Unit::parse(it).is_none()).count();
+    let count = title.iter().filter(|it| !is_payable(it)).count();
     has_any(title, DETAILS)
         && (!names_money(title) || (count == 2 && has_any(title, "fee fees rate")))
 }

@@ -187,7 +187,7 @@ mod tests {
             "address;sats;note\n@;50.000;\"two\nlines\"\n@;1.250.000;\n",
             "Payment #,Address,Amount due (sat)\n20260117,@,50000\n20260118,@,1250000",
             "#,address,amount_btc\n1,@,0.0005\n# second half\n2,@,0.0125",
-            "address,Amount (USD),Amount (₿),BTC price\n@,45,0.0005,90000\n@,1125,0.0125,90000",
+            "address,Amount (₿),BTC price\n@,0.0005,90000\n@,0.0125,90000",
             "address,amount,Invoice,Business unit\n@,50000,101,OPS\n@,1250000,102,Sales",
             "address,amount,Currency code\n@,50000,sat\n@,0.0125,BTC",
             "address,amount_sat,Payment due\n@,\"50,000\",May\n@,1250000,June",
@@ -350,11 +350,10 @@ mod tests {
     }
 
     #[test]
-    fn a_label_or_place_that_could_be_a_unit_is_paid_with_a_warning() {
+    fn a_label_that_could_be_a_unit_is_paid_with_a_warning() {
         for (text, word) in [
             ("@,4500,Rent", Some("Rent")),
             ("@,4500,salary\n@,900,salary", Some("salary")),
-            ("Payroll in Berlin\n@,4500", Some("Berlin")),
             ("@,4500sat,Rent", None),
         ] {
             let (_, found) =

@@ -1,4 +1,4 @@
-//! A file is paid only if it has one reading: layouts of real exports, and two seeded properties.
+//! A file is paid only if it has one reading: layouts of real exports, and seeded properties.
 
 use synod_payees::{LineError, Options};
 use synod_wallet_core::{
@@ -103,13 +103,28 @@ fn an_export_with_one_reading_needs_no_option() {
         ),
         (
             "",
-            "Rate: 90000 USD per BTC\nAddress,Amount (USD),Amount (BTC),BTC price\n@,2250000.00,25.0,90000.00",
+            "Rate: 90000 USD per BTC\nAddress,Amount (BTC),BTC price\n@,25.0,90000.00",
         ),
         (
             "",
             "Bitcoin payroll\nAddress,amount_sat,Network\n@,2500000000,Bitcoin",
         ),
         ("", "Amounts in sat or BTC\n@,2500000000sat"),
+        ("", "Address,Amount (sat),Asset\n@,2500000000,BTC"),
+        ("EUR", "Address,Amount,ISO currency\n@,25.00,EUR"),
+        ("EUR", "Address,Amount,Asset\n@,25,EUR"),
+        ("EUR", "Address,Total,Einheit\n@,25,EUR"),
+        ("EUR", "Address,Amount,CURRENCYCODE\n@,25.00,EUR"),
+        ("EUR", "Address,Total,Currency,Due\n@,25,EUR,2027-01-31"),
+        (
+            "EUR",
+            "Report,May\nAddress,Amount (EUR),Note,2026\n@,25,rent",
+        ),
+        ("EUR", "Currency: Euro\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Amounts in Euros\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Euro Trading GmbH\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Amounts due in Q1\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Amounts payable in 30 days\n@,25eur"),
     ] {
         assert_eq!(read(ticker, text, Options::default()), paid_25(), "{text}");
     }
@@ -176,6 +191,36 @@ fn two_columns_of_amounts_need_the_option() {
             "Target amount",
             "4",
         ),
+        (
+            "Address,Amount (USD),Amount (EUR)\n@,27.00,25.00",
+            "Amount (EUR)",
+            "3",
+        ),
+        (
+            "Payment,Address,Salary,Currency\n2027.01,@,25,EUR",
+            "Salary",
+            "3",
+        ),
+        (
+            "Name;Address;Due;Salary;Currency\nAnn;@;31.01;25;EUR",
+            "Salary",
+            "4",
+        ),
+        (
+            "Value,Address,Debit,Currency\n270108,@,25,EUR",
+            "Debit",
+            "3",
+        ),
+        (
+            "Value,Address,Total no VAT,Currency\n1001,@,25,EUR",
+            "Total no VAT",
+            "3",
+        ),
+        (
+            "Payment,Address,Amount to date,Unit\n1001,@,25,EUR",
+            "Amount to date",
+            "3",
+        ),
         ("1001,@,25 EUR", "3", "3"),
         ("@;12 €;25 €", "3", "3"),
     ] {
@@ -204,7 +249,15 @@ fn a_refusal_shows_the_columns_with_the_values_of_a_row() {
 
 #[test]
 fn a_lone_column_with_an_unknown_title_needs_the_option() {
-    for title in ["Salary", "Paid", "Balance", "Betrag"] {
+    for title in [
+        "Salary",
+        "Paid",
+        "Balance",
+        "Betrag",
+        "Due",
+        "Payment due",
+        "Payment",
+    ] {
         let text = format!("Address,{title},Currency\n@,25.00,EUR");
         assert!(refusal("EUR", &text, Options::default()).contains("--amount-column"));
         assert_eq!(read("EUR", &text, chosen(None, Some(title))), paid_25());
@@ -232,6 +285,12 @@ fn two_columns_of_addresses_need_the_option() {
         "From address,To,Amount (EUR)\n^,bitcoin:@,25",
         "From address,To,Amount (EUR)\n^,1BvBMSEYstWetqTFn5Au4m4GFg7xJaNVN2,25",
         "From,To address,Amount (EUR)\n^,bob,25",
+        "From address,To,Amount (EUR)\n^,,25",
+        "From address,To,Amount (EUR)\n^,bob,25",
+        "From address,To,Amount (EUR)\n^,DE89370400440532013000,25",
+        "Sender,Recipient,Amount (EUR)\n^,,25",
+        "Sender,Recipient,Amount (EUR)\n^,DE89370400440532013000,25",
+        "WALLETADDRESS,AMOUNTEUR,TOADDRESS\n^,25,",
     ] {
         assert!(refusal("EUR", text, Options::default()).contains("--address-column"));
     }
@@ -242,7 +301,8 @@ fn an_option_must_name_exactly_one_column() {
     let text = "Address,Amount,Amount,2,Unit\n@,25,30,40,EUR";
     for name in ["Amount", "2", "0", "6", "", "Total"] {
         let message = refusal("EUR", text, chosen(None, Some(name)));
-        assert!(message.contains("exactly one column"), "{name}: {message}");
+        let listed = "exactly one of column 1 'Address', column 2 'Amount', ";
+        assert!(message.contains(listed), "{name}: {message}");
     }
     assert!(read("EUR", text, chosen(None, Some("1"))).is_err());
 }
@@ -262,6 +322,9 @@ fn a_title_has_the_same_words_however_it_is_joined() {
         "NETPAY",
         "amount2",
         "openAmt",
+        "NETSALARY",
+        "STILLDUE",
+        "openbalance",
     ] {
         let text = format!("Address,Amount,{title},Currency\n@,900,25,EUR");
         assert!(
@@ -299,13 +362,25 @@ fn units_that_disagree_are_refused_with_any_option() {
         ("EUR", "@,40 EUR\n# all in USD"),
         ("EUR", "Address;Amount (€);Währung\n@;12,50;CHF"),
         ("EUR", "Address,Amount (EUR),Cur\n@,12,EUR\n@,12,RUB"),
-        ("EUR", "Address,Amount (EUR),Invoice currency\n@,12,USD"),
+        ("", "Address,Amount (BTC),Asset\n@,0.5,BTC\n@,20,sat"),
+        ("EUR", "Address,Amount (EUR),Einheit\n@,25,EUR\n@,5000,sat"),
+        ("EUR", "Address,Amount (EUR),Payout unit type\n@,5000,sat"),
+        ("EUR", "Address,Amount (EUR),Currency name\n@,25,USD"),
+        ("EUR", "Address,Amount (EUR),Currency name\n@,25,US Dollar"),
+        ("EUR", "Address,Amount (EUR),Asset name\n@,0.50,Bitcoin"),
+        (
+            "EUR",
+            "Address,Amount (EUR),Currency type\n@,25,EUR\n@,30,TRX",
+        ),
+        ("EUR", "Address,Amount (EUR),Unit of amount\n@,2,thousands"),
+        ("EUR", "Unit: 1000\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Amounts x 1000\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Beträge in Tausend EUR\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Address,SALARYUSD,Currency\n@,25,EUR"),
         ("EUR", "Address,Amount (EUR),Asset\n@,12,SOL"),
         ("EUR", "Address,Amount (USD),Currency\n@,12,EUR"),
         ("EUR", "Address,amountCents,Currency\n@,1250,EUR"),
         ("EUR", "Address,amount_kEUR,Currency\n@,12,EUR"),
-        ("EUR", "Address,amount_eur_minor\n@,1250"),
-        ("EUR", "Address,Amount (thousands),Currency\n@,12,EUR"),
         (
             "EUR",
             "Address,Target amount,Target currency,Currency\n@,12,USD,EUR",
@@ -342,7 +417,7 @@ fn units_that_disagree_are_refused_with_any_option() {
 #[test]
 fn a_line_with_an_amount_is_paid_refused_or_named() {
     for (text, line) in [
-        ("Invoice,Address,amount_eur\n#inv-12,,40\n13,@,25", 2),
+        ("Address,amount_eur\n@,25\n# Bob 300.00 EUR", 3),
         ("Bob,,40\nName,Address,amount_eur\nAnn,@,25", 1),
         ("@,25eur\n// Bob,to follow,40eur", 2),
         ("address,amount_eur\n@,25\n# total,25", 3),
@@ -356,6 +431,11 @@ fn a_line_with_an_amount_is_paid_refused_or_named() {
     }
     for (text, line) in [
         ("40eur,\n25eur,@", 1),
+        ("Invoice,Address,amount_eur\n#inv-12,,40\n13,@,25", 2),
+        ("Invoice,Address,amount_eur\n#1001 Bob,,300.00\n13,@,25", 2),
+        ("Address,amount_eur\n@,25\n#12;Bob;300.00", 3),
+        ("Amount,Address,Currency\n#300,,EUR\n25,@,EUR", 2),
+        ("Account,^\nDate,Address,amount_eur\n2027-01-08,@,25", 1),
         (
             "Name,Address,amount_eur\nBob,address to follow,40\nAnn,@,25",
             2,
@@ -369,6 +449,95 @@ fn a_line_with_an_amount_is_paid_refused_or_named() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_row_that_mentions_an_address_is_not_the_header() {
+    for amount in ["300,00 EUR", "300"] {
+        let text = format!("Name;Wallet;Betrag\nBob;address missing;{amount}\nAnn;@;25 EUR");
+        let read = read("EUR", &text, chosen(None, Some("3")));
+        assert_eq!(read.map_err(|it| it.0), Err(2), "{text}");
+    }
+}
+
+#[test]
+fn no_other_number_is_paid_for_want_of_a_readable_amount() {
+    for title in ["Payment", "Value", "Total", "Due"] {
+        for amount in ["25.00 DR", "1,20,000.00", "25,00 brutto", ""] {
+            let text = format!("{title};Address;Debit;Currency\n1001;@;{amount};EUR");
+            refusal("EUR", &text, Options::default());
+        }
+    }
+    let text = "Payment;Address;Debit;Currency\n1001;@;open;EUR";
+    refusal("EUR", text, Options::default());
+}
+
+#[test]
+fn a_column_of_assets_gives_the_unit_of_amounts_that_cannot_be_satoshis() {
+    let text = "Time,Coin,Network,Amount,Fee,Address\n2027-01-08 10:00,BTC,BTC,0.25,0.0001,@";
+    assert_eq!(read("", text, Options::default()), Ok((vec![25], vec![])));
+    let text = "Address,Amount (EUR),Dept\n@,25,CAD\n@,30,HR";
+    assert_eq!(
+        read("EUR", text, Options::default()),
+        Ok((vec![2500, 3000], vec![]))
+    );
+    for (ticker, text) in [
+        ("", "Address,Amount,Network\n@,50000,Bitcoin"),
+        ("", "Address,Total,Asset\n@,900.50,BTC"),
+        ("EUR", "Address,Amount,Weekday\n@,1000000,Sat"),
+    ] {
+        let message = refusal(ticker, text, chosen(None, Some("2")));
+        assert!(message.contains("no unit"), "{text}: {message}");
+    }
+}
+
+#[test]
+fn a_word_that_may_be_a_unit_needs_the_option_and_gets_a_warning() {
+    let lines = [
+        ("EUR thousands", "thousands"),
+        ("(thousands)", "thousands"),
+        ("Salaries in thousands", "thousands"),
+        ("Payroll in Berlin", "Berlin"),
+        ("Dollar General payroll", "Dollar"),
+        ("Amounts in the table are net", "the"),
+        ("Amount owed to suppliers in Berlin", "Berlin"),
+        ("# in progress", "progress"),
+    ];
+    let lines = lines.map(|(line, word)| (format!("{line}\nAddress,amount_eur\n@,25"), word));
+    let tables = [
+        (
+            "Address,Amount in Invoice Currency,Currency\n@,25,EUR",
+            "Invoice",
+        ),
+        (
+            "Address,Amount (outstanding),Currency\n@,25,EUR",
+            "outstanding",
+        ),
+        ("Address,Amount EUR brutto\n@,25", "brutto"),
+        ("Address,amount_eur_minor\n@,25", "MINOR"),
+        ("Address,Amount (thousands),Currency\n@,25,EUR", "thousands"),
+        ("Address,amount_eur,Status\n@,25,Won", "Won"),
+        ("Address,amount_eur,Weekday\n@,25,Sat", "Sat"),
+        ("Address,amount_eur,Invoice currency\n@,25,USD", "USD"),
+        ("Address;amount_eur;Salary;Currency\n@;25;27.00;USD", "USD"),
+    ];
+    for (text, word) in lines
+        .into_iter()
+        .chain(tables.map(|it| (it.0.into(), it.1)))
+    {
+        let message = refusal("EUR", &text, Options::default());
+        assert!(message.contains("--amount-column"), "{text}: {message}");
+        let warning = format!("'{word}' is not taken for the unit of the amounts");
+        let paid = read("EUR", &text, chosen(None, Some("2")));
+        assert_eq!(paid, Ok((vec![2500], vec![warning])), "{text}");
+    }
+}
+
+#[test]
+fn a_number_that_may_be_two_cells_names_the_option() {
+    let text = "Address,amount_eur,Invoice\n@,25,101";
+    assert!(refusal("EUR", text, Options::default()).contains("--amount-column"));
+    assert_eq!(read("EUR", text, chosen(None, Some("2"))), paid_25());
 }
 
 #[test]
@@ -400,7 +569,12 @@ const HARMLESS: [Extra; 10] = [
     ("Balance", "9{}00.00"),
 ];
 /// Columns that may need an option.
-const RIVALS: [Extra; 12] = [
+const RIVALS: [Extra; 17] = [
+    ("Payment", "2027.{}"),
+    ("Due", "31.01"),
+    ("Value", "27{}"),
+    ("Net salary", "{}"),
+    ("Still due", "{}"),
     ("Payment", "{}"),
     ("Amount", "{}.50"),
     ("Amount due", "{}"),
@@ -414,6 +588,11 @@ const RIVALS: [Extra; 12] = [
     ("From address", "^"),
     ("Sender", "^"),
 ];
+
+fn is_firm((title, _): Extra) -> bool {
+    title.starts_with("Amount") || title.ends_with("EUR")
+}
+
 /// Lines above the table that agree with its unit, and some that do not.
 const LINES: [&str; 3] = ["Payroll May", "Amounts in EUR", "# approved by Ann"];
 const OTHER_LINES: [&str; 3] = ["Amounts in sat", "Amounts in USD", "Bitcoin"];
@@ -428,6 +607,22 @@ struct Sheet {
     delimiter: &'static str,
     cents: Vec<u64>,
     has_clear_title: bool,
+    /// How the words of the titles are joined.
+    style: u8,
+}
+
+const STYLES: u8 = 4;
+
+fn join(title: &str, style: u8) -> String {
+    let words = title.split(' ');
+    match style {
+        0 => title.to_owned(),
+        1 => title.replace(' ', "_").to_lowercase(),
+        2 => String::from_iter(words.map(|it| it[..1].to_uppercase() + &it[1..])),
+        // Without a dictionary, so short a word cannot be found in a longer one.
+        _ if title.contains(" no ") => title.to_uppercase(),
+        _ => String::from_iter(words).to_uppercase(),
+    }
 }
 
 fn pick<T: Copy>(rng: &mut StdRng, choices: &[T]) -> T {
@@ -449,6 +644,8 @@ impl Sheet {
                 ("Payment", false),
                 ("Net pay", false),
                 ("Salary", false),
+                ("Total no tax", false),
+                ("Amount to date", false),
             ],
         );
         let (in_title, in_cell) = pick(rng, &[(" EUR", ""), ("", " EUR"), ("", " €"), ("", "")]);
@@ -463,6 +660,7 @@ impl Sheet {
             delimiter: pick(rng, &[",", ";", "\t"]),
             cents: cents.clone(),
             has_clear_title,
+            style: rng.gen_range(0..STYLES),
         };
         let address = pick(rng, &["Address", "Wallet address", "To"]);
         sheet.add(rng, (address, "@"));
@@ -473,17 +671,11 @@ impl Sheet {
         sheet
     }
 
-    /// Adds a column in any place, with its title joined in any way.
+    /// Adds a column in any place.
     fn push(&mut self, rng: &mut StdRng, title: &str, cells: Vec<String>) {
-        let words = title.split(' ');
-        let title = match rng.gen_range(0..3_u8) {
-            0 => title.to_owned(),
-            1 => Vec::from_iter(words).join("_").to_lowercase(),
-            _ => String::from_iter(words.map(|it| it[..1].to_uppercase() + &it[1..])),
-        };
         self.order
             .insert(rng.gen_range(0..=self.order.len()), self.columns.len());
-        self.columns.push((title, cells));
+        self.columns.push((title.to_owned(), cells));
     }
 
     fn add(&mut self, rng: &mut StdRng, (title, cell): Extra) {
@@ -499,9 +691,9 @@ impl Sheet {
         let row = |at: Option<usize>| {
             let cells = self.order.iter().map(|column| {
                 let (title, cells) = &self.columns[*column];
-                match at.map_or(title, |at| &cells[at]) {
+                match at.map_or(join(title, self.style), |at| cells[at].clone()) {
                     cell if cell.contains(self.delimiter) => format!("\"{cell}\""),
-                    cell => cell.clone(),
+                    cell => cell,
                 }
             });
             Vec::from_iter(cells).join(self.delimiter)
@@ -526,26 +718,58 @@ fn another_order_column_or_title_pays_the_same_or_is_refused() {
     let (mut rng, mut compared) = (StdRng::seed_from_u64(4), 0);
     for _ in 0..300 {
         let mut sheet = Sheet::new(&mut rng);
-        let Some(before) = sheet.paid(Options::default()) else {
-            continue;
-        };
-        assert_eq!(before, sheet.cents, "{}", sheet.text());
+        let mut meant = Some(sheet.cents.clone());
         for _ in 0..4 {
             let extra = pick(&mut rng, &[&HARMLESS[..], &RIVALS].concat());
-            match rng.gen_range(0..4_u8) {
-                0 => sheet.order.shuffle(&mut rng),
-                1 => sheet
+            match rng.gen_range(0..12_u8) {
+                0..2 => sheet.order.shuffle(&mut rng),
+                2..4 => sheet
                     .lines
                     .push(pick(&mut rng, &[LINES, OTHER_LINES].concat())),
+                4 => {
+                    let title = pick(&mut rng, &["Asset", "Einheit", "Currency name"]);
+                    sheet.add(&mut rng, (title, "sat"));
+                    meant = None;
+                }
+                5 => {
+                    sheet.columns[1].1[0] += " DR";
+                    meant = None;
+                }
+                // A column that is named firmly is paid beside one that is not named as an amount.
+                _ if !sheet.has_clear_title && is_firm(extra) => {}
                 _ => sheet.add(&mut rng, extra),
             }
-            if let Some(after) = sheet.paid(Options::default()) {
-                assert_eq!(after, before, "{}", sheet.text());
-                compared += 1;
-            }
+            let paid = sheet.paid(Options::default());
+            assert!(paid.is_none() || paid == meant, "{}", sheet.text());
+            compared += usize::from(paid.is_some());
+            sheet.style = (sheet.style + 1) % STYLES;
+            assert_eq!(sheet.paid(Options::default()), paid, "{}", sheet.text());
         }
     }
-    assert!(compared > 300, "only {compared} tables were paid");
+    assert!(compared > 150, "only {compared} tables were paid");
+}
+
+#[test]
+fn no_mutation_of_a_file_causes_a_panic() {
+    let noise = Vec::from_iter("\",;\t|\n\r#/=()_.- 0Té€₿İ\u{a0}".chars());
+    let mut rng = StdRng::seed_from_u64(6);
+    for _ in 0..300 {
+        let mut sheet = Sheet::new(&mut rng);
+        sheet.lines.push(pick(&mut rng, &LINES));
+        let extra = pick(&mut rng, &RIVALS);
+        sheet.add(&mut rng, extra);
+        let mut text = Vec::from_iter(sheet.text().chars());
+        for _ in 0..rng.gen_range(1..6_u8) {
+            let at = rng.gen_range(0..text.len());
+            let end = text.len().min(at + rng.gen_range(0..4_usize));
+            text.splice(at..end, [pick(&mut rng, &noise)]);
+        }
+        let file = String::from_iter(text).replace('@', PAYEE);
+        let options = chosen(None, pick(&mut rng, &[None, Some("1"), Some("2")]));
+        Ticker::with("EUR".parse().ok(), || {
+            drop(parse_file(file.as_bytes(), options))
+        });
+    }
 }
 
 #[test]

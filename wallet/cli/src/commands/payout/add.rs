@@ -178,9 +178,12 @@ fn refusal(error: FileError, file: &str, lines: &[u64]) -> Failure {
                 "{file}, line {}: the payout queue, which holds {MAX_QUEUED_PAYOUTS}, has no room from this row on; nothing was queued",
                 lines[position]
             );
-            Failure::of_kind(error.kind(), error.code(), message).hint(
-                "repeat the command once the queue has paid enough, or split the file and give each part its own --request-id",
-            )
+            let split = "split the file and give each part its own --request-id";
+            let hint = match lines.len() > MAX_QUEUED_PAYOUTS as usize {
+                true => split.to_owned(),
+                false => format!("repeat the command once the queue has paid enough, or {split}"),
+            };
+            Failure::of_kind(error.kind(), error.code(), message).hint(hint)
         }
         FileError::Replaces(ids) => {
             let named = Vec::from_iter(ids.iter().take(MAX_NAMED_PAYOUTS).map(ToString::to_string));
