@@ -21,7 +21,7 @@ enum Claim {
     Gives(Unit),
     /// A unit that cannot be paid.
     Other,
-    /// Such a unit, or something else. Naming the column of amounts makes it a warning.
+    /// Such a unit, or something else. In another column, naming the column of amounts makes it a warning.
     Doubt,
     /// Their coin, in a column such as "Asset", and their unit if they cannot be in sat.
     Implies(Unit),
@@ -61,6 +61,10 @@ impl Units {
         }
         for row in &reading.table.notes {
             units.read_text(&row.cells.join(" "), false);
+        }
+        // Choosing a column cannot settle whether "in thousands" or "in Berlin" is the unit.
+        if let Some(word) = units.claims.remove(&Doubt) {
+            units.claim([Other], &word);
         }
         let mut others = Vec::from_iter(&reading.columns);
         others.retain(|it| it.at != reading.amount && it.at != reading.address);

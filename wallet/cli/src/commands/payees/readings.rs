@@ -492,43 +492,45 @@ fn a_column_of_assets_gives_the_unit_of_amounts_that_cannot_be_satoshis() {
 }
 
 #[test]
-fn a_word_that_may_be_a_unit_needs_the_option_and_gets_a_warning() {
+fn a_word_that_may_scale_the_amounts_is_refused_with_any_option() {
     let lines = [
-        ("EUR thousands", "thousands"),
-        ("(thousands)", "thousands"),
-        ("Salaries in thousands", "thousands"),
-        ("Payroll in Berlin", "Berlin"),
-        ("Dollar General payroll", "Dollar"),
-        ("Amounts in the table are net", "the"),
-        ("Amount owed to suppliers in Berlin", "Berlin"),
-        ("# in progress", "progress"),
+        "EUR thousands",
+        "(thousands)",
+        "Salaries in thousands",
+        "Payroll in Berlin",
+        "Dollar General payroll",
+        "Amounts in the table are net",
+        "Amount owed to suppliers in Berlin",
+        "# in progress",
     ];
-    let lines = lines.map(|(line, word)| (format!("{line}\nAddress,amount_eur\n@,25"), word));
-    let tables = [
-        (
-            "Address,Amount in Invoice Currency,Currency\n@,25,EUR",
-            "Invoice",
-        ),
-        (
-            "Address,Amount (outstanding),Currency\n@,25,EUR",
-            "outstanding",
-        ),
-        ("Address,Amount EUR brutto\n@,25", "brutto"),
-        ("Address,amount_eur_minor\n@,25", "MINOR"),
-        ("Address,Amount (thousands),Currency\n@,25,EUR", "thousands"),
+    let lines = lines.map(|line| format!("{line}\nAddress,amount_eur\n@,25"));
+    let titles = [
+        "Amount in Invoice Currency",
+        "Amount (outstanding)",
+        "Amount EUR brutto",
+        "amount_eur_minor",
+        "Amount (thousands)",
+    ];
+    let titles = titles.map(|title| format!("Address,{title},Currency\n@,25,EUR"));
+    for text in lines.into_iter().chain(titles) {
+        refusal("EUR", &text, Options::default());
+        let message = refusal("EUR", &text, chosen(None, Some("2")));
+        assert!(message.contains("remove the word"), "{text}: {message}");
+    }
+}
+
+#[test]
+fn another_column_that_may_hold_units_needs_the_option_and_gets_a_warning() {
+    for (text, word) in [
         ("Address,amount_eur,Status\n@,25,Won", "Won"),
         ("Address,amount_eur,Weekday\n@,25,Sat", "Sat"),
         ("Address,amount_eur,Invoice currency\n@,25,USD", "USD"),
         ("Address;amount_eur;Salary;Currency\n@;25;27.00;USD", "USD"),
-    ];
-    for (text, word) in lines
-        .into_iter()
-        .chain(tables.map(|it| (it.0.into(), it.1)))
-    {
-        let message = refusal("EUR", &text, Options::default());
+    ] {
+        let message = refusal("EUR", text, Options::default());
         assert!(message.contains("--amount-column"), "{text}: {message}");
         let warning = format!("'{word}' is not taken for the unit of the amounts");
-        let paid = read("EUR", &text, chosen(None, Some("2")));
+        let paid = read("EUR", text, chosen(None, Some("2")));
         assert_eq!(paid, Ok((vec![2500], vec![warning])), "{text}");
     }
 }
