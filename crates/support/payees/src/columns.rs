@@ -114,13 +114,16 @@ fn find(columns: &[Column<'_>], name: &str, by_number: bool) -> Result<usize, St
 /// Returns the only column that could hold the addresses. Damaged or missing ones count, or the senders' could be left.
 fn addresses(columns: &[Column], is_address: IsAddress, line: u64) -> Result<usize, LineError> {
     let is_street = |cell: &str| cell.contains(' ') && cell.contains(char::is_numeric);
-    let is_iban = |it: &str| (15..35).contains(&it.len()) && it.chars().all(char::is_alphanumeric);
+    let is_iban = |it: &str| {
+        let has_digit = it.contains(char::is_numeric);
+        (15..35).contains(&it.len()) && has_digit && it.chars().all(char::is_alphanumeric)
+    };
     let is_plain = columns.iter().any(|it| it.words == ["address"]);
     let could = columns.iter().filter(|it| {
         let is_unknown = !it.words.is_empty() && !it.words.iter().any(|it| known::is_known(it));
         it.cells().any(|it| has_address(it) || is_address(it))
             || (known::is_address_title(&it.words) && !it.all_cells(is_street))
-            || (!is_plain && is_unknown && it.cells().all(is_iban))
+            || (!is_plain && is_unknown && it.all_cells(is_iban))
     });
     decide(&Vec::from_iter(could), true, "address", line)
 }

@@ -160,11 +160,11 @@ impl Units {
             let is_declared = (is_last && ((is_in_place && is_opened) || back(1) == "currency"))
                 || (is_in_place && all.last().is_some_and(|it| is_payable(it)))
                 || (is_about && back(1) != "amount" && known::is_scale(back(1), word));
-            // "Payroll in X", "Payroll (X)", "Unit: X" and "EUR X".
+            // "Payroll in X", "Amounts (X)", "Unit: X" and the title "Amount EUR X".
             let is_likely = (is_in_place && (is_last || is_about || !units.is_empty()))
-                || (is_last && text.ends_with(&format!("({word})")))
+                || (is_last && (is_about || at == 0) && text.ends_with(&format!("({word})")))
                 || (is_last && is_field && is_in(known::INTRODUCTIONS, back(1)))
-                || (is_last && back(1).len() < 5 && is_payable(back(1)));
+                || (is_last && is_title && back(1).len() < 5 && is_payable(back(1)));
             let is_name = is_other_unit(word) || (may_name && is_currency_name(word));
             let is_certain = known::is_certain_unit(word);
             let is_unknown = known::is_unknown(word) || known::is_scale(back(1), word);
@@ -173,6 +173,8 @@ impl Units {
             // "Amounts in sat or BTC" and "Total amount: 5 BTC" allow rows in sat.
             let is_sole = units.len() == 1 && !back(1).starts_with(char::is_numeric);
             let claims: &[_] = match Unit::parse(word) {
+                Some(_) if back(1) == "k" => &[Other],
+                None if is_in(known::SCALES, &lower[at]) => &[Other],
                 Some(unit) if is_title => &[Gives(unit)],
                 Some(unit) if is_sole && is_about => &[Needs(unit)],
                 Some(Unit::Sat) if is_sole && is_placed => &[Needs(Unit::Sat)],

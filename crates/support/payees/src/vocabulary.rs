@@ -34,6 +34,9 @@ const OTHER_UNITS: &str = "mbtc ubtc µbtc μbtc bits msat msats ksat ksats usd 
     sek nok dkk pln czk huf nzd hkd sgd zar krw kr zł rupees francs pesos 元 円 \
     renminbi baht rupee rupiah ringgit peso reais shekels dirhams rubles roubles hryvnia zloty \
     forint kronor kroner kč руб грн 원 千円 万円 日元 美元 人民币";
+/// Words that multiply or divide a currency. They can only get a file refused.
+pub(super) const SCALES: &str =
+    "thousand thousands million millions minor cent centimes tsd tausend mio milliers miles";
 /// Currencies that may also be names or words, so that their position decides.
 const CURRENCY_NAMES: &str = "yen yuan won lira lire naira afghani ariary balboa birr bolivar boliviano cedi cent colon \
     cordoba dalasi denar dinar dirham dólares dong dram escudo ether florin franc franken ft gourde guarani guilder kina kip \

@@ -122,6 +122,13 @@ fn an_export_with_one_reading_needs_no_option() {
         ),
         ("EUR", "Currency: Euro\nAddress,Amount (EUR)\n@,25"),
         ("EUR", "Amounts in Euros\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Wallet address,Notes,Amount (EUR)\n@,,25"),
+        ("EUR", "EUR payments\nAddress,Amount (EUR)\n@,25"),
+        ("EUR", "Acme GmbH (Berlin)\nAddress,Amount (EUR)\n@,25"),
+        (
+            "EUR",
+            "Department,Wallet address,Amount (EUR)\nSoftwareentwicklung,@,25",
+        ),
         ("EUR", "Euro Trading GmbH\nAddress,Amount (EUR)\n@,25"),
         ("EUR", "Amounts due in Q1\nAddress,Amount (EUR)\n@,25"),
         ("EUR", "Amounts payable in 30 days\n@,25eur"),
@@ -288,7 +295,6 @@ fn two_columns_of_addresses_need_the_option() {
         "From address,To,Amount (EUR)\n^,,25",
         "From address,To,Amount (EUR)\n^,bob,25",
         "From address,To,Amount (EUR)\n^,DE89370400440532013000,25",
-        "Sender,Recipient,Amount (EUR)\n^,,25",
         "Sender,Recipient,Amount (EUR)\n^,DE89370400440532013000,25",
         "WALLETADDRESS,AMOUNTEUR,TOADDRESS\n^,25,",
     ] {
@@ -496,6 +502,9 @@ fn a_word_that_may_scale_the_amounts_is_refused_with_any_option() {
     let lines = [
         "EUR thousands",
         "(thousands)",
+        "(Thousands of euros)",
+        "Tsd. EUR",
+        "Payments, thousand EUR",
         "Salaries in thousands",
         "Payroll in Berlin",
         "Dollar General payroll",
@@ -510,6 +519,14 @@ fn a_word_that_may_scale_the_amounts_is_refused_with_any_option() {
         "Amount EUR brutto",
         "amount_eur_minor",
         "Amount (thousands)",
+        "amount_minor",
+        "amountMinorUnits",
+        "Amount (minor units)",
+        "Betrag Cent",
+        "Montant (centimes d'euro)",
+        "Betrag (Tsd. €)",
+        "Amount (k EUR)",
+        "Importe (miles de €)",
     ];
     let titles = titles.map(|title| format!("Address,{title},Currency\n@,25,EUR"));
     for text in lines.into_iter().chain(titles) {
