@@ -786,7 +786,7 @@ fn no_mutation_of_a_file_causes_a_panic() {
         let file = String::from_iter(text).replace('@', PAYEE);
         let options = chosen(None, pick(&mut rng, &[None, Some("1"), Some("2")]));
         Ticker::with("EUR".parse().ok(), || {
-            drop(parse_file(file.as_bytes(), options))
+            drop(parse_file(file.as_bytes(), options));
         });
     }
 }
