@@ -1,5 +1,6 @@
 """Lists the jobs: those that are written here, and one for each file of tests."""
 
+import ast
 import collections
 import json
 import pathlib
@@ -79,7 +80,8 @@ def acceptance_jobs(required: list[str]) -> tuple[list[Job], set[str]]:
     """The jobs of the acceptance tests, and the required tests among them."""
     jobs, found = [], set()
     for file in sorted((ROOT / ACCEPTANCE).glob("test_*.py")):
-        bodies = dict(re.findall(r"^def (test_\w+)(.*?)(?=^def |\Z)", file.read_text(), re.MULTILINE | re.DOTALL))
+        functions = [it for it in ast.parse(file.read_text()).body if isinstance(it, ast.FunctionDef)]
+        bodies = {it.name: ast.unparse(it) for it in functions if it.name.startswith("test_")}
         named = [it for it in required if it.partition("[")[0] in bodies]
         found.update(named)
         named += [name for name, body in bodies.items() if re.search(r"released\.unpack\(", body)]

@@ -258,5 +258,6 @@ def test_every_acceptance_file_is_a_job_and_those_of_stored_data_are_required():
     required = {it.name for it in jobs if it.is_required}
     assert {it.name for it in (ROOT / catalog.ACCEPTANCE).glob("test_*.py")} <= {it.name for it in jobs}
     assert required >= {"test_releases.py", "test_released_terms.py", "test_lint.py", "test_client_services.py, required tests"}
-    assert "test_wallet_database.py, required tests" in required
+    # test_modes.py has that test only in a string.
+    assert "test_wallet_database.py, required tests" in required and "test_modes.py, required tests" not in required
     assert "test_client_services.py" not in required and found == {"test_the_generated_types_are_up_to_date"}
