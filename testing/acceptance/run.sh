@@ -35,4 +35,6 @@ install() {
 [ -n "${SYNOD_JOB:-}" ] || install
 [ "${1:-}" != --install ] || exit 0
 
-exec "$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -r sfE --dist loadfile "${@:-tests}"
+# By default, pytest would delete the files of a failed test once three more jobs have started.
+exec "$venv/bin/python" -m pytest -p no:cacheprovider -o tmp_path_retention_policy=failed -o tmp_path_retention_count=1000 \
+    -r sfE --dist loadfile "${@:-tests}"
