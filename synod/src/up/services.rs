@@ -24,7 +24,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::explorer::ExplorerContext;
 use self::group::{FirstEnded, Group};
 use self::interfaces::Interfaces;
-use self::ready::{stalled, until_ready};
+use self::ready::{needs_rescan, stalled, until_ready};
 use self::wallets::WalletService;
 use super::lightning::{self, LightningContext};
 use super::network::Network;
@@ -41,6 +41,8 @@ use crate::polling;
 const RPC: &str = "JSON-RPC service";
 /// How long a snapshot waits for open JSON-RPC calls.
 const RPC_GRACE: Duration = Duration::from_millis(250);
+/// How long the first node may take to get the blocks that the faucet knows from its peers, before they count as lost.
+const CATCH_UP: Duration = Duration::from_secs(10);
 
 /// The sockets that the services listen on.
 pub(super) struct Sockets {
@@ -212,6 +214,10 @@ impl Services {
                 if synced.is_ok() && (is_indexed || faucet.hot().balance().await?.spendable_sat > 0)
                 {
                     return anyhow::Ok(());
+                }
+                let is_ahead = synced.is_err_and(|error| needs_rescan(&error));
+                if is_ahead && is_indexed && since.elapsed() > CATCH_UP {
+                    return Ok(());
                 }
                 // The user may have spent all of the faucet's coins. One more sync of the whole chain shows that.
                 let (chain, index) = (

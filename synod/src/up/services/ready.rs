@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use synod_api::sync::StateQuery;
 use synod_api::{ClientError, ExplorerClient};
+use synod_wallet_service::WalletsError;
 use tokio::time::{Instant, sleep};
 
 use crate::polling;
@@ -31,6 +32,12 @@ pub(in crate::up) fn started(readiness: Result<(), ClientError>) -> Result<(), C
         return Ok(());
     }
     readiness
+}
+
+/// Returns whether a sync has failed because the wallet knows blocks that the network has lost, as in a restore of its nodes.
+/// The remedy is a rescan, which needs a running network.
+pub(super) fn needs_rescan(error: &WalletsError) -> bool {
+    matches!(error, WalletsError::Hot(cause) if matches!(cause.code(), "explorer-behind" | "chain-does-not-connect"))
 }
 
 /// Returns when the explorer has made no progress for some time. Indexing a long chain for the first time takes

@@ -121,7 +121,11 @@ pub(in crate::up) async fn fund(
     let mut unpaid = BTreeMap::new();
     for (name, amount) in args.wallet.iter().filter(|(_, it)| it.to_sat() > 0) {
         let wallet = services.wallets.find(name).await?;
-        wallet.refresh(services.wallets.explorer()).await?;
+        match wallet.refresh(services.wallets.explorer()).await {
+            // It has seen blocks, so an earlier start has paid it.
+            Err(error) if super::needs_rescan(&error) => continue,
+            synced => synced?,
+        };
         if client.history(name, &[]).await?.items.is_empty() {
             let address = wallet.hot().unused_address().await?.address.to_string();
             let amount_sat = *amount;
