@@ -40,7 +40,7 @@ class User(Person):
     def sends(self, path, body, method="POST"):
         path = path if path.startswith("/") else f"/v1/wallets/payer/{path}"
         response = request(method, self.service["url"] + path, body, bearer(self.service["token"]))
-        self.said = response.body[:1000].decode(errors="replace")
+        self.said = response.body.decode(errors="replace")
         assert response.status < 500, self.said
         return response.status < 300
 
