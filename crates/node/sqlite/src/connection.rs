@@ -42,7 +42,7 @@ pub(crate) fn writer_options(
         .page_size(options.page_size)
         .journal_mode(SqliteJournalMode::Wal)
         .pragma("cache_size", cache_pages(options.writer_cache))
-        // `LogLimit` runs the checkpoints.
+        // `WalLimit` runs the checkpoints.
         .pragma("wal_autocheckpoint", "0")
         .pragma(
             "max_page_count",

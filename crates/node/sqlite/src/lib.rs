@@ -31,7 +31,6 @@ mod header_row;
 mod headers;
 mod identity;
 mod keyed;
-mod log_limit;
 mod lookups;
 mod maintenance;
 mod mark;

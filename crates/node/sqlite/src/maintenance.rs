@@ -243,7 +243,7 @@ pub(crate) async fn copy(
 }
 
 /// Returns the length of a file, 0 when it is not there.
-pub(crate) fn length(path: &Path) -> Result<u64, StoreError> {
+fn length(path: &Path) -> Result<u64, StoreError> {
     match std::fs::metadata(path) {
         Ok(metadata) => Ok(metadata.len()),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(0),

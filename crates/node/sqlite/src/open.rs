@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use sqlx::sqlite::{SqliteConnectOptions, SqlitePoolOptions};
 use sqlx::{ConnectOptions as _, SqliteConnection};
+use synod_schema::WalLimit;
 
 use crate::connection::{
     BUSY_TIMEOUT, SCHEMA, check_kind, connect, reader_options, writer_options,
@@ -25,6 +26,9 @@ use crate::writer::Writer;
 
 /// How long a checkpoint that resets the log may block the writer.
 const CHECKPOINT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The lowest limit of the log, since small commits change the same pages again and again.
+const MIN_LOG_BYTES: u64 = 4 << 20;
 
 /// One each for the chain's thread, the thread that writes behind it, and the validation of a snapshot.
 const STORAGE_CONNECTIONS: u32 = 3;
@@ -87,19 +91,17 @@ impl Store {
                 .connect_lazy_with(reader_options(&base, options))
         };
         let shared = pool(options.read_connections.max(1));
+        let log_bytes = MIN_LOG_BYTES.min(options.log_limit)..=options.log_limit;
+        let wal_limit = WalLimit::new(&path, log_bytes);
+        let cutoff = wal_limit.cutoff();
         Ok(Self {
-            writer: Writer::new(
-                connection,
-                writing,
-                mark,
-                options.log_limit,
-                Arc::clone(&directory),
-            ),
+            writer: Writer::new(connection, writing, mark, wal_limit, Arc::clone(&directory)),
             reader: Reader::new(
                 shared,
                 pool(STORAGE_CONNECTIONS),
                 directory,
                 options.clone(),
+                cutoff,
             ),
             maintenance,
         })

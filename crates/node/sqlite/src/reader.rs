@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use sqlx::{Sqlite, SqlitePool, Transaction};
 use synod_primitives::{BlockHash, Header, Height};
+use synod_schema::ReadCutoff;
 use synod_storage::{BlockStatus, HeaderRecord};
 
 use crate::blocks;
@@ -89,6 +90,7 @@ pub struct Reader {
     storage_lookups: Arc<Lookups>,
     /// Held during a scan of the coins, so that scans take one connection and one core in all.
     scanning: Arc<tokio::sync::Mutex<()>>,
+    cutoff: ReadCutoff,
     directory: Arc<DataDirectory>,
     options: Options,
     pub(crate) recent: Arc<RecentTransactions>,
@@ -102,6 +104,7 @@ impl Reader {
         storage_pool: SqlitePool,
         directory: Arc<DataDirectory>,
         options: Options,
+        cutoff: ReadCutoff,
     ) -> Self {
         let lookups = || Arc::new(Lookups::new(Arc::clone(&directory), &options));
         let (lookups, storage_lookups) = (lookups(), lookups());
@@ -111,6 +114,7 @@ impl Reader {
             storage_pool,
             storage_lookups,
             scanning: Arc::default(),
+            cutoff,
             directory,
             options,
             recent: Arc::default(),

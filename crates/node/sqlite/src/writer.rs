@@ -7,13 +7,13 @@ use bytes::Bytes;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
 use synod_primitives::{BlockHash, Height};
+use synod_schema::WalLimit;
 use synod_storage::{Batch, Durability};
 
 use crate::changes::StoreChanges;
 use crate::directory::DataDirectory;
 use crate::error::StoreError;
 use crate::keyed::{COINS, TRANSACTIONS};
-use crate::log_limit::LogLimit;
 use crate::mark::MarkFile;
 use crate::state::ChainState;
 use crate::tally::Tallies;
@@ -53,7 +53,7 @@ pub struct Writer {
     /// next call uses a new connection.
     has_failed: bool,
     mark: MarkFile,
-    log_limit: LogLimit,
+    wal_limit: WalLimit,
     /// The setting of `PRAGMA synchronous`, once it is known.
     durability: Option<Durability>,
     /// Whether a commit was made that may not be on the disk yet.
@@ -71,7 +71,7 @@ impl Writer {
         connection: SqliteConnection,
         options: SqliteConnectOptions,
         mark: MarkFile,
-        log_limit: u64,
+        wal_limit: WalLimit,
         directory: Arc<DataDirectory>,
     ) -> Self {
         Self {
@@ -79,7 +79,7 @@ impl Writer {
             options,
             has_failed: false,
             mark,
-            log_limit: LogLimit::new(directory.path(), log_limit),
+            wal_limit,
             durability: None,
             has_deferred: false,
             cached: None,
@@ -120,7 +120,7 @@ impl Writer {
     async fn try_commit(&mut self, batch: &Batch, own: &StoreChanges) -> Result<(), StoreError> {
         let mut cached = self.take_cached().await?;
         self.set_durability(batch.durability).await?;
-        self.log_limit.enforce(&mut self.connection).await?;
+        self.bound_log().await?;
         let mut transaction = self.connection.begin_with("BEGIN IMMEDIATE").await?;
         write(&mut transaction, &mut cached, batch, own).await?;
         transaction.commit().await?;
@@ -150,7 +150,7 @@ impl Writer {
             return Ok(from);
         }
         self.set_durability(Durability::Deferred).await?;
-        self.log_limit.enforce(&mut self.connection).await?;
+        self.bound_log().await?;
         let mut transaction = self.connection.begin_with("BEGIN IMMEDIATE").await?;
         for id in headers::ids_between(&mut transaction, from, reached).await? {
             blocks::delete(&mut transaction, id).await?;
@@ -172,6 +172,16 @@ impl Writer {
         self.mark.sync()?;
         self.connection.close().await?;
         Ok(())
+    }
+
+    /// Runs a checkpoint if one is due. SQLite's automatic ones would ignore disk errors.
+    async fn bound_log(&mut self) -> Result<(), StoreError> {
+        let merged = self.wal_limit.enforce(&mut self.connection).await;
+        match merged.map_err(StoreError::from) {
+            Err(error) if !error.is_transient() => Err(error),
+            // On a full disk the transaction may still fit, and may be the one that prunes.
+            _ => Ok(()),
+        }
     }
 
     /// Replaces a connection on which a call failed.

@@ -1,13 +1,17 @@
-//! Schema migrations and durability settings for SQLite databases.
+//! Schema migrations, durability settings and the limit of the write-ahead log for SQLite databases.
 //!
 //! A [`Schema`] is the list of migrations in `migrations/`, compiled into the program. Opening a
 //! database applies the missing ones, each in a transaction. A database written by a newer program is
 //! refused before anything is changed.
 
+mod wal_limit;
+
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous, SqliteTransactionManager};
 use sqlx::{Connection as _, SqlSafeStr as _, SqliteConnection};
 use sqlx_core::transaction::TransactionManager as _;
+
+pub use wal_limit::{ReadCutoff, WalLimit};
 
 /// Makes every commit of a connection survive a power cut.
 ///

@@ -114,7 +114,7 @@ pub enum StoreError {
         /// Whether all refused the login, lack the database or are unsuitable poolers, which waiting does not change.
         is_refused: bool,
     },
-    /// A read has waited too long for a connection, or for its turn among the long reads.
+    /// A read has waited too long for a connection, or for its turn among the long reads; or the writer for a long read.
     #[error("too many concurrent reads of the index")]
     Busy,
     /// The explorer is shutting down.

@@ -109,14 +109,13 @@ impl Scanner<'_> {
         let mut result = Ok(());
         let webhooks = snapshot.reader.webhooks().await?;
         let last_revert = snapshot.reader.last_revert().await?;
+        drop(snapshot);
         explorer.webhook_positions.retain(&webhooks);
         for webhook in webhooks {
             // A later scan starts at the cursor of a webhook that is left out.
             if webhook.pending() < MAX_PENDING {
                 let id = webhook.id;
-                let scanned = self
-                    .scan(&mut snapshot, webhook, final_height, &last_revert)
-                    .await;
+                let scanned = self.scan(webhook, final_height, &last_revert).await;
                 result = result.and(scanned.map_err(|error| anyhow!("webhook {id}: {error}")));
             }
         }
@@ -144,11 +143,12 @@ impl Scanner<'_> {
 
     async fn scan(
         &self,
-        snapshot: &mut Snapshot,
         webhook: Webhook,
         final_height: Option<u32>,
         last_revert: &str,
     ) -> anyhow::Result<()> {
+        let mut read = self.explorer.snapshots.for_tasks().take().await?;
+        let snapshot = &mut read;
         let fork = Fork::find(snapshot, webhook.cursor).await?;
         if !fork.is_exact && self.is_being_rebuilt(snapshot, webhook.cursor).await {
             return Ok(());
@@ -193,12 +193,10 @@ impl Scanner<'_> {
                 .collect(),
             messages: messages.batch.into_messages(),
         };
-        self.store(
-            webhook,
-            scan,
-            (scanned == snapshot.tip.height).then(|| snapshot.state.clone()),
-        )
-        .await
+        let state = (scanned == snapshot.tip.height).then(|| snapshot.state.clone());
+        // Correctness: the writer may wait for open reads.
+        drop(read);
+        self.store(webhook, scan, state).await
     }
 
     /// Returns the feed's entries from a webhook's last scan up to a view; `None` if there is a gap.

@@ -49,7 +49,8 @@ impl Reader {
     /// Scans run one at a time. The write-ahead log cannot be reset during one.
     ///
     /// # Errors
-    /// The database failed, coins are damaged or missing, or `visit` fails.
+    /// The database failed, coins are damaged or missing, or `visit` fails. [`StoreError::Busy`] if the scan follows other
+    /// reads that have kept the log growing.
     pub async fn scan_coins(
         &self,
         mut visit: impl FnMut(OutPoint, &[u8]) -> Result<(), StoreError>,
@@ -61,6 +62,10 @@ impl Reader {
         let mut count = 0;
         let scanned = COINS
             .scan(&mut snapshot, &[], &ABOVE_ALL, |key, coin| {
+                if self.cutoff.is_active() {
+                    let why = "a scan of the coins has kept the write-ahead log from being reset";
+                    return Err(StoreError::Busy(why.to_owned()));
+                }
                 count += 1;
                 visit(decode_coin_key(key)?, coin)
             })

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt as _, TryStreamExt as _};
+use synod_schema::ReadCutoff;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::task::coop::consume_budget;
 use tokio::time::{Instant, sleep, timeout};
@@ -56,10 +57,18 @@ pub(super) struct Lanes {
     long: Arc<Semaphore>,
     tasks: Arc<Semaphore>,
     turns: Arc<Semaphore>,
+    cutoff: ReadCutoff,
 }
 
 impl Default for Lanes {
     fn default() -> Self {
+        Self::new(ReadCutoff::default())
+    }
+}
+
+impl Lanes {
+    /// Makes lanes whose long reads fail while `cutoff` is active.
+    pub(super) fn new(cutoff: ReadCutoff) -> Self {
         let processors = available_parallelism().map_or(1, NonZero::get);
         let semaphore = |permits| Arc::new(Semaphore::new(permits));
         Self {
@@ -67,6 +76,7 @@ impl Default for Lanes {
             long: semaphore(LONG_READS),
             tasks: semaphore(TASK_READS),
             turns: semaphore((processors / 2).clamp(1, MAX_TURNS)),
+            cutoff,
         }
     }
 }
@@ -95,7 +105,7 @@ pub(super) struct Place {
 }
 
 /// # Errors
-/// [`StoreError::Busy`] if the read has waited too long.
+/// [`StoreError::Busy`] if the read has waited too long, or the writer for it.
 impl Place {
     /// Waits for a place.
     pub(super) async fn enter(lanes: &Arc<Lanes>, lane: Lane) -> Result<Self, StoreError> {
@@ -161,6 +171,9 @@ impl Place {
                 Box::pin(self.wait_for_turn()).await?;
             }
             consume_budget().await;
+        }
+        if self.lane == Lane::Long && self.lanes.cutoff.is_active() {
+            return Err(StoreError::Busy);
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions};
 use sqlx::{ConnectOptions as _, Executor as _};
-use synod_schema::Schema;
+use synod_schema::{Schema, WalLimit};
 use synod_service::atomic_file::private;
 
 use super::caches::Caches;
@@ -112,10 +112,12 @@ pub(super) const STATEMENTS: usize = 384;
 const ROW_BUFFER: usize = 512;
 /// Memory for pages of each connection; the system keeps what all of them read.
 const READER_CACHE: &str = "-4096";
-/// The writer caches 40 MiB, which holds the newest part, and checkpoints at 4,096 pages of log. The index can be rebuilt
+/// The writer caches 40 MiB, which holds the newest part, and leaves the checkpoints to `WalLimit`. The index can be rebuilt
 /// from the node, so a power cut may lose its last blocks, though never its consistency.
 const WRITER_SETTINGS: &str =
-    "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -40960; PRAGMA wal_autocheckpoint = 4096";
+    "PRAGMA synchronous = NORMAL; PRAGMA cache_size = -40960; PRAGMA wal_autocheckpoint = 0";
+/// The limit of the write-ahead log, in pages.
+const WAL_PAGES: u64 = 4096;
 /// Transactions of one part of the index: few enough that its pages stay in memory while it is
 /// written, so many that a search looks into few parts.
 const PART_TRANSACTIONS: u32 = 1 << 17;
@@ -254,8 +256,14 @@ impl Store {
         let mut connection = options(path).page_size(page_bytes).connect().await?;
         SCHEMA.update(&mut connection).await?;
         connection.execute(WRITER_SETTINGS).await?;
-        let writer = Writer::new(Database::Sqlite(connection), part_transactions);
-        let readers = Self::read_file(path).await?;
+        let page_size = sqlx::query_scalar::<_, u32>("PRAGMA page_size");
+        let wal_bytes = WAL_PAGES * u64::from(page_size.fetch_one(&mut connection).await?);
+        let wal_limit = WalLimit::new(path, wal_bytes..=wal_bytes);
+        let readers = Self {
+            lanes: Arc::new(Lanes::new(wal_limit.cutoff())),
+            ..Self::read_file(path).await?
+        };
+        let writer = Writer::new(Database::Sqlite(connection, wal_limit), part_transactions);
         Ok((readers, writer))
     }
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use sqlx::{Connection as _, SqliteConnection};
 use synod_primitives::{BlockHash, Header, Work};
+use synod_schema::WalLimit;
 use tokio::runtime::Handle;
 
 use super::query::Connection;
@@ -36,7 +37,7 @@ pub struct Writer {
 
 #[derive(Debug)]
 pub(super) enum Database {
-    Sqlite(SqliteConnection),
+    Sqlite(SqliteConnection, WalLimit),
     Postgres(postgres::Session),
 }
 
@@ -92,7 +93,7 @@ impl Writer {
     /// Closes the connection. The last one to an SQLite file checkpoints the write-ahead log.
     pub(crate) async fn close(self) {
         let closed = match self.database {
-            Database::Sqlite(connection) => connection.close().await,
+            Database::Sqlite(connection, _) => connection.close().await,
             Database::Postgres(session) => session.connection.close().await,
         };
         if let Err(error) = closed {
@@ -106,7 +107,7 @@ impl Writer {
     /// The database failed.
     pub(crate) fn set_role(&mut self, role: Role, is_wanted: bool) -> Result<bool, StoreError> {
         match &mut self.database {
-            Database::Sqlite(_) => Ok(is_wanted),
+            Database::Sqlite(..) => Ok(is_wanted),
             Database::Postgres(session) => self
                 .runtime
                 .block_on(session.set_lock(role as i64, is_wanted)),
@@ -119,7 +120,7 @@ impl Writer {
         work: impl FnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let set = |writer: &mut Self, pragma| match &mut writer.database {
-            Database::Sqlite(connection) => {
+            Database::Sqlite(connection, _) => {
                 let mut connection = Connection::Sqlite(connection);
                 writer.runtime.block_on(connection.run_script(pragma))
             }
@@ -205,13 +206,19 @@ impl Writer {
         Ok(hashes.into_iter().collect())
     }
 
-    /// Begins a writing transaction.
+    /// Begins a writing transaction. It may first wait for open reads, so whoever waits for the writer should hold none.
     ///
     /// # Errors
     /// The database failed.
     pub fn begin(&mut self) -> Result<WriteTx<'_>, StoreError> {
         let connection = match &mut self.database {
-            Database::Sqlite(connection) => Connection::Sqlite(connection),
+            Database::Sqlite(connection, wal_limit) => {
+                // On a full disk the transaction may still fit. Otherwise it reports the failure.
+                if let Err(error) = self.runtime.block_on(wal_limit.enforce(connection)) {
+                    tracing::debug!(%error, "a checkpoint of the index failed");
+                }
+                Connection::Sqlite(connection)
+            }
             Database::Postgres(session) => {
                 self.runtime.block_on(session.reconnect())?;
                 Connection::Postgres(&mut session.connection)
