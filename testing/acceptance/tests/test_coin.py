@@ -170,12 +170,21 @@ def test_an_impossible_coin_is_refused(founder, tmp_path):
         assert not founder.spec.exists()
 
 
+def test_the_payout_of_a_founder_gets_the_rewards_of_later_blocks_too(founder):
+    assert f"Fees: to {FEES}" in founder.create("raft", "--payout", FEES)
+    founder.start()
+    assert founder.node.chain()["warnings"] == []
+    block = get(f"{founder.api}/block-height/{founder.node.chain()['height']}").text
+    assert get(f"{founder.api}/block/{block}/txs").json[0]["vout"][0]["scriptpubkey_address"] == FEES
+
+
 @pytest.mark.parametrize("secret", [3, 6], ids=["even", "odd"])
 def test_a_member_without_a_payout_warns_and_its_coins_can_be_swept(founder, tmp_path, secret):
     node_program("member", "--data", tmp_path / "data")
     (tmp_path / "data/member.key").write_text(f"{secret:064x}\n")
     founder.create("raft", "--payout", FEES)
     assert tomllib.loads(founder.spec.read_text())["subsidy"] == {"initial_sat": 50 * COIN, "halving_interval": 150}
+    founder.spec.write_text(founder.spec.read_text().replace(f'fee_address = "{FEES}"\n', ""))
     founder.start()
     assert "--payout" in str(founder.node.chain()["warnings"])
     founder.mine(100)

@@ -193,6 +193,10 @@ def test_both_networks_run_side_by_side_and_members_go_on_without_one(pow_networ
     docker.exec("members-wallet", "synod-container", "ready")
     status = get(f"{url('members', 30)}/v1/members").json
     assert (status["engine"], len(status["members"])) == ("raft", 3)
+    assert paid_by_next_block("members") != ALICE
+    docker.compose("--profile", "members", "up", "--detach", "--no-build", "members", SYNOD_PAYOUT=ALICE)
+    docker.exec("members-wallet", "synod-container", "ready")
+    assert paid_by_next_block("members") == ALICE
     docker.remove("member")
 
 

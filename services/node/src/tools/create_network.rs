@@ -243,8 +243,8 @@ fn permissioned_spec(
         "specify --fee-address, the address that receives the fees"
     );
     ensure!(
-        coin.fee_address.is_some() || !config.payout.address.is_empty(),
-        "specify --payout, the address that receives the rewards of the first blocks"
+        coin.fee_address.is_some(),
+        "specify --payout, the address that receives the rewards of all blocks"
     );
     ensure!(
         !config.member.is_empty(),

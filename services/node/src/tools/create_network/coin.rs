@@ -42,7 +42,7 @@ pub(super) struct CoinArgs {
     /// Under pos and dpos, the coins that the founders share equally [default: 10500000btc]
     #[arg(long, value_name = "AMOUNT", requires = "founder")]
     allocation: Option<String>,
-    /// Under bft, raft and paxos, the address that gets all fees and the emission [default: --payout, with first balances]
+    /// Under bft, raft and paxos, the address that gets all fees and the emission [default: --payout]
     #[arg(long, value_name = "ADDRESS")]
     fee_address: Option<String>,
     /// Under bft, raft and paxos, payments need no fee.
@@ -86,8 +86,7 @@ impl CoinArgs {
             eprintln!("warning: {address} is listed more than once, and gets each of its amounts");
         }
         let given = |text: &Option<String>| text.as_deref().map(amount).transpose();
-        let default_address =
-            (!balances.is_empty() && !payout.is_empty()).then(|| payout.to_owned());
+        let default_address = (!payout.is_empty()).then(|| payout.to_owned());
         Ok(Coin {
             ticker: self.ticker,
             balances,
