@@ -42,7 +42,7 @@ const EXPIRY_DAYS: u64 = 14;
 const DAY_S: u64 = 86_400;
 
 /// The warnings that [`warnings`] can return, in the order of the metric `synod_warning`.
-pub(crate) const MONITORED: [WarningCode; 21] = [
+pub(crate) const MONITORED: [WarningCode; 22] = [
     WarningCode::Conflict,
     WarningCode::MissingRecovery,
     WarningCode::OutdatedPeer,
@@ -64,6 +64,7 @@ pub(crate) const MONITORED: [WarningCode; 21] = [
     WarningCode::UnlistedMember,
     WarningCode::MissingTerm,
     WarningCode::SettingMismatch,
+    WarningCode::StaysClosed,
 ];
 
 /// What warnings need beside the current state of chain and peers. Times are Unix seconds.
@@ -191,6 +192,7 @@ pub(crate) fn warnings(state: &AppState) -> Vec<(WarningCode, String)> {
         ),
         (WarningCode::Diverged, divergence::warning(state, &peers)),
         (WarningCode::StorageFull, storage_full(state)),
+        (WarningCode::StaysClosed, stays_closed(state)),
         (WarningCode::SyncStalled, sync::stall(state, &view)),
         (
             WarningCode::FarBehind,
@@ -286,6 +288,12 @@ fn is_test_network(state: &AppState) -> bool {
 fn storage_full(state: &AppState) -> Option<String> {
     let text = "The disk is full, so this node refuses blocks and transactions; free some space";
     state.chain.is_storage_full().then(|| text.to_owned())
+}
+
+fn stays_closed(state: &AppState) -> Option<String> {
+    let text = "This node stays closed, although its chain spec no longer has `closed = true`; put that line back at the \
+                top of the file, or `closed = false` to serve the ledger to anyone, and restart the node";
+    state.stays_closed.then(|| text.to_owned())
 }
 
 /// Security: only a peer that the operator has configured is believed.

@@ -67,6 +67,8 @@ pub struct Parts {
     pub(crate) snapshot: SharedSnapshot,
     /// The state behind the warnings for the operator.
     pub(crate) monitor: Monitor,
+    /// Whether `spec` is closed only because the stored spec was.
+    pub(crate) stays_closed: bool,
     /// The warning of a member without a payout address.
     pub(crate) payout_warning: Option<&'static str>,
     /// The longest `OP_RETURN` script that the mempool accepts.

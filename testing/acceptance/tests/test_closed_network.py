@@ -1,5 +1,6 @@
 """A founded network with members admits only them and the listed followers, and no foreign web origin."""
 
+import concurrent.futures
 import http.client
 import os
 import pathlib
@@ -143,6 +144,82 @@ def test_a_member_that_slept_through_the_replacement_of_all_others_catches_up(si
     *others, last = awake
     network.vote([sleeper, *others], {"leaves": last.key})
     assert_is_cut_off(last, [sleeper, *others])
+
+
+def last_change(node):
+    return node.get("/v1/members/history").json["items"][-1]["height"]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_removed_member_gets_no_later_block_while_it_is_still_connected(site, tmp_path, engine):  # noqa: F811
+    network = Consortium(tmp_path, site.stack, engine)
+    network.start_members()
+    # The election after a leader's removal would outlast its connections.
+    leader = network.members[0].get("/v1/members").json["leader"]
+    *others, removed = sorted(network.members, key=lambda it: it.key != leader)
+    network.vote(others, {"leaves": removed.key})
+    removal = last_change(others[0])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert {it.status for it in pool.map(lambda it: it.mine(3), others)} == {200}
+    assert_is_cut_off(removed, others)
+    assert removed.chain()["height"] <= removal
+
+    network.vote(others, {"joins": removed.key})
+    grow(network.members)
+
+
+@pytest.mark.parametrize("is_founder", [True, False], ids=["founder", "joined-meanwhile"])
+def test_a_follower_that_slept_through_a_removal_passes_no_later_block_on(site, tmp_path, is_founder):  # noqa: F811
+    network = Consortium(tmp_path, site.stack, "raft")
+    network.start_members()
+    auditor, removed = network.machine("auditor"), network.members[2] if is_founder else network.machine("new")
+    others = [it for it in network.members if it is not removed]
+    list_follower(removed.new_member_key(), [*network.members])
+    list_follower(auditor.new_member_key(), [*others, removed])
+    list_follower(removed.key, [auditor])
+    network.start(removed, peers=[*others, auditor])
+    network.start(auditor, peers=[*others, removed])
+    grow([*others, removed, auditor])
+
+    auditor.stop_node()
+    if not is_founder:
+        network.vote(others, {"joins": removed.key})
+    network.vote(others, {"leaves": removed.key})
+    removal = last_change(others[0])
+    assert_is_cut_off(removed, others)
+    network.start(auditor, peers=[*others, removed])
+    grow([*others, auditor])
+    assert_is_cut_off(removed, [*others, auditor])
+    assert removed.chain()["height"] <= removal
+
+
+def test_a_node_stays_closed_until_its_spec_says_otherwise(site, tmp_path):  # noqa: F811
+    network = Consortium(tmp_path, site.stack, "raft")
+    member, outsider = network.members[0], network.machine("outsider")
+    silent, opened = tmp_path / "silent.toml", tmp_path / "opened.toml"
+    silent.write_text(network.spec.read_text().replace("closed = true\n", ""))
+    opened.write_text(network.spec.read_text().replace("closed = true", "closed = false"))
+
+    def is_closed_and_warns():
+        codes = [it["code"] for it in member.chain().get("coded_warnings", [])]
+        return member.get("/v1/chain/parameters").json.get("is_closed", False), "stays_closed" in codes
+
+    # Each of these stores the spec that it is given.
+    run("synod-node", "export", "--data", member.data, "--network", silent, tmp_path / "blocks.dat")
+    for options in [], ["--reindex"], []:
+        member.start(silent, *options)
+        assert is_closed_and_warns() == (True, True)
+    wait_for("the warning", lambda: "stays closed" in (member.folder / "node.log").read_text())
+    outsider.start(silent, "--peer", member.url)
+    wait_for("the refusal", lambda: outsider.get("/v1/peers").json["peers"][0]["last_error"])
+    assert outsider.chain()["height"] == 0
+
+    member.start(network.spec)
+    assert is_closed_and_warns() == (True, False)
+    for spec in opened, silent:
+        member.start(spec)
+        assert is_closed_and_warns() == (False, False)
+    wait_for("the ledger", lambda: outsider.chain()["height"] > 0)
 
 
 def test_a_public_network_is_open_and_closes_one_node_at_a_time(site, tmp_path):  # noqa: F811

@@ -50,6 +50,8 @@ pub enum WarningCode {
     MissingTerm,
     /// A peer relays or seals by other settings.
     SettingMismatch,
+    /// The chain spec no longer says whether the network is closed, so the node stays closed.
+    StaysClosed,
     /// Blocks have activated rules that this node does not know.
     UnknownRules,
     /// A chain with much more work is invalid here.

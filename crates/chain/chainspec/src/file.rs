@@ -36,9 +36,9 @@ struct SpecFile {
     fee_address: Option<String>,
     /// Who adds blocks: the name of one of the tables of engines, which is in force then.
     engine: String,
-    /// Under `bft`, `raft` and `paxos`, whether nodes accept only members and listed followers as peers, and nodes and explorers no foreign web origin. No part of the chain id.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    closed: bool,
+    /// Under `bft`, `raft` and `paxos`, whether nodes accept only members and listed followers as peers, and nodes and explorers no foreign web origin. If absent, a node that was closed stays closed, and any other is open. No part of the chain id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    closed: Option<bool>,
     /// The blocks after which the coins of a block can be spent.
     coinbase_maturity: u32,
     /// The longest `OP_RETURN` script that nodes relay, in bytes, at most 100,000; 83 if absent. No part of the chain id.
@@ -380,7 +380,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         "min_fee_sat_kvb = 0 needs an engine with members",
     )?;
     refuse(
-        file.closed && !consensus.engine.kind().has_members,
+        file.closed == Some(true) && !consensus.engine.kind().has_members,
         "closed needs an engine with members",
     )?;
     Ok(ChainSpec {
@@ -393,7 +393,7 @@ fn from_file(file: SpecFile, engine: EngineSpec) -> Result<ChainSpec, SpecError>
         trust: file.trust.into(),
         peers: file.peers,
         members: file.members,
-        is_closed: file.closed,
+        closed: file.closed,
         max_data_bytes,
         min_fee_sat_kvb: file.min_fee_sat_kvb,
     })
@@ -409,7 +409,7 @@ pub(crate) fn format(spec: &ChainSpec) -> String {
         ticker: spec.ticker.map(|it| it.to_string()),
         fee_address: spec.fee_address.clone(),
         engine: consensus.engine.name().to_owned(),
-        closed: spec.is_closed,
+        closed: spec.closed,
         coinbase_maturity: consensus.coinbase_maturity,
         // The default is omitted, so that releases without this setting can read the file.
         max_data_bytes: Some(spec.max_data_bytes).filter(|it| *it != ChainSpec::CORE_DATA_BYTES),

@@ -58,8 +58,8 @@ pub struct ChainSpec {
     pub peers: Vec<String>,
     /// Keys of nodes that may connect, as X-only hex. With any, a node refuses all others but the current members.
     pub members: Vec<String>,
-    /// Whether nodes accept only members and listed followers as peers, and no foreign web origin.
-    pub is_closed: bool,
+    /// Whether nodes accept only members and listed followers as peers, and no foreign web origin; `None` if the spec does not say.
+    pub closed: Option<bool>,
     /// The longest `OP_RETURN` script that nodes relay, in bytes. Blocks may contain longer ones.
     pub max_data_bytes: u32,
     /// The lowest fee rate that nodes relay and put into blocks, in satoshis per 1,000 vbytes; `None` leaves Bitcoin Core's.
@@ -184,6 +184,12 @@ impl Snapshot {
 }
 
 impl ChainSpec {
+    /// Returns whether it says that the network is closed.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.closed == Some(true)
+    }
+
     /// The names of the presets.
     pub const PRESETS: [&'static str; 3] = ["devnet", "regtest", "sealed"];
     /// Bitcoin Core 28's `max_data_bytes`, which also applies to a file without that setting.

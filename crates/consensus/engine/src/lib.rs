@@ -270,6 +270,12 @@ pub trait Engine: Send + Sync {
         None
     }
 
+    /// Returns whether a message of this engine may contain blocks, up to the one after its tip. A closed network keeps
+    /// such a message from a removed member.
+    fn may_contain_blocks(&self, _message: &Bytes) -> bool {
+        true
+    }
+
     /// Describes a message between engines, for traces; `None` when it is malformed. Signatures are not checked.
     fn describe(&self, _message: &Bytes) -> Option<MessageLabel> {
         None

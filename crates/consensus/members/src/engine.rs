@@ -412,6 +412,10 @@ impl<P: Protocol> Engine for PermissionedEngine<P> {
         self.chain.certificate(block).cloned()
     }
 
+    fn may_contain_blocks(&self, message: &Bytes) -> bool {
+        Message::is_protocol(message)
+    }
+
     fn describe(&self, message: &Bytes) -> Option<MessageLabel> {
         label::describe::<P>(message)
     }

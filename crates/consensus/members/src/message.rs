@@ -81,6 +81,11 @@ impl SignedMessage {
 }
 
 impl Message {
+    /// Returns whether the bytes are of the kind [`Message::Protocol`].
+    pub(crate) fn is_protocol(bytes: &[u8]) -> bool {
+        bytes.first() == Some(&KIND_PROTOCOL)
+    }
+
     /// Decodes a message; `None` when it is malformed.
     #[must_use]
     pub fn decode(bytes: &Bytes) -> Option<Self> {

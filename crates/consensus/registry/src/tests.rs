@@ -369,8 +369,10 @@ fn the_minimum_fee_rate_is_outside_the_chain_id_and_is_zero_only_with_members() 
         assert_eq!(closed.is_ok(), has_members, "{engine}");
         if let Ok(closed) = closed {
             assert_eq!(closed.network_id(), unset.network_id());
-            assert!(parse_spec(&closed.format()).expect(engine).is_closed);
+            assert!(parse_spec(&closed.format()).expect(engine).is_closed());
         }
+        let opened = parse_spec(&format!("closed = false\n{rest}")).expect(engine);
+        assert!(opened.format().contains("closed = false"), "{engine}");
         for rate in [0, 1, 1_000] {
             match parse_spec(&format!("min_fee_sat_kvb = {rate}\n{rest}")) {
                 Ok(spec) => {

@@ -1,7 +1,7 @@
 //! The interface of the node that the peer-to-peer code calls.
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
+use synod_primitives::{BlockHash, Header, Height, PeerId, Transaction, Txid, Wtxid};
 pub use synod_sync::{Progress, Ranking, Tip};
 
 /// A position in the mempool, ordered by arrival.
@@ -125,16 +125,21 @@ pub trait NodeBackend: Clone + Send + Sync + 'static {
     fn knows_block(&self, hash: BlockHash) -> impl Future<Output = bool> + Send;
 
     /// Returns the headers of the active chain after one of its blocks, with their proofs: at most
-    /// `limit`, and none after [`crate::wire::HEADERS_RESPONSE_BYTES`]. `None` when the block is not on
-    /// the active chain.
+    /// `limit`, none above `last`, and none after [`crate::wire::HEADERS_RESPONSE_BYTES`]. `None` when the block
+    /// is not on the active chain.
     fn headers_after(
         &self,
         after: BlockHash,
         limit: usize,
+        last: Option<Height>,
     ) -> impl Future<Output = Option<Vec<(Header, Bytes)>>> + Send;
 
-    /// Reads a stored block.
-    fn raw_block(&self, hash: BlockHash) -> impl Future<Output = Option<Bytes>> + Send;
+    /// Reads a stored block, unless it is above `last`.
+    fn raw_block(
+        &self,
+        hash: BlockHash,
+        last: Option<Height>,
+    ) -> impl Future<Output = Option<Bytes>> + Send;
 
     /// Calls `visit` for every transaction of the mempool.
     fn visit_mempool(&self, visit: &mut dyn FnMut(Wtxid, &Bytes));

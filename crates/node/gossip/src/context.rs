@@ -51,7 +51,7 @@ impl<N: NodeBackend> PeerContext<N> {
         let addresses = Addresses::new(clock, registry.clone(), book, policy);
         Self {
             identity,
-            members: config.members,
+            members: config.members.clone(),
             tunnel: config.tunnel,
             has_manual_peers: config.has_manual_peers,
             initial_peers: config.initial_peers,
@@ -64,6 +64,7 @@ impl<N: NodeBackend> PeerContext<N> {
                 clock,
                 registry.clone(),
                 outstanding,
+                config.members,
                 config.has_manual_peers,
             ),
             registry,

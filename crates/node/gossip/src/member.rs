@@ -13,6 +13,7 @@
 //! [`MemberHello`]: synod_api::p2p::MemberHello
 
 mod admission;
+mod clearance;
 mod digest;
 mod envelope;
 mod key;
@@ -21,6 +22,7 @@ mod response;
 mod window;
 
 pub use admission::{Access, Admission};
+pub use clearance::Membership;
 pub use digest::SignableRequest;
 pub use envelope::{Envelope, MemberError};
 pub use key::{MemberId, MemberKey};

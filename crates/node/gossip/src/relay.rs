@@ -12,10 +12,11 @@ mod transactions;
 
 use std::sync::{Arc, Mutex};
 
-use synod_primitives::PeerId;
+use synod_primitives::{Height, PeerId};
 
 use crate::backend::NodeBackend;
 use crate::clock::Clock;
+use crate::member::Members;
 use crate::outbox::NewBlock;
 use crate::registry::PeerRegistry;
 use rejected::RejectedTransactions;
@@ -30,6 +31,7 @@ pub struct Relay<N: NodeBackend> {
     announces_only_submitted: bool,
     registry: Arc<PeerRegistry<N::HeaderSync>>,
     outstanding: Arc<Outstanding>,
+    members: Option<Arc<Members>>,
     rejected: Mutex<RejectedTransactions>,
     announced: Mutex<Announced>,
     /// Held while an announced block is submitted to the node.
@@ -49,6 +51,7 @@ impl<N: NodeBackend> Relay<N> {
         clock: Clock,
         registry: Arc<PeerRegistry<N::HeaderSync>>,
         outstanding: Arc<Outstanding>,
+        members: Option<Arc<Members>>,
         announces_only_submitted: bool,
     ) -> Self {
         Self {
@@ -57,10 +60,22 @@ impl<N: NodeBackend> Relay<N> {
             announces_only_submitted,
             registry,
             outstanding,
+            members,
             rejected: Mutex::default(),
             announced: Mutex::default(),
             submitting: tokio::sync::Mutex::default(),
         }
+    }
+
+    /// Returns whether a peer may get the block at a height.
+    fn is_cleared(&self, peer: PeerId, height: Height) -> bool {
+        let Some(members) = &self.members else {
+            return true;
+        };
+        let last = |key| members.last_height(key).is_none_or(|last| height <= last);
+        self.registry
+            .read(peer, |state| state.member)
+            .is_some_and(last)
     }
 
     /// Returns whether a transaction is announced only when it is submitted, as by Bitcoin Core: neither to a new peer nor

@@ -87,7 +87,7 @@ fn wiring(config: &NodeConfig, state: &AppState, health: &Health) -> Wiring {
             allowed_hosts: config.hosts(),
             allowed_origins: config.http.allowed_origins.clone(),
             public_writes: PUBLIC_WRITES.map(str::to_owned).to_vec(),
-            is_closed: Arc::new(state.spec.is_closed.into()),
+            is_closed: Arc::new(state.spec.is_closed().into()),
             ..AccessPolicy::default()
         },
         health: health.clone(),

@@ -34,6 +34,8 @@ pub const TOKEN_FILE: &str = "token";
 /// An opened node that does not serve yet.
 pub struct OpenedNode {
     pub(super) spec: ChainSpec,
+    /// Whether `spec` is closed only because the stored spec was.
+    pub(super) stays_closed: bool,
     pub(super) chain: ChainHandle,
     pub(super) chain_events: EventReceiver,
     pub(super) chain_thread: JoinHandle<Result<(), StorageError>>,
@@ -77,7 +79,7 @@ pub fn open(config: &NodeConfig) -> ServiceFuture<'_, Result<OpenedNode>> {
 }
 
 async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
-    let spec = config.spec()?;
+    let mut spec = config.spec()?;
     if !synod_sqlite::has_database(&config.data) {
         spec.consensus.engine.settings().check_new_chain()?;
     }
@@ -90,7 +92,8 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         None => None,
     };
     let begins_closing = admission::begins_closing(config, &spec).await;
-    let (mut node, reader, maintenance) = open_with(config, &spec, unmapped()).await?;
+    let stated = spec.closed;
+    let (mut node, reader, maintenance) = open_with(config, &mut spec, unmapped()).await?;
     // Correctness: this may generate the key that `member_duties` reads.
     let members = admission::open_members(config, &spec, &node, begins_closing)?.map(Arc::new);
     if let Some(version) = config.block_version {
@@ -109,19 +112,21 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
         MempoolJournal::open(&config.data).context("opening the mempool journal")?;
     let mempool_store = MempoolStore::new(&config.data, mempool_journal.clone());
     let node = restore_mempool(node, mempool_store.clone(), &reader).await?;
-    let (engine_driver, stake) = stake::connect(
+    let (mut engine_driver, stake) = stake::connect(
         &spec,
         evidence.as_ref(),
         member,
         config.dev_control,
         clock::now_ms(),
     );
+    engine_driver.membership = members.clone().map(admission::MembershipFeed::new);
     let Running {
         chain,
         events: chain_events,
         thread: chain_thread,
     } = spawn(node, clock::now, engine_driver, mempool_journal)?;
     Ok(OpenedNode {
+        stays_closed: spec.closed != stated,
         spec,
         chain,
         chain_events,
@@ -175,7 +180,7 @@ pub async fn open_node(
     } else {
         Options::default()
     };
-    open_with(config, spec, options).await
+    open_with(config, &mut spec.clone(), options).await
 }
 
 /// Returns the options of a node that serves. Mapped pages count as resident memory, once for each connection, so
@@ -189,7 +194,7 @@ fn unmapped() -> Options {
 
 async fn open_with(
     config: &NodeConfig,
-    spec: &ChainSpec,
+    spec: &mut ChainSpec,
     mut options: Options,
 ) -> Result<(Node, Reader, Maintenance)> {
     options.accept_older = config.accept_older;

@@ -11,10 +11,10 @@ use synod_node_core::{
     Accepted, Admission, Blame, BlockStatus, Chain, Durability, HeaderSync, Placement, Refusal,
     SubmittedTransaction,
 };
-use synod_primitives::{BlockHash, Header, PeerId, Transaction, Txid, Wtxid};
+use synod_primitives::{BlockHash, Header, Height, PeerId, Transaction, Txid, Wtxid};
 use synod_sqlite::Reader;
 
-use super::headers_after;
+use super::{block_up_to, headers_after};
 use crate::chain::ChainHandle;
 use crate::locks::read;
 use crate::stake::{StakeState, handle_messages};
@@ -195,14 +195,19 @@ impl NodeBackend for GossipAdapter {
         known.await.unwrap_or(true)
     }
 
-    async fn headers_after(&self, after: BlockHash, limit: usize) -> Option<Vec<(Header, Bytes)>> {
+    async fn headers_after(
+        &self,
+        after: BlockHash,
+        limit: usize,
+        last: Option<Height>,
+    ) -> Option<Vec<(Header, Bytes)>> {
         let find = move |chain: &Chain| chain.active_height(after);
-        let page = headers_after(&self.chain, &self.reader, limit, None, find);
+        let page = headers_after(&self.chain, &self.reader, limit, None, last, find);
         page.await.ok().flatten()
     }
 
-    async fn raw_block(&self, hash: BlockHash) -> Option<Bytes> {
-        self.reader.block(hash).await.ok().flatten()
+    async fn raw_block(&self, hash: BlockHash, last: Option<Height>) -> Option<Bytes> {
+        block_up_to(&self.reader, hash, last).await.ok().flatten()
     }
 
     fn visit_mempool(&self, visit: &mut dyn FnMut(Wtxid, &Bytes)) {

@@ -1,10 +1,10 @@
-//! Pages of headers for peers, with the proofs of the consensus engine.
+//! Pages of headers for peers, with the proofs of the consensus engine, and single blocks.
 
 use bytes::Bytes;
 use synod_gossip::wire::{HEADERS_RESPONSE_BYTES, header_size};
 use synod_node_core::{Chain, StorageError};
 use synod_primitives::{BlockHash, Header, Height};
-use synod_sqlite::Reader;
+use synod_sqlite::{Reader, StoreError};
 
 use crate::chain::{ChainHandle, Unavailable};
 
@@ -18,8 +18,8 @@ struct FoundHeaders {
 }
 
 /// Returns the headers of the active chain above the height that `find` returns, with their proofs:
-/// at most `limit`, none after `stop`, and no further one after [`HEADERS_RESPONSE_BYTES`]. `None` if
-/// `find` returns none.
+/// at most `limit`, none after `stop` or above `last`, and no further one after [`HEADERS_RESPONSE_BYTES`].
+/// `None` if `find` returns none.
 ///
 /// # Errors
 /// The chain thread is busy or stopping.
@@ -28,12 +28,13 @@ pub(crate) async fn headers_after(
     reader: &Reader,
     limit: usize,
     stop: Option<BlockHash>,
+    last: Option<Height>,
     find: impl FnOnce(&Chain) -> Result<Option<Height>, StorageError> + Send + 'static,
 ) -> Result<Option<Vec<(Header, Bytes)>>, Unavailable> {
     let found = chain.query(move |node, _| {
         let chain = node.chain();
         let has_proofs = chain.engine().has_proofs();
-        let headers = find(chain)?.map(|height| headers_above(chain, height, limit, stop));
+        let headers = find(chain)?.map(|height| headers_above(chain, height, limit, stop, last));
         Ok(headers.transpose()?.map(|headers| FoundHeaders {
             headers,
             has_proofs,
@@ -51,14 +52,38 @@ pub(crate) async fn headers_after(
     ))
 }
 
+/// Reads a stored block, unless it is above `last`.
+///
+/// # Errors
+/// The database failed.
+pub(crate) async fn block_up_to(
+    reader: &Reader,
+    hash: BlockHash,
+    last: Option<Height>,
+) -> Result<Option<Bytes>, StoreError> {
+    if let Some(last) = last
+        && reader
+            .find_header(hash)
+            .await?
+            .is_none_or(|it| it.height > last)
+    {
+        return Ok(None);
+    }
+    reader.block(hash).await
+}
+
 fn headers_above(
     chain: &Chain,
     height: Height,
     limit: usize,
     stop: Option<BlockHash>,
+    last: Option<Height>,
 ) -> Result<Vec<(Header, BlockHash)>, StorageError> {
     let mut headers = Vec::new();
     for record in chain.active_headers(height.next(), u32::try_from(limit).unwrap_or(u32::MAX))? {
+        if last.is_some_and(|last| record.height > last) {
+            break;
+        }
         headers.push((record.header, record.hash));
         if Some(record.hash) == stop {
             break;

@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
+use bytes::Bytes;
 use synod_api::node::{CheckpointBody, SealDuty, VoteDuty};
 use synod_api::{HashHex, HexBytes};
 use synod_engine::{Input, Millis, Output, Proposal, Timer, TimerId};
 use synod_ledger::StakeRules;
 use synod_node_core::{Durability, DutyOutcome, Event, MemberDuties, Node, StorageError};
-use synod_primitives::Block;
+use synod_primitives::{Block, Height, PeerId};
 use synod_seal::{Checkpoint, SealKey, VoteLink};
 use synod_service::LogOnce;
 use tokio::sync::watch;
@@ -18,6 +19,7 @@ use super::StakeState;
 use super::messages::{Outgoing, encode_engine};
 use crate::clock;
 use crate::config::DevControl;
+use crate::peers::admission::MembershipFeed;
 
 /// The most timers of an engine.
 const MAX_TIMERS: usize = 64;
@@ -31,6 +33,8 @@ pub struct EngineDriver {
     rules: Option<StakeRules>,
     /// What the node does where known members decide.
     member: Option<MemberDuties>,
+    /// Tells the peer sessions who may get which blocks, if the node has a key.
+    pub(crate) membership: Option<MembershipFeed>,
     timers: BTreeMap<TimerId, Timer>,
     next_timer: watch::Sender<Option<Timer>>,
     /// Keys without a payout address that were logged.
@@ -48,6 +52,7 @@ impl EngineDriver {
             stake,
             rules,
             member,
+            membership: None,
             timers: BTreeMap::new(),
             next_timer,
             without_payout: LogOnce::new(),
@@ -110,6 +115,7 @@ impl EngineDriver {
     /// Storage failed.
     pub fn process_outputs(&mut self, node: &mut Node, now: Millis) -> Result<(), StorageError> {
         for _ in 0..MAX_ROUNDS {
+            self.follow_membership(node, now);
             if !self.is_on_request()
                 && let Some(member) = &mut self.member
             {
@@ -181,21 +187,17 @@ impl EngineDriver {
             Output::SignVote { key, link } => self.request_vote(key, &link),
             Output::CheckBlock(block) => Self::submit_block(node, now, &block)?,
             Output::Send { to, bytes } => {
+                let height = self.height_of(node, now, &bytes);
                 for message in encode_engine(&bytes) {
-                    self.stake.send(Outgoing::Send { to, message });
+                    self.stake.send(Outgoing::Send {
+                        to,
+                        message,
+                        height,
+                    });
                 }
             }
-            Output::Broadcast(bytes) => {
-                for message in encode_engine(&bytes) {
-                    self.stake.send(Outgoing::Broadcast(message));
-                }
-            }
-            Output::Relay { except, bytes } => {
-                for message in encode_engine(&bytes) {
-                    let except = except.clone();
-                    self.stake.send(Outgoing::Relay { except, message });
-                }
-            }
+            Output::Broadcast(bytes) => self.relay(node, now, &[], &bytes),
+            Output::Relay { except, bytes } => self.relay(node, now, &except, &bytes),
             Output::MemberPeers(peers) => self.stake.send(Outgoing::MemberPeers(peers)),
             Output::SkipAnnouncements(peers) => self.stake.send(Outgoing::SkipAnnouncements(peers)),
             Output::AnnounceTip(peer) => self.stake.send(Outgoing::AnnounceTip(peer)),
@@ -213,6 +215,30 @@ impl EngineDriver {
             Output::Punish(peer) => self.stake.send(Outgoing::Punish(peer)),
         }
         Ok(())
+    }
+
+    fn relay(&mut self, node: &Node, now: Millis, except: &[PeerId], bytes: &Bytes) {
+        let height = self.height_of(node, now, bytes);
+        for message in encode_engine(bytes) {
+            let except = except.to_vec();
+            self.stake.send(Outgoing::Relay {
+                except,
+                message,
+                height,
+            });
+        }
+    }
+
+    /// Returns the height for which a peer must be cleared to get a message.
+    fn height_of(&mut self, node: &Node, now: Millis, message: &Bytes) -> Height {
+        let next = self.follow_membership(node, now);
+        next.filter(|_| node.chain().engine().may_contain_blocks(message))
+            .unwrap_or_default()
+    }
+
+    /// Passes the members at the tip on; returns the height of the block that they decide.
+    fn follow_membership(&mut self, node: &Node, now: Millis) -> Option<Height> {
+        self.membership.as_mut()?.follow(node, now)
     }
 
     fn submit_block(node: &mut Node, now: Millis, block: &Block) -> Result<(), StorageError> {

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use synod_engine::MAX_ENGINE_MESSAGE_BYTES;
 use synod_gossip::wire::MAX_MESSAGE_BYTES;
-use synod_primitives::PeerId;
+use synod_primitives::{Height, PeerId};
 use synod_seal::Evidence;
 
 use super::parts;
@@ -25,8 +25,10 @@ pub(crate) enum Outgoing {
         to: PeerId,
         /// The encoded message.
         message: Bytes,
+        /// The greatest height of a block that it may contain.
+        height: Height,
     },
-    /// A message for all peers.
+    /// A message for all peers, which contains no block.
     Broadcast(Bytes),
     /// A message for all peers but some.
     Relay {
@@ -34,6 +36,8 @@ pub(crate) enum Outgoing {
         except: Vec<PeerId>,
         /// The encoded message.
         message: Bytes,
+        /// The greatest height of a block that it may contain.
+        height: Height,
     },
     /// The peers that are fellow members.
     MemberPeers(Vec<PeerId>),

@@ -44,10 +44,14 @@ pub(super) async fn run(config: NodeConfig, state: AppState) {
                 .map(Into::into),
         };
         if let Some(overview) = overview {
-            let current = keys.admitted(&state, &overview).await;
+            let followers = keys.followers(&state, &overview).await;
+            let current = &followers | &member_keys(&overview);
+            if let Some(changes) = keys.scanned_changes {
+                members.set_followers(changes, followers);
+            }
             let mut admission =
                 assess(&state, members, &overview, config.data.join(CLOSING_FILE)).await;
-            // A removed member stays for one more interval, so that it gets the block that removes it.
+            // A removed member stays for one more interval, so that it gets the block that removes it. It is cleared for no later one.
             admission.keys = &current | &previous;
             state.peers.set_admission(&admission);
             previous = current;
@@ -101,10 +105,10 @@ struct Keys {
 }
 
 impl Keys {
-    /// Returns the members, and the listed keys that have never been members.
+    /// Returns the listed keys that have never been members.
     ///
     /// Security: a member is listed before it joins. That entry must not outlast the vote that removes it.
-    async fn admitted(
+    async fn followers(
         &mut self,
         state: &AppState,
         overview: &MemberOverview,
@@ -117,14 +121,14 @@ impl Keys {
             self.scan(state, overview).await;
         }
         if self.scanned_changes.is_none() {
-            return members;
+            return BTreeSet::new();
         }
         let former = &followers & &self.ever_members;
         for key in former.difference(&self.ignored) {
             tracing::info!(%key, "a listed key is refused as a former member's; a follower needs a new key");
         }
         self.ignored = former;
-        &members | &(&followers - &self.ignored)
+        &followers - &self.ignored
     }
 
     /// Reads who has been a member. A long scan continues at the next update, so that it delays no member.

@@ -22,9 +22,17 @@ pub(super) async fn run(
         };
         let Some(next) = next else { return };
         match next {
-            Outgoing::Send { to, message } => peers.relay().send_message(to, &message),
+            Outgoing::Send {
+                to,
+                message,
+                height,
+            } => peers.relay().send_message(to, &message, height),
             Outgoing::Broadcast(message) => peers.relay().announce_message(&message),
-            Outgoing::Relay { except, message } => peers.relay().relay_message(&except, &message),
+            Outgoing::Relay {
+                except,
+                message,
+                height,
+            } => peers.relay().relay_message(&except, &message, height),
             Outgoing::MemberPeers(members) => peers.relay().set_member_peers(members),
             Outgoing::SkipAnnouncements(skipped) => peers.relay().skip_announcements(skipped),
             Outgoing::AnnounceTip(peer) => peers.relay().announce_last_block(peer),

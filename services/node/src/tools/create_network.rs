@@ -281,7 +281,7 @@ fn permissioned_spec(
         key.id(),
     );
     let mut spec = coin.complete(&(text + &subsidy))?;
-    spec.is_closed = !network.public;
+    spec.closed = (!network.public).then_some(true);
     Ok(spec)
 }
 

@@ -82,16 +82,27 @@ pub(crate) fn stored_text(spec: &ChainSpec) -> Bytes {
     Bytes::from(shared.format())
 }
 
-/// Returns the spec that a database should store; `None` if it has it already.
+/// Closes a spec that does not say whether it is closed, if the stored one is.
+///
+/// Security: an older copy of the file must not publish the ledger.
+pub(crate) fn keep_closed(spec: &mut ChainSpec, stored: Option<&ChainSpec>) {
+    if stored.is_some_and(ChainSpec::is_closed) {
+        spec.closed.get_or_insert(true);
+    }
+}
+
+/// Applies [`keep_closed`], and returns the spec that the database should store; `None` if it has it already.
 ///
 /// # Errors
 /// The database cannot be read, or its blocks do not fit the recoveries or the amendment of the spec.
-pub(crate) async fn missing_text(reader: &Reader, spec: &ChainSpec) -> Result<Option<Bytes>> {
-    let (stored, text) = (reader.record(SPEC_RECORD).await?, stored_text(spec));
-    if stored.as_ref() == Some(&text) {
+pub(crate) async fn missing_text(reader: &Reader, spec: &mut ChainSpec) -> Result<Option<Bytes>> {
+    let record = reader.record(SPEC_RECORD).await?;
+    let stored = record.as_deref().and_then(parse);
+    keep_closed(spec, stored.as_ref());
+    let text = stored_text(spec);
+    if record.as_ref() == Some(&text) {
         return Ok(None);
     }
-    let stored = stored.as_deref().and_then(parse);
     let tip = reader.status().await?.tip;
     let height = tip.map(|(height, _)| height).unwrap_or_default();
     check_amendments(stored.as_ref(), spec, height)?;

@@ -15,6 +15,7 @@ use synod_node_core::Node;
 use synod_primitives::{Height, hex};
 
 use super::check_database_exists;
+use super::network;
 use super::new_file::{check_free, create_file};
 use crate::app::open_node;
 use crate::clock;
@@ -46,6 +47,8 @@ pub async fn run(config: &NodeConfig, changes: &Changes, file: &Path) -> Result<
     check_database_exists(config)?;
     check_free(file)?;
     let mut spec = config.spec()?;
+    let stored = network::of_directory(&config.data).await.ok().flatten();
+    network::keep_closed(&mut spec, stored.as_ref());
     let (node, reader, maintenance) = open_node(config, &spec).await?;
     let recovery = recovery_at_tip(&node, &spec, changes);
     tokio::task::spawn_blocking(move || drop(node)).await?;

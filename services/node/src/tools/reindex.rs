@@ -83,10 +83,11 @@ impl ReindexReport {
 /// a member's votes cannot be read; the disk is full or broken.
 /// The old database stays unchanged.
 pub async fn run(config: &NodeConfig, source: Option<ReadOnlyStore>) -> Result<ReindexReport> {
-    let spec = config.spec()?;
+    let mut spec = config.spec()?;
     let has_peers = !config.peer.is_empty() || !spec.peers.is_empty();
     let may_truncate = source.is_none() && (has_peers || config.accept_older);
     let stored = network::of_directory(&config.data).await.ok().flatten();
+    network::keep_closed(&mut spec, stored.as_ref());
     let mut old = Salvage::open(&config.data, &identity_of(&spec)).await?;
     if let (Some(stored), Some(tip)) = (&stored, old.height()) {
         recover::check_adoption(&stored.recoveries, &spec.recoveries, tip)?;

@@ -168,6 +168,10 @@ impl Engine for Recorder {
         self.engine.vote_message(vote)
     }
 
+    fn may_contain_blocks(&self, message: &Bytes) -> bool {
+        self.engine.may_contain_blocks(message)
+    }
+
     fn describe(&self, message: &Bytes) -> Option<MessageLabel> {
         self.engine.describe(message)
     }

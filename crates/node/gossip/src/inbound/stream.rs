@@ -40,11 +40,11 @@ impl<N: NodeBackend> Inbound<N> {
     /// Takes the next message, if there is one.
     pub fn next_message(&self, peer: &PeerHandle) -> Option<Bytes> {
         self.context.relay.queue_mempool_page(peer.id);
+        if let Some(block) = self.context.relay.take_block(peer.id) {
+            return Some(encode(peer, &StreamMessage::Block(block.compact.clone())));
+        }
         let now = self.context.clock.now_ms();
         let next = |outbox: &mut Outbox| {
-            if let Some(block) = outbox.take_block() {
-                return Some(StreamMessage::Block(block.compact.clone()));
-            }
             if let Some(message) = outbox.messages.pop() {
                 return Some(StreamMessage::Consensus(message));
             }

@@ -7,10 +7,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use synod_api::HashHex;
 use synod_api::hex::NodeIdHex;
 use synod_api::p2p::MemberHello;
-use synod_primitives::tagged_hash;
+use synod_primitives::{Height, tagged_hash};
 use tokio::sync::watch;
 
 use super::admission::{Access, Admission};
+use super::clearance::{Clearance, Membership};
 use super::digest::{self, SignableRequest};
 use super::envelope::{Envelope, MemberError};
 use super::key::{MemberId, MemberKey};
@@ -26,6 +27,8 @@ pub struct Members {
     pub(super) chain_id: [u8; 32],
     run: [u8; 16],
     admission: watch::Sender<Admission>,
+    /// `None` for a fixed list, which no block changes.
+    clearance: Mutex<Option<Clearance>>,
     /// The sequence numbers that each member has used towards this node.
     windows: Mutex<BTreeMap<MemberId, ReplayWindow>>,
     /// The next sequence number of this node towards each member.
@@ -110,6 +113,7 @@ impl Members {
             chain_id,
             run: run.to_bytes(),
             admission: watch::Sender::new(admission),
+            clearance: Mutex::default(),
             windows: Mutex::default(),
             next_sequences: Mutex::default(),
             nonce_count: AtomicU64::new(0),
@@ -140,6 +144,29 @@ impl Members {
         if *self.admission.borrow() != *new {
             self.admission.send_replace(new.clone());
         }
+    }
+
+    /// Records the members at the tip. Call it before the tip, or any message that follows it, is passed on.
+    pub fn set_membership(&self, members: Membership) {
+        match &mut *self.clearance() {
+            Some(clearance) => clearance.advance(members),
+            none => *none = Some(Clearance::new(members)),
+        }
+    }
+
+    /// Records the listed keys that were no members in the first `changes` membership changes.
+    pub fn set_followers(&self, changes: u32, keys: BTreeSet<MemberId>) {
+        if let Some(clearance) = &mut *self.clearance() {
+            clearance.set_followers(changes, keys);
+        }
+    }
+
+    /// Returns the greatest height whose header or block a peer may get; `None` if there is no such limit. `key` is `None`
+    /// for a peer that does not sign.
+    #[must_use]
+    pub fn last_height(&self, key: Option<MemberId>) -> Option<Height> {
+        let key = key.filter(|_| self.access() != Access::Open)?;
+        self.clearance().as_ref().map(|it| it.last_height(key))
     }
 
     /// Waits until [`Admission::allows`] returns `is_allowed` for a peer.
@@ -304,6 +331,12 @@ impl Members {
             sequence,
             digest,
         })
+    }
+
+    fn clearance(&self) -> MutexGuard<'_, Option<Clearance>> {
+        self.clearance
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn windows(&self) -> MutexGuard<'_, BTreeMap<MemberId, ReplayWindow>> {

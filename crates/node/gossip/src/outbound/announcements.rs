@@ -29,7 +29,7 @@ impl<N: NodeBackend> Session<N> {
             return self.send_messages().await;
         }
         for _ in 0..MAX_QUEUED_BLOCKS {
-            let Some(block) = registry.with_outbox(id, Outbox::take_block).flatten() else {
+            let Some(block) = self.context.relay.take_block(id) else {
                 break;
             };
             self.announce_block(&block).await?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use synod_api::p2p::{MAX_HEADERS, MAX_REQUESTED_BLOCKS, Posted};
-use synod_primitives::BlockHash;
+use synod_primitives::{BlockHash, Header, Height};
 use tokio::time::sleep;
 
 use super::error::SessionError;
@@ -42,7 +42,7 @@ impl<N: NodeBackend> Session<N> {
         let Some(theirs) = self.peer_tip() else {
             return Ok(());
         };
-        let mut page = node.headers_after(theirs.hash, MAX_HEADERS).await;
+        let mut page = self.page_after(theirs.hash).await;
         if page.is_none() {
             // The peer's tip is not on this node's chain: the peer's next header after the fork names it.
             let locator = node.locator().await;
@@ -51,7 +51,7 @@ impl<N: NodeBackend> Session<N> {
                 return Ok(());
             };
             let fork = first.previous_block_hash;
-            page = node.headers_after(fork, MAX_HEADERS).await;
+            page = self.page_after(fork).await;
         }
         for _ in 0..MAX_PAGES {
             let Some(headers) = page.filter(|it| !it.is_empty()) else {
@@ -64,9 +64,21 @@ impl<N: NodeBackend> Session<N> {
                 return Ok(());
             };
             let next = BlockHash::from_bytes(next.to_internal());
-            page = node.headers_after(next, MAX_HEADERS).await;
+            page = self.page_after(next).await;
         }
         Ok(())
+    }
+
+    /// Returns the greatest height that the peer may get, if that is limited.
+    fn last_height(&self) -> Option<Height> {
+        let members = self.context.members.as_ref()?;
+        members.last_height(self.client.member())
+    }
+
+    async fn page_after(&self, after: BlockHash) -> Option<Vec<(Header, Bytes)>> {
+        let node = &self.context.node;
+        node.headers_after(after, MAX_HEADERS, self.last_height())
+            .await
     }
 
     /// Pushes the blocks that the peer requests in its replies.
@@ -96,7 +108,7 @@ impl<N: NodeBackend> Session<N> {
         let mut bytes = 0;
         for hash in &reply.send {
             let hash = BlockHash::from_bytes(hash.to_internal());
-            let Some(raw) = self.context.node.raw_block(hash).await else {
+            let Some(raw) = self.context.node.raw_block(hash, self.last_height()).await else {
                 break;
             };
             if !raws.is_empty() && bytes + raw.len() > BLOCKS_RESPONSE_BYTES {

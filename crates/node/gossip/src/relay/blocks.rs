@@ -3,13 +3,13 @@
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use synod_primitives::{BlockHash, Header, PeerId};
+use synod_primitives::{BlockHash, Header, Height, PeerId};
 
 use super::block_outcome::BlockOutcome;
 use super::{Announced, Relay};
 use crate::backend::{NodeBackend, Verdict};
 use crate::compact::{CompactBlock, Reconstruction, ReconstructionOutcome};
-use crate::outbox::NewBlock;
+use crate::outbox::{NewBlock, Outbox};
 use crate::registry::penalty;
 
 impl<N: NodeBackend> Relay<N> {
@@ -174,6 +174,12 @@ impl<N: NodeBackend> Relay<N> {
         announced.last = Some(Arc::clone(block));
         self.registry
             .announce(&announced.skipped, |outbox| outbox.push_block(block));
+    }
+
+    /// Takes the next block that is to be announced to a peer, and drops those that it may not get.
+    pub(crate) fn take_block(&self, peer: PeerId) -> Option<Arc<NewBlock>> {
+        let next = || self.registry.with_outbox(peer, Outbox::take_block)?;
+        std::iter::from_fn(next).find(|block| self.is_cleared(peer, Height(block.height)))
     }
 
     /// Sets the peers that new blocks are not announced to.

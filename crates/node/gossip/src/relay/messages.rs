@@ -1,7 +1,7 @@
 //! Consensus messages: votes and evidence.
 
 use bytes::Bytes;
-use synod_primitives::PeerId;
+use synod_primitives::{Height, PeerId};
 
 use super::Relay;
 use crate::backend::{NodeBackend, Verdict};
@@ -9,16 +9,15 @@ use crate::registry::penalty;
 use crate::wire::MAX_MESSAGE_BYTES;
 
 impl<N: NodeBackend> Relay<N> {
-    /// Sends a message to all peers, except those that it came from.
+    /// Sends a message that contains no block to all peers, except those that it came from.
     pub fn announce_message(&self, message: &Bytes) {
-        self.relay_message(&[], message);
+        self.relay_message(&[], message, Height::GENESIS);
     }
 
-    /// Sends a message to all peers, except these and those that it came from.
-    pub fn relay_message(&self, except: &[PeerId], message: &Bytes) {
+    /// Sends a message to all peers, except these and those that it came from. It may contain blocks up to `height`.
+    pub fn relay_message(&self, except: &[PeerId], message: &Bytes, height: Height) {
         for to in self.registry.message_targets(except) {
-            self.registry
-                .announce_to(to, |outbox| outbox.messages.push(message));
+            self.queue_message(to, message, height);
         }
     }
 
@@ -27,11 +26,16 @@ impl<N: NodeBackend> Relay<N> {
         self.registry.set_member_peers(members);
     }
 
-    /// Sends a message to one peer.
-    pub fn send_message(&self, to: PeerId, message: &Bytes) {
-        let to = self.registry.fastest_connection(to);
-        self.registry
-            .announce_to(to, |outbox| outbox.messages.push(message));
+    /// Sends a message to one peer. It may contain blocks up to `height`.
+    pub fn send_message(&self, to: PeerId, message: &Bytes, height: Height) {
+        self.queue_message(self.registry.fastest_connection(to), message, height);
+    }
+
+    fn queue_message(&self, to: PeerId, message: &Bytes, height: Height) {
+        if self.is_cleared(to, height) {
+            self.registry
+                .announce_to(to, |outbox| outbox.messages.push(message));
+        }
     }
 
     /// Penalizes a peer for a message that the consensus engine found invalid.

@@ -49,7 +49,7 @@ pub(crate) async fn get_parameters(
     parameters.signed_height = recoveries.filter_map(|it| Some(it.signed_height?.0)).max();
     parameters.issuance = Some(issuance(&state.spec));
     parameters.max_data_bytes = Some(state.max_data_bytes);
-    parameters.is_closed = state.spec.is_closed;
+    parameters.is_closed = state.spec.is_closed();
     response::json(&headers, &parameters)
 }
 

@@ -10,10 +10,12 @@ use synod_gossip::{transactions_by_rank, wire};
 use synod_primitives::{Block, BlockHash};
 use synod_service::{ApiError, Json, Path};
 
+use super::member_auth::LastHeight;
 use super::session::{PeerSession, SourceAddress};
 use crate::http::error;
 use crate::http::problems::{AbsentProblem, SessionProblem};
 use crate::long_reads::MAX_INLINE_BYTES;
+use crate::peers::block_up_to;
 use crate::state::AppState;
 
 /// Sends transactions of a block.
@@ -38,6 +40,7 @@ pub(crate) async fn send_block_transactions(
     PeerSession(peer): PeerSession,
     SourceAddress(address): SourceAddress,
     Path(hash): Path<HashHex>,
+    LastHeight(last): LastHeight,
     Json(request): Json<BlockTransactionsRequest>,
 ) -> Result<Response, ApiError> {
     if request.ranks.len() > MAX_MISSING || !request.ranks.is_sorted_by(|a, b| a < b) {
@@ -45,7 +48,9 @@ pub(crate) async fn send_block_transactions(
     }
     super::upload_limit::check(&state, address)?;
     let hash = BlockHash::from_bytes(hash.to_internal());
-    let raw = state.reader.block(hash).await.map_err(error::store)?;
+    let raw = block_up_to(&state.reader, hash, last)
+        .await
+        .map_err(error::store)?;
     let raw = raw.ok_or_else(|| AbsentProblem::NotFound.error("Block not found."))?;
     let is_long = raw.len() > MAX_INLINE_BYTES;
     let frames = async move { frames(&raw, &request) };

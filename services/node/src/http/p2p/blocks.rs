@@ -8,10 +8,11 @@ use bytes::Bytes;
 use futures_util::stream;
 use synod_api::p2p::{BlocksRequest, MAX_REQUESTED_BLOCKS};
 use synod_gossip::wire;
-use synod_primitives::BlockHash;
+use synod_primitives::{BlockHash, Height};
 use synod_service::{ApiError, Json};
 use synod_sqlite::{Reader, StoreError};
 
+use super::member_auth::LastHeight;
 use super::session::{SessionToken, SourceAddress};
 use super::upload_limit;
 use crate::http::error;
@@ -33,6 +34,7 @@ pub(crate) async fn send_blocks(
     State(state): State<AppState>,
     SourceAddress(address): SourceAddress,
     SessionToken(session): SessionToken,
+    LastHeight(last): LastHeight,
     Json(request): Json<BlocksRequest>,
 ) -> Result<Response, ApiError> {
     if request.hashes.len() > MAX_REQUESTED_BLOCKS {
@@ -46,7 +48,7 @@ pub(crate) async fn send_blocks(
         .iter()
         .map(|it| BlockHash::from_bytes(it.to_internal()));
     let hashes: Vec<BlockHash> = hashes.collect();
-    let hashes = stored(&state, hashes).await?;
+    let hashes = stored(&state, hashes, last).await?;
     let start = (state, hashes.into_iter(), 0);
     let frames = stream::try_unfold(start, move |(state, mut hashes, sent)| async move {
         let Some(hash) = hashes.next() else {
@@ -72,12 +74,21 @@ pub(crate) async fn send_blocks(
         .into_response())
 }
 
-/// Returns the hashes before the first block that is not stored.
-async fn stored(state: &AppState, hashes: Vec<BlockHash>) -> Result<Vec<BlockHash>, ApiError> {
+/// Returns the hashes before the first block that is not stored, or is above `last`.
+async fn stored(
+    state: &AppState,
+    hashes: Vec<BlockHash>,
+    last: Option<Height>,
+) -> Result<Vec<BlockHash>, ApiError> {
     let stored = state.chain.query(move |node, _| {
         let mut stored = Vec::new();
         for hash in hashes {
             if !node.chain().has_block(hash)? {
+                break;
+            }
+            if let Some(last) = last
+                && node.chain().header(hash)?.is_none_or(|it| it.height > last)
+            {
                 break;
             }
             stored.push(hash);

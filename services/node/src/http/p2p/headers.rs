@@ -9,6 +9,7 @@ use synod_node_core::Chain;
 use synod_primitives::BlockHash;
 use synod_service::{ApiError, Json};
 
+use super::member_auth::LastHeight;
 use super::session::SourceAddress;
 use super::upload_limit;
 use crate::http::error;
@@ -31,6 +32,7 @@ use crate::state::AppState;
 pub(crate) async fn send_headers(
     State(state): State<AppState>,
     SourceAddress(address): SourceAddress,
+    LastHeight(last): LastHeight,
     Json(request): Json<HeadersRequest>,
 ) -> Result<Response, ApiError> {
     if request.locator.len() > MAX_LOCATOR {
@@ -46,7 +48,7 @@ pub(crate) async fn send_headers(
         let _turn = turn;
         chain.locate(&locator).map(Some)
     };
-    let page = headers_after(&state.chain, &state.reader, MAX_HEADERS, stop, find).await;
+    let page = headers_after(&state.chain, &state.reader, MAX_HEADERS, stop, last, find).await;
     let page = page.map_err(error::unavailable)?.unwrap_or_default();
     let mut body = Vec::new();
     for (header, proof) in &page {

@@ -13,6 +13,7 @@ use futures_util::{StreamExt, stream};
 use synod_api::p2p::{MEMBER_HEADER, SESSION_HEADER};
 use synod_gossip::member::{Access, ResponseSigner, SignableRequest, VerifiedRequest};
 use synod_gossip::{MemberError, MemberId};
+use synod_primitives::Height;
 use synod_service::ApiError;
 use synod_service::docs::with_problems;
 use synod_service::extract::read_body;
@@ -64,6 +65,19 @@ impl FromRequestParts<AppState> for RequestMember {
         Ok(Self(
             parts.extensions.get::<VerifiedRequest>().map(|it| it.from),
         ))
+    }
+}
+
+/// The greatest height whose header or block the sender of a request may get; `None` if there is no such limit.
+pub(crate) struct LastHeight(pub(super) Option<Height>);
+
+impl FromRequestParts<AppState> for LastHeight {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, state: &AppState) -> Result<Self, Infallible> {
+        let RequestMember(key) = RequestMember::from_request_parts(parts, state).await?;
+        let members = state.peers.members();
+        Ok(Self(members.and_then(|it| it.last_height(key))))
     }
 }
 
