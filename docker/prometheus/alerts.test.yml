@@ -145,6 +145,16 @@ tests:
     promql_expr_test:
       - { expr: *firing, eval_time: 9m, exp_samples: [{ labels: '{alertname="NodeWarning", job="bad"}', value: 1 }] }
 
+  - name: a deep reorganization is reported for an hour, also right after a start and over a restart
+    interval: 1m
+    input_series:
+      - { series: 'synod_deep_reorganization_time_seconds{job="bad"}', values: _ 60x5 0x70 }
+      - { series: 'synod_deep_reorganization_time_seconds{job="good"}', values: 0x75 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 1m, exp_samples: &deep [{ labels: '{alertname="DeepReorganization", job="bad"}', value: 1 }] }
+      - { expr: *firing, eval_time: 60m, exp_samples: *deep }
+      - { expr: *firing, eval_time: 61m, exp_samples: [] }
+
   - name: what a service says of itself
     interval: 1m
     input_series:

@@ -54,6 +54,14 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}; GET /v1/chain has the cause"
           runbook: docs/troubleshooting.md#nodewarning
 
+      # A time, because the increase of a counter would miss a reorganization right after a start. It outlasts a restart.
+      - alert: DeepReorganization
+        expr: time() - (max_over_time(synod_deep_reorganization_time_seconds[1h]) > 0) < 3600
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has replaced six blocks or more, which can undo settled deposits"
+          runbook: docs/troubleshooting.md#deepreorganization
+
       - alert: MemberContradictsItself
         expr: max by (job) (synod_deciding_members_contradictions) > 0
         labels: { severity: critical }

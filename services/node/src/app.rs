@@ -107,6 +107,7 @@ async fn share_state(
     let state = AppState::new(Parts {
         payout_warning,
         stays_closed: opened.stays_closed,
+        reorganizations: opened.reorganizations,
         max_data_bytes: u32::try_from(max_data_bytes).unwrap_or(u32::MAX),
         member_history: Default::default(),
         monitor: Monitor::new(&opened.spec, certificates, had_peer),

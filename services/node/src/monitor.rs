@@ -5,6 +5,7 @@
 pub(crate) mod consensus;
 pub(crate) mod divergence;
 pub(crate) mod finality;
+pub(crate) mod reorganizations;
 pub(crate) mod settings;
 mod stability;
 pub(crate) mod sync;

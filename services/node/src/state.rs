@@ -16,6 +16,7 @@ use crate::http::response_cache::ResponseCaches;
 use crate::long_reads::LongReads;
 use crate::mining::Templates;
 use crate::monitor::Monitor;
+use crate::monitor::reorganizations::Reorganizations;
 use crate::peers::GossipAdapter;
 use crate::read_barrier::ReadBarrier;
 use crate::stake::StakeState;
@@ -67,6 +68,8 @@ pub struct Parts {
     pub(crate) snapshot: SharedSnapshot,
     /// The state behind the warnings for the operator.
     pub(crate) monitor: Monitor,
+    /// The reorganizations since the start.
+    pub(crate) reorganizations: Reorganizations,
     /// Whether `spec` is closed only because the stored spec was.
     pub(crate) stays_closed: bool,
     /// The warning of a member without a payout address.

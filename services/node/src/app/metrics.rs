@@ -81,6 +81,11 @@ impl NodeCollector {
                 "Commits that waited for the disk for a second or more",
                 syncs.slow_count(),
             ),
+            (
+                "synod_reorganizations",
+                "Times that blocks have left the active chain",
+                self.0.reorganizations.count(),
+            ),
         ];
         if self.0.chain.members().is_some() {
             let help = "Leader elections that this member has seen (raft and paxos)";
@@ -111,7 +116,7 @@ impl NodeCollector {
         Ok(())
     }
 
-    fn chain_gauges(&self) -> [Gauge; 6] {
+    fn chain_gauges(&self) -> [Gauge; 7] {
         let view = self.0.chain.view();
         let interval_s = self.0.spec.consensus.engine.settings().block_interval_s();
         [
@@ -129,6 +134,11 @@ impl NodeCollector {
                 "synod_tip_time_seconds",
                 "Time of the tip's header",
                 view.header.time.into(),
+            ),
+            (
+                "synod_deep_reorganization_time_seconds",
+                "Under pow, time of the last reorganization of six blocks or more; 0 if there was none since the start",
+                i64::try_from(self.0.reorganizations.last_deep_s()).unwrap_or(i64::MAX),
             ),
             (
                 "synod_mempool_transactions",
@@ -165,7 +175,7 @@ impl NodeCollector {
             (
                 "synod_peers_inbound",
                 "Peers that connected to this node",
-                matching(PeerState::is_inbound),
+                matching(|it| it.is_inbound() && it.is_connected),
             ),
             (
                 "synod_peers_connected",

@@ -20,6 +20,7 @@ use crate::clock;
 use crate::config::{DevControl, NodeConfig};
 use crate::events;
 use crate::mempool_store::{MempoolJournal, MempoolStore, dropped};
+use crate::monitor::reorganizations::Reorganizations;
 use crate::peers::admission;
 use crate::stake::{self, StakeChannels};
 use crate::tools::network;
@@ -36,6 +37,7 @@ pub struct OpenedNode {
     pub(super) spec: ChainSpec,
     /// Whether `spec` is closed only because the stored spec was.
     pub(super) stays_closed: bool,
+    pub(super) reorganizations: Reorganizations,
     pub(super) chain: ChainHandle,
     pub(super) chain_events: EventReceiver,
     pub(super) chain_thread: JoinHandle<Result<(), StorageError>>,
@@ -99,8 +101,11 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     if let Some(version) = config.block_version {
         node.set_block_version(version);
     }
-    // `report_missed_blocks` derives the events of the time before the start from the event log.
-    drop(node.take_events());
+    let reorganizations = Reorganizations::new(&spec);
+    // Clients get the events of the time before the start from `report_missed_blocks`.
+    for event in node.take_events() {
+        reorganizations.observe(&event);
+    }
     let (event_log, past) =
         EventLog::open(&config.data, MAX_EVENTS).context("opening the event log")?;
     let announced_mempool =
@@ -127,6 +132,7 @@ async fn open_all(config: &NodeConfig) -> Result<OpenedNode> {
     } = spawn(node, clock::now, engine_driver, mempool_journal)?;
     Ok(OpenedNode {
         stays_closed: spec.closed != stated,
+        reorganizations,
         spec,
         chain,
         chain_events,

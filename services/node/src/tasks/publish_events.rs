@@ -26,6 +26,7 @@ pub(super) async fn run(
 ) {
     while let Some(batches) = receiver.next().await {
         let events = || batches.iter().flat_map(|batch| &batch.events);
+        events().for_each(|event| state.reorganizations.observe(event));
         // Clients come first, because announcing a block reads the database.
         let for_clients = events().flat_map(|event| to_api(event.clone(), &mut announced));
         publish(&state.events, for_clients.collect());

@@ -147,10 +147,11 @@ impl<S> PeerRegistry<S> {
         Some(handle)
     }
 
-    /// Marks the announcement stream of a peer as closed.
+    /// Marks the announcement stream of a peer as closed. A node ends its stream only with its connection.
     pub(crate) fn close_stream(&self, id: PeerId) {
         if let Some(peer) = self.lock().by_id.get_mut(&id) {
             peer.has_stream = false;
+            peer.state.is_connected = false;
             peer.outbox = Outbox::default();
         }
     }
