@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde_json::{Value, json};
 use synod_api::ClientError;
+use synod_api::problem::code::STORAGE_FULL;
 pub use synod_cli_output::Exit;
 
 use crate::output::CommandOutput;
@@ -43,6 +44,9 @@ impl Failure {
             }
             ClientError::Problem(problem) if problem.code == "stopped" => {
                 Self::new(Exit::NotFound, "stopped", message)
+            }
+            ClientError::Problem(problem) if problem.code == STORAGE_FULL => {
+                Self::new(Exit::Unreachable, STORAGE_FULL, message)
             }
             ClientError::Problem(problem) => Self {
                 hint: problem

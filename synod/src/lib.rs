@@ -9,6 +9,9 @@
 //! `up` runs a network, and `rest` is its control API. Both use `control`, which has the commands, and all three use
 //! `data_dir`. `tests/synod/layers.rs` checks that `control` and `data_dir` import nothing above them.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 mod caught_panics;
 pub mod cli;
 pub mod compat;

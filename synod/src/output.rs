@@ -92,17 +92,18 @@ fn print_text(outcome: &Result<CommandOutput, Failure>) -> io::Result<()> {
         Ok(output) => Some(output),
         Err(failure) => failure.output(),
     };
-    if let Some(output) = output.filter(|it| !it.text.is_empty()) {
-        writeln!(io::stdout(), "{}", output.text.trim_end())?;
-    }
+    let printed = match output.filter(|it| !it.text.is_empty()) {
+        Some(output) => writeln!(io::stdout(), "{}", output.text.trim_end()),
+        None => Ok(()),
+    };
     for warning in output.iter().flat_map(|it| &it.warnings) {
         writeln!(io::stderr(), "note: {warning}")?;
     }
-    match outcome {
+    printed.and(match outcome {
         Ok(_) => Ok(()),
         Err(failure) if io::stderr().is_terminal() => {
             writeln!(io::stderr(), "synod: {}", in_coins(&failure.to_string()))
         }
         Err(failure) => writeln!(io::stderr(), "synod: {failure}"),
-    }
+    })
 }

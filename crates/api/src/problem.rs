@@ -117,6 +117,8 @@ pub mod code {
     pub const OVERLOADED: &str = "overloaded";
     /// The service is starting, stopping, or waits for another service.
     pub const UNAVAILABLE: &str = "unavailable";
+    /// A disk is full; try again when there is space.
+    pub const STORAGE_FULL: &str = "storage-full";
     /// The service did not finish the request in time.
     pub const TIMEOUT: &str = "timeout";
 }

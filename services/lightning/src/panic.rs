@@ -6,6 +6,8 @@
 use std::panic::{self, PanicHookInfo};
 use std::path::PathBuf;
 
+use synod_service::errln;
+
 use crate::witness::{self, OldState};
 
 /// The exit code of a process whose channel states are older than what was shown.
@@ -19,9 +21,9 @@ pub(crate) fn end_process_on_panic(witness: PathBuf) {
     let show = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         if has_fallen_behind(info) {
-            eprintln!("error: {}", OldState::Proven);
+            errln!("error: {}", OldState::Proven);
             if let Err(error) = witness::mark_old(&witness) {
-                eprintln!("error: {} cannot be written: {error}", witness.display());
+                errln!("error: {} cannot be written: {error}", witness.display());
             }
             std::process::exit(OLD_STATE.into());
         }

@@ -12,6 +12,9 @@
 //! May depend on: `synod-input`, `synod-api`, `synod-service`, `synod-miner-kernel`. Must never know the UTXO set,
 //! the consensus rules or a node's storage.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 mod app;
 mod awaited_services;
 pub mod config;

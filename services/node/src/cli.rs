@@ -12,7 +12,7 @@ use clap::CommandFactory as _;
 use synod_node_core::StorageError;
 use synod_service::atomic_file::data_directory::check_user;
 use synod_service::config::{HttpSettings, Origin, Origins};
-use synod_service::{Limits, Shutdown, logging, outln};
+use synod_service::{Limits, Shutdown, errln, logging, outln};
 use synod_sqlite::{OpenError, StoreError};
 use toml::{Table, Value};
 
@@ -66,7 +66,7 @@ pub async fn run() -> Result<ExitCode> {
         Command::Import { node, file, json } => import(node, &file, json).await?,
         Command::Export { node, file } => {
             let blocks = tools::export::run(node.load_to_read().await?, &file).await?;
-            eprintln!("{blocks} blocks written");
+            errln!("{blocks} blocks written");
         }
         Command::Verify {
             node,
@@ -256,7 +256,7 @@ async fn import(node: NodeArgs, file: &Path, json: bool) -> Result<()> {
 
 async fn backup(node: NodeArgs, directory: &Path, verifies: bool) -> Result<()> {
     tools::backup::run(&node.load().await?, directory, verifies).await?;
-    eprintln!("the database is in {}", directory.display());
+    errln!("the database is in {}", directory.display());
     Ok(())
 }
 
@@ -354,15 +354,16 @@ async fn snapshot(command: SnapshotCommand) -> Result<()> {
     match command {
         SnapshotCommand::Write { node, file } => {
             let header = tools::snapshot::write(&node.load_to_read().await?, &file).await?;
-            eprintln!("{} coins at height {}", header.coins, header.height);
+            errln!("{} coins at height {}", header.coins, header.height);
             // What a chain spec needs to trust it.
             outln!("{}", header.to_trust().to_toml().trim_end());
         }
         SnapshotCommand::Load { node, file } => {
             let header = tools::snapshot::load(&node.load_to_write().await?, &file).await?;
-            eprintln!(
+            errln!(
                 "{} coins at height {}: the node can run",
-                header.coins, header.height
+                header.coins,
+                header.height
             );
         }
     }

@@ -25,6 +25,9 @@
 //! Depends on the core crates, store, gossip, api and service. Must never know keys, pages or
 //! how a miner searches.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 mod amendments;
 pub mod app;
 mod atomic_file;

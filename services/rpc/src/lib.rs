@@ -7,6 +7,9 @@
 //! May depend on: `synod-api`, `synod-service`, and the script interpreter to verify what it signs.
 //! Must never know: block and mempool rules, chain state, how a node stores.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 mod amount;
 mod app;
 mod auth;

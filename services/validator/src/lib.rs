@@ -15,6 +15,9 @@
 //! May depend on: `synod-input`, `synod-primitives`, `synod-seal`, `synod-keyfile`, `synod-schema`, `synod-api`,
 //! `synod-service`. Must never know: coins, the leader schedule, the node's storage.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 mod app;
 pub mod cli;
 mod clock;

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use synod_service::Shutdown;
 use synod_service::atomic_file::private;
-use synod_service::logging::Redacted;
+use synod_service::logging::{Lossy, Redacted};
 use tracing_subscriber::fmt::writer::MakeWriterExt as _;
 
 use super::options::Options;
@@ -120,7 +120,7 @@ fn start_daemon(words: &[OsString]) -> Result<ExitCode> {
         daemon.wait()?;
         return Ok(ExitCode::FAILURE);
     }
-    io::stdout().write_all(printed.as_bytes())?;
+    synod_service::outln!("{}", printed.trim_end());
     Ok(ExitCode::SUCCESS)
 }
 
@@ -145,7 +145,7 @@ fn start_logging(options: &Options, path: &Path) -> Result<()> {
             "warn,synod::compat=info,synod_rpc::methods=info"
         })
         .with_writer(Redacted(
-            Arc::new(file).and(io::stdout.with_filter(move |_| is_printed)),
+            Arc::new(file).and((|| Lossy(io::stdout())).with_filter(move |_| is_printed)),
         ));
     logger.try_init().map_err(|error| anyhow!(error))
 }

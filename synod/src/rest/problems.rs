@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
+use synod_api::problem::code::STORAGE_FULL;
 use synod_service::{ApiError, Json};
 
 use crate::control::tx::UNKNOWN_TRANSACTION;
@@ -31,6 +32,7 @@ synod_service::problems! {
 impl From<Failure> for ApiError {
     fn from(failure: Failure) -> Self {
         let status = match failure.exit() {
+            _ if failure.code() == STORAGE_FULL => return Self::storage_full(failure.message()),
             Exit::Refused if failure.code() == UNKNOWN_TRANSACTION => StatusCode::NOT_FOUND,
             Exit::Refused => StatusCode::CONFLICT,
             Exit::Usage => StatusCode::UNPROCESSABLE_ENTITY,

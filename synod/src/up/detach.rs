@@ -4,12 +4,13 @@
 //! network is ready. Until then Ctrl-C reaches both. Then the second one leaves the terminal.
 
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, Result, bail};
 use synod_service::atomic_file::private;
+use synod_service::outln;
 
 /// The flag that marks the background process.
 const IN_BACKGROUND: &str = "--in-background";
@@ -29,7 +30,9 @@ pub(super) fn start(as_json: bool, adds_no_link: bool) -> Result<()> {
     let output = process.stdout.take().context("its output is a pipe")?;
     // It prints when the network is ready, and then closes its output.
     let printed = io::read_to_string(output)?;
-    io::stdout().write_all(printed.as_bytes())?;
+    if !printed.is_empty() {
+        outln!("{}", printed.strip_suffix('\n').unwrap_or(&printed));
+    }
     // With `--json` a failure is printed there too.
     let has_failed = as_json
         && serde_json::from_str::<serde_json::Value>(&printed).is_ok_and(|it| it["ok"] == false);

@@ -429,6 +429,6 @@ async fn restore_links(
 
 /// Prints a notice on the terminal, since shutdown takes a moment.
 fn print_stopping() {
-    // Standard error may be closed; the services still stop gracefully.
-    let _ = writeln!(std::io::stderr(), "\nStopping.");
+    // Standard error may be closed or not read; the services still stop gracefully.
+    let _ = synod_service::logging::Lossy(std::io::stderr()).write_all(b"\nStopping.\n");
 }

@@ -50,3 +50,16 @@ pub fn print_line(line: Arguments<'_>) {
         std::process::exit(1);
     }
 }
+
+/// As `eprintln!`, which panics if standard error is closed. Here the line is lost, and the command goes on.
+#[macro_export]
+macro_rules! errln {
+    ($($text:tt)+) => {
+        $crate::print_note(format_args!($($text)+))
+    };
+}
+
+/// Prints a line for [`errln!`].
+pub fn print_note(line: Arguments<'_>) {
+    let _ = writeln!(io::stderr(), "{line}");
+}

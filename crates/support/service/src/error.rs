@@ -10,6 +10,26 @@ use synod_api::problem::{self, Problem, code};
 use synod_api::{ClientError, HashHex};
 use synod_input::shorten_quotes;
 
+/// When a client may retry after a full disk.
+const RETRY_AFTER_FULL: Duration = Duration::from_secs(10);
+
+/// Returns whether the message of an error reports a full disk or an exceeded quota.
+///
+/// The message is all that reaches a response from a library, a database server or another thread.
+#[must_use]
+pub fn is_storage_full(cause: &str) -> bool {
+    const SIGNS: [&str; 4] = [
+        // The system's words, which PostgreSQL passes on.
+        "no space left on device",
+        "quota exceeded",
+        // SQLITE_FULL, and SQLITE_IOERR_SHMSIZE: the WAL's index cannot grow.
+        "database or disk is full",
+        "(code: 4874)",
+    ];
+    let cause = cause.to_lowercase();
+    SIGNS.iter().any(|sign| cause.contains(sign))
+}
+
 /// An error response: a problem document and its status.
 ///
 /// Security: untrusted clients read `detail` and `hint`. They never contain paths, SQL or internal
@@ -71,9 +91,20 @@ impl ApiError {
             .with_retry_after(Duration::from_secs(1))
     }
 
-    /// 500: an internal error. The cause is logged and not shown.
+    /// 503: a disk is full.
+    #[must_use]
+    pub fn storage_full(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, code::STORAGE_FULL, detail)
+            .with_retry_after(RETRY_AFTER_FULL)
+    }
+
+    /// 500: an internal error; 503 if its cause is a full disk. The cause is logged and not shown.
     #[must_use]
     pub fn internal(cause: impl fmt::Display) -> Self {
+        if is_storage_full(&format!("{cause:#}")) {
+            tracing::error!(%cause, "the disk is full");
+            return Self::storage_full("The service's disk is full.");
+        }
         tracing::error!(%cause, "internal error");
         let detail = "The service failed; its log has the cause under this request id.";
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, code::INTERNAL, detail)
@@ -153,6 +184,9 @@ impl From<ClientError> for ApiError {
                     problem,
                     retry_after: None,
                 }
+            }
+            ClientError::Problem(problem) if problem.code == code::STORAGE_FULL => {
+                Self::storage_full("The disk of an upstream service is full.")
             }
             other => {
                 tracing::warn!(error = %other, "a request to another service failed");

@@ -73,7 +73,7 @@ pub use data_dir::{DataDir, DataDirError};
 pub use descriptors::{SessionPermit, connection_budget};
 pub use disconnect::cancel_on_disconnect;
 pub use erased::{ErasedHandler, erase};
-pub use error::ApiError;
+pub use error::{ApiError, is_storage_full};
 pub use event_journal::{EVENT_LOG_FILES, NewerJournal, PastEvent};
 pub use event_log::{EventLog, EventRequest};
 pub use extract::{Json, Path, Query, RawOrHex};
@@ -99,7 +99,9 @@ pub use stack::{BodyLimit, body_limit, no_such_route};
 pub use startup::wait_for_dependency;
 pub use status_line::{show_status_line, status_line};
 pub use synod_atomic_file as atomic_file;
-pub use synod_cli_output::{envelope, error_text, help, outln, redact_passwords, report_failure};
+pub use synod_cli_output::{
+    envelope, errln, error_text, help, outln, redact_passwords, report_failure,
+};
 pub use synod_time::{
     Backoff, Quota, duration_in, iso_time, parse_duration, parse_period, seconds_in,
 };

@@ -1,11 +1,14 @@
 //! Logging to standard error, as text or JSON.
 
+mod lossy;
+
 use std::io::{self, IsTerminal, Write};
 
 use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
 
+pub use self::lossy::Lossy;
 use crate::redact_passwords;
 
 /// The log format.
@@ -57,7 +60,7 @@ pub fn init(format: LogFormat, filter: &str) -> Result<(), LoggingError> {
         // cannot be written to, would panic whichever task happened to log.
         .log_internal_errors(false)
         .with_env_filter(filter)
-        .with_writer(Redacted(io::stderr));
+        .with_writer(Redacted(|| Lossy(io::stderr())));
     let result = match format {
         LogFormat::Text => builder.with_ansi(io::stderr().is_terminal()).try_init(),
         LogFormat::Json => builder.json().flatten_event(true).try_init(),

@@ -86,6 +86,9 @@ pub(crate) fn refusal(method: &str, error: &ClientError) -> Refusal {
         ClientError::Problem(problem) if problem.code == "node-behind" => {
             Refusal::unavailable(NODE_BEHIND)
         }
+        ClientError::Problem(problem) if problem.code == synod_api::problem::code::STORAGE_FULL => {
+            Refusal::unavailable(crate::state::refusal::NODE_DISK_FULL)
+        }
         ClientError::Problem(problem) if (400..500).contains(&problem.status) => {
             let (number, message) = match problem.code.as_str() {
                 code @ ("bad-txns-inputs-missingorspent" | "missing-inputs") => (-25, code),

@@ -5,9 +5,11 @@ use axum::response::{IntoResponse, Response};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::snapshot::SnapshotError;
 use synod_explorer_index::store::StoreError;
-use synod_service::ApiError;
+use synod_service::{ApiError, is_storage_full};
 
 pub(crate) const TEXT: &str = "text/plain";
+const DISK_FULL: &str = "the explorer's disk is full";
+pub(crate) const NODE_DISK_FULL: &str = "the node's disk is full";
 
 /// An Esplora-style error: a status and a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,8 +51,12 @@ impl Refusal {
         }
     }
 
-    /// 500; the cause is logged and not shown.
+    /// 500, or 503 for a full disk; the cause is logged and not shown.
     pub(crate) fn internal(cause: impl std::fmt::Display) -> Self {
+        if is_storage_full(&cause.to_string()) {
+            tracing::error!(%cause, "the disk is full");
+            return Self::unavailable(DISK_FULL);
+        }
         tracing::error!(%cause, "internal error");
         let text = "Internal server error".to_owned();
         Self {
@@ -115,6 +121,9 @@ impl From<Refusal> for ApiError {
         match refusal.status.as_u16() {
             // The cause is in the log already.
             500 => Self::internal("see above"),
+            503 if [DISK_FULL, NODE_DISK_FULL].contains(&refusal.text.as_str()) => {
+                Self::storage_full(refusal.text)
+            }
             503 => Self::unavailable(refusal.text),
             _ => Self::bad_request(refusal.text),
         }

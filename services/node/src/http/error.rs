@@ -13,10 +13,6 @@ use crate::chain::Unavailable;
 
 /// When a client may retry after a full queue, or while the node is behind.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// When a client may retry after a full disk.
-const RETRY_AFTER_FULL: Duration = Duration::from_secs(10);
-/// The code while the disk is full.
-pub const STORAGE_FULL: &str = "storage-full";
 
 /// Converts the rejection of a block.
 #[must_use]
@@ -94,6 +90,7 @@ pub fn store(error: StoreError) -> ApiError {
         return ApiError::internal(error);
     }
     let detail = match error {
+        StoreError::DiskFull => return storage_full(),
         StoreError::OutOfResources(_) => "The node cannot allocate memory or start a thread.",
         _ => "The database is busy.",
     };
@@ -113,7 +110,5 @@ pub fn unavailable(error: Unavailable) -> ApiError {
 }
 
 fn storage_full() -> ApiError {
-    let detail = "The node's disk is full: only reads work until there is space.";
-    ApiError::new(StatusCode::SERVICE_UNAVAILABLE, STORAGE_FULL, detail)
-        .with_retry_after(RETRY_AFTER_FULL)
+    ApiError::storage_full("The node's disk is full: only reads work until there is space.")
 }

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use synod_chainspec::{ChainSpec, Term};
 use synod_primitives::Height;
+use synod_service::errln;
 
 use super::new_file::create_file;
 use crate::config::resolve_spec;
@@ -91,11 +92,11 @@ fn list_amendments(file: &str, spec: &ChainSpec) {
     if all.is_empty() {
         return;
     }
-    eprintln!("{file} has these amendments:");
+    errln!("{file} has these amendments:");
     for amendment in all {
-        eprintln!("  from block {}: {}", amendment.height, amendment.term);
+        errln!("  from block {}: {}", amendment.height, amendment.term);
     }
-    eprintln!(
+    errln!(
         "A later amendment does not move an earlier one. To postpone one before its block, run `amend` with the later \
          height on the chain spec that lacks it, and restart every node with the result."
     );

@@ -16,7 +16,7 @@ use synod_api::validator::ValidatorKey;
 use synod_api::{HashHex, NodeClient};
 use synod_seal::SealKey;
 use synod_service::atomic_file::{self, Mode};
-use synod_service::{DataDir, outln};
+use synod_service::{DataDir, errln, outln};
 use tokio::time::sleep;
 
 use super::{DataArgs, FOUNDER_KEYS, KEYS};
@@ -196,13 +196,14 @@ impl Network {
             "its engine {} has no validators",
             chain.engine
         );
-        eprintln!(
+        errln!(
             "The network is {}, chain {}.",
-            chain.network, chain.chain_id
+            chain.network,
+            chain.chain_id
         );
         check_clock(&node).await?;
         if chain.initial_sync {
-            eprintln!("Waiting for the node to sync.");
+            errln!("Waiting for the node to sync.");
         }
         let network = Self {
             chain_id: known.map_or(chain.chain_id, HashHex::from_bytes),
@@ -241,7 +242,7 @@ impl Network {
             .context("cannot read the node's validators; repeat the command")?
             .keys;
         for (key, it) in &listed {
-            eprintln!("The key {key} is {}.", it.state.name());
+            errln!("The key {key} is {}.", it.state.name());
         }
         ensure!(
             is_bound || listed.values().any(|it| it.state != KeyState::Unregistered),
@@ -288,7 +289,7 @@ impl Network {
         let mut watch = DoppelgangerWatch::new(Unrecorded::Until(cutoff));
         let mut wait = FinalityWait::new(cutoff);
         let (client, chain_id) = (self.client(), self.chain_id.to_bytes());
-        eprintln!("Waiting until a block after slot {} is final.", cutoff.slot);
+        errln!("Waiting until a block after slot {} is final.", cutoff.slot);
         loop {
             let chain = self.synced_chain().await.context("the node")?;
             watch

@@ -105,7 +105,7 @@ const LAYER_RESPONSES: [LayerResponse; 12] = [
     LayerResponse {
         status: "503",
         name: "Unavailable",
-        description: "The service is overloaded (`overloaded`), timed out (`timeout`), \
+        description: "The service is overloaded (`overloaded`), timed out (`timeout`), has a full disk (`storage-full`), \
                       or is starting, stopping or waiting for another service (`unavailable`).",
         applies: |it| it.is_limited,
     },

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
-use synod_service::{envelope, error_text, outln, report_failure};
+use synod_service::{envelope, errln, error_text, outln, report_failure};
 
 /// Why the exit code is not 0.
 pub(super) struct Failure {
@@ -68,10 +68,10 @@ impl Outcome {
             outln!("{}", self.lines.join("\n"));
         }
         for note in &self.notes {
-            eprintln!("{note}");
+            errln!("{note}");
         }
         for warning in &self.warnings {
-            eprintln!("warning: {warning}");
+            errln!("warning: {warning}");
         }
         // The first line has already said why a block is unproven.
         if let Some(failure) = self.failure.as_ref().filter(|it| it.exit != Exit::Unproven) {

@@ -13,6 +13,7 @@ use synod_payees::{MAX_FILE_BYTES, Options};
 use synod_payment_text::{MAX_MONEY_SAT, Ticker, format_btc, parse_sat};
 use synod_primitives::Height;
 use synod_script::{Address, Network};
+use synod_service::errln;
 
 /// The highest dust limit of any address type.
 const MIN_BALANCE_SAT: u64 = 546;
@@ -83,7 +84,7 @@ impl CoinArgs {
             .iter()
             .filter(|(it, _)| !seen.insert(it.to_ascii_lowercase()))
         {
-            eprintln!("warning: {address} is listed more than once, and gets each of its amounts");
+            errln!("warning: {address} is listed more than once, and gets each of its amounts");
         }
         let given = |text: &Option<String>| text.as_deref().map(amount).transpose();
         let default_address = (!payout.is_empty()).then(|| payout.to_owned());
@@ -204,7 +205,7 @@ fn read_balances(file: &Path, options: Options<'_>) -> Result<Vec<(String, u64)>
     let (payees, doubts) = parsed.map_err(|(line, reason)| anyhow!("line {line}: {reason}"))?;
     for warning in doubts.warnings {
         let text = warning.replace(char::is_control, " ");
-        eprintln!("warning: {}: {text}", file.display());
+        errln!("warning: {}: {text}", file.display());
     }
     Ok(payees
         .into_iter()

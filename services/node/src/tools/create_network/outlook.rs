@@ -2,6 +2,7 @@
 
 use synod_chainspec::ChainSpec;
 use synod_primitives::Height;
+use synod_service::errln;
 
 use super::{coin, staked};
 
@@ -14,7 +15,7 @@ pub(super) fn print(spec: &ChainSpec, payouts: &[String], members: usize) {
         Some(first_spending(spec)),
     ];
     for line in lines.into_iter().flatten() {
-        eprintln!("{line}");
+        errln!("{line}");
     }
 }
 
