@@ -214,6 +214,8 @@ tests:
       - { series: 'synod_wallet_payments_unsent{job="good"}', values: 0x85 1x14 }
       - { series: 'synod_wallet_payments_overdue{job="bad"}', values: 0x94 1x5 }
       - { series: 'synod_wallet_payments_overdue{job="good"}', values: 0x95 1x4 }
+      - { series: 'synod_wallet_held_wallets{job="bad"}', values: 0x98 1x1 }
+      - { series: 'synod_wallet_held_wallets{job="good"}', values: 0x99 1 }
       - { series: 'synod_wallet_webhook_blocked_seconds{job="bad"}', values: 0x99 901 }
       - { series: 'synod_wallet_webhook_blocked_seconds{job="good"}', values: 0x99 900 }
       - { series: 'explorer_webhook_blocked_seconds{job="bad"}', values: 0x99 901 }
@@ -231,5 +233,6 @@ tests:
           - { labels: '{alertname="WithdrawalsSuspended", job="bad"}', value: 1 }
           - { labels: '{alertname="PaymentsUnsent", job="bad"}', value: 1 }
           - { labels: '{alertname="PaymentsUnconfirmed", job="bad"}', value: 1 }
+          - { labels: '{alertname="WalletHeld", job="bad"}', value: 1 }
           - { labels: '{alertname="WalletWebhookBlocked", job="bad"}', value: 1 }
           - { labels: '{alertname="ExplorerWebhookBlocked", job="bad"}', value: 1 }

@@ -228,6 +228,14 @@ groups:
           summary: "payments of {{ $labels.instance }} have been unconfirmed for an hour"
           runbook: docs/troubleshooting.md#paymentsunconfirmed
 
+      - alert: WalletHeld
+        expr: synod_wallet_held_wallets > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "another process holds a wallet of {{ $labels.instance }}, which pays nothing meanwhile"
+          runbook: docs/troubleshooting.md#walletheld
+
       - alert: WalletWebhookBlocked
         expr: synod_wallet_webhook_blocked_seconds > 900
         labels: { severity: warning }

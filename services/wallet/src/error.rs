@@ -16,6 +16,7 @@ use synod_wallet_core::{
 use synod_wallet_offline::exit::Failure;
 
 pub(crate) use self::contracts::{of_contract, of_contract_failure};
+pub(crate) use self::refusal::HELD;
 use self::refusal::{LIST_WALLETS, Refusal};
 pub(crate) use self::wallet::of_hot_without_blocks;
 pub use self::{

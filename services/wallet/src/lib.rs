@@ -4,11 +4,14 @@
 //! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/webhooks|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see `synod-wallet-hot`), and `wallet.token` (0600) in the data
-//! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. On shutdown
-//! each finishes its current wallet; payments that are signed and not yet sent are durable and sent at the next start.
+//! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. None waits
+//! long for one wallet (`jobs`). At shutdown, payments that are signed and not yet sent are durable and sent at the next start.
 //!
 //! Tests: `wallet/cli/tests/wallet` runs this service against a mock explorer (`cargo test-crate synod-wallet service`), and
 //! `testing/acceptance` runs it on real networks.
+
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
 mod auth;
 mod block_wait;
@@ -23,6 +26,7 @@ mod feed;
 mod follow;
 mod http;
 mod idempotency;
+mod jobs;
 mod listings;
 mod payouts;
 mod problems;
@@ -39,7 +43,10 @@ mod webhooks;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
-use axum::{Router, middleware::from_fn_with_state};
+use axum::{
+    Router,
+    middleware::{from_fn, from_fn_with_state},
+};
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, RequestFaults, ServiceFuture, Shutdown, Token,
     serve,
@@ -232,7 +239,7 @@ async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> 
         let password = synod_wallet_offline::password::from_file(file)
             .map_err(|e| unlock_error(e.to_string()))?;
         wallets
-            .unlock(name, password, None)
+            .unlock_at_start(name, password)
             .await
             .map_err(|e| unlock_error(e.to_string()))?;
     }
@@ -272,8 +279,7 @@ async fn sync_and_serve(
         payouts: Arc::clone(&wallets.payouts),
     };
     let supervisor = payouts::Supervisor::new(&metrics, config.sync_interval);
-    let payouts = Box::pin(payouts::pay_when_due(state.clone(), supervisor));
-    let payouts = tokio::spawn(ticker::scope(Arc::clone(&wallets), payouts));
+    let payouts = tokio::spawn(payouts::pay_when_due(state.clone(), supervisor));
     let blocked = webhooks::register_gauge(&metrics);
     let app = router(config.clone(), state, token, (health, metrics));
     let maintenance =
@@ -319,6 +325,7 @@ fn router(
         let with_ticker = from_fn_with_state(Arc::clone(&state.wallets), ticker::scope_request);
         let [routes, long_reads] = [http::routes(), http::long_reads()].map(|routes| {
             let routes = examples::add(routes).route_layer(with_ticker.clone());
+            let routes = routes.route_layer(from_fn(wallets::held::scope_read));
             routes.with_state(state.clone())
         });
         let streams = examples::add(http::streams()).with_state(state.clone());

@@ -10,6 +10,7 @@ mod error;
 pub(crate) mod events;
 pub(crate) mod files;
 mod finalized;
+pub(crate) mod held;
 mod journal;
 mod listeners;
 mod manage;
@@ -36,7 +37,10 @@ use std::{
 
 use synod_service::{RateLimiter, Shutdown};
 use synod_wallet_core::{
-    contract::ContractFile, descriptors::Descriptors, keystore::Keystore, wallet::Balance,
+    contract::ContractFile,
+    descriptors::Descriptors,
+    keystore::{Keystore, ReadOnlyKeystore},
+    wallet::Balance,
 };
 use synod_wallet_hot::{
     clock::Clock,
@@ -274,7 +278,7 @@ impl Wallets {
         password: Zeroizing<String>,
         timeout: Option<Duration>,
     ) -> Result<Arc<OpenWallet>, WalletsError> {
-        let mut keystore = self.open_keystore(name, password).await?;
+        let keystore = self.open_keystore(name, password).await?;
         let mut opening = WalletAccess::of(&keystore)?;
         if let Some(unlocked) = &mut opening.unlocked {
             unlocked.until = timeout.map(|timeout| Instant::now() + timeout.min(MAX_UNLOCKED));
@@ -283,18 +287,47 @@ impl Wallets {
         // It may have been renamed or deleted during the key derivation.
         self.locate(name)?;
         let wallet = self.insert(name, opening).await?;
-        if let Err(error) = wallet.hot.take_sealed_labels(&mut keystore).await {
-            tracing::warn!(wallet = name, %error, "labels of the keystore could not be moved to the database");
-        }
+        self.move_sealed_labels(&wallet, &keystore).await;
         Ok(wallet)
     }
 
-    /// Opens a wallet's keystore; wrong passwords are limited per minute.
+    /// As [`Self::unlock`], but a wallet that another process holds is opened later.
+    pub(crate) async fn unlock_at_start(
+        &self,
+        name: &str,
+        password: Zeroizing<String>,
+    ) -> Result<(), WalletsError> {
+        let keystore = self.open_keystore(name, password).await?;
+        if let Some(wallet) = self
+            .open_unless_held(name, WalletAccess::of(&keystore)?)
+            .await?
+        {
+            self.move_sealed_labels(&wallet, &keystore).await;
+        }
+        Ok(())
+    }
+
+    async fn move_sealed_labels(&self, wallet: &OpenWallet, read: &Keystore) {
+        if read.payload().labels().is_empty() {
+            return;
+        }
+        let (name, key) = (wallet.hot.name(), read.reopening_key());
+        let moved = async {
+            let path = self.home.keystore(&WalletName::parse(name)?);
+            let mut keystore = blocking(move || Ok(Keystore::reopen(&path, &key)?)).await?;
+            Ok::<_, WalletsError>(wallet.hot.take_sealed_labels(&mut keystore).await?)
+        };
+        if let Err(error) = moved.await {
+            tracing::warn!(wallet = name, %error, "labels of the keystore could not be moved to the database");
+        }
+    }
+
+    /// Reads a wallet's keystore; wrong passwords are limited per minute.
     async fn open_keystore(
         &self,
         name: &str,
         password: Zeroizing<String>,
-    ) -> Result<Keystore, WalletsError> {
+    ) -> Result<ReadOnlyKeystore, WalletsError> {
         let (known, wallet_kind) = self.require_files(name).await?;
         if wallet_kind == WalletKind::WatchOnly {
             return Err(WalletsError::NoKeystore(name.to_owned()));
@@ -304,7 +337,8 @@ impl Wallets {
         // An attempt counts even if the client disconnects before the response.
         let tried = attempts.take(name.to_owned(), Instant::now());
         tried.map_err(WalletsError::TooManyAttempts)?;
-        let keystore = blocking(move || Ok(Keystore::open(&path, &password)?)).await?;
+        // Correctness: all wallets wait for `attempts`, so this must not wait for the keystore's lock.
+        let keystore = blocking(move || Ok(Keystore::inspect(&path, &password)?)).await?;
         attempts.reset(&name.to_owned());
         Ok(keystore)
     }
@@ -415,6 +449,7 @@ impl Wallets {
 }
 
 /// What a wallet is opened with.
+#[derive(Clone)]
 struct WalletAccess {
     descriptors: Descriptors,
     birthday: u32,

@@ -206,6 +206,9 @@ impl Services {
             anyhow::Ok(())
         };
         let paying = async {
+            if wallets.is_held(FAUCET_WALLET).await {
+                return Ok(());
+            }
             let faucet = wallets.find(FAUCET_WALLET).await?;
             let mut is_indexed = false;
             let since = Instant::now();

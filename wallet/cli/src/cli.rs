@@ -3,6 +3,7 @@
 use std::{ffi::OsString, io::IsTerminal as _, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::{Args, CommandFactory, Parser, Subcommand, builder::StringValueParser};
+use synod_service::errln;
 use synod_wallet_offline::{
     cli::{CommonArgs, GLOBAL_OPTIONS, exit_codes, parse},
     commands::{
@@ -347,7 +348,7 @@ async fn execute(
     // The warning precedes the review of a payment. That of `create` has to follow the command.
     if !hot.as_json && !matches!(cli.command, Command::Create(_)) {
         for warning in names.drain(..).filter_map(|name| hot.name_clash(&name)) {
-            eprintln!("warning: {}", invocation.complete_text(&warning));
+            errln!("warning: {}", invocation.complete_text(&warning));
         }
     }
     let works_offline = matches!(

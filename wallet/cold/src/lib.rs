@@ -2,6 +2,9 @@
 //!
 //! Must never depend on anything that can open a socket; a test checks the dependency tree.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};

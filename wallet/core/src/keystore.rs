@@ -118,6 +118,7 @@ impl KeystoreError {
         use PrivateFileError as File;
         match self {
             Self::File(File::NotFound(_)) => ErrorKind::FileMissing,
+            Self::File(error) if error.is_held() => ErrorKind::Busy,
             Self::File(File::Io { .. }) | Self::Kdf(KdfError::Failed) => ErrorKind::Internal,
             Self::File(File::Exists(_) | File::NotRegular(_) | File::Permissions(_))
             | Self::Full(_) => ErrorKind::Refused,
@@ -139,6 +140,7 @@ fn file_code(error: &PrivateFileError) -> &'static str {
     match error {
         PrivateFileError::Exists(_) => "wallet-exists",
         PrivateFileError::NotFound(_) => "wallet-not-found",
+        error if error.is_held() => "wallet-held",
         PrivateFileError::Io { .. } => "keystore-io",
         PrivateFileError::NotRegular(_) => "keystore-not-regular",
         PrivateFileError::Permissions(_) => "keystore-permissions",
@@ -176,7 +178,20 @@ pub struct Keystore {
     header: Header,
     key: EncryptionKey,
     payload: Payload,
-    _lock: File,
+    /// `None` only in a [`ReadOnlyKeystore`].
+    lock: Option<File>,
+}
+
+/// A keystore that was read without its lock, and cannot be changed.
+#[derive(Debug)]
+pub struct ReadOnlyKeystore(Keystore);
+
+impl std::ops::Deref for ReadOnlyKeystore {
+    type Target = Keystore;
+
+    fn deref(&self) -> &Keystore {
+        &self.0
+    }
 }
 
 impl std::fmt::Debug for Keystore {
@@ -214,7 +229,7 @@ impl Keystore {
             header,
             key,
             payload,
-            _lock: lock,
+            lock: Some(lock),
         })
     }
 
@@ -227,14 +242,25 @@ impl Keystore {
         Ok(format::parse(&bytes)?.header)
     }
 
-    /// Opens a keystore; waits while another program holds it.
+    /// Opens a keystore; waits, up to a timeout, while another program holds it.
     ///
     /// # Errors
     /// When the password is wrong or the file was changed, is missing, damaged or readable by others.
     pub fn open(path: &Path, password: &str) -> Result<Self, KeystoreError> {
         // The file is looked at first, so that no lock file is made for a wallet that does not exist.
         read_private_file(path, MAX_FILE_BYTES)?;
-        let lock = lock_private_file(path)?;
+        Self::unseal(path, password, Some(lock_private_file(path)?))
+    }
+
+    /// Reads a keystore without its lock, and so without waiting: the file is only ever replaced as a whole.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn inspect(path: &Path, password: &str) -> Result<ReadOnlyKeystore, KeystoreError> {
+        Self::unseal(path, password, None).map(ReadOnlyKeystore)
+    }
+
+    fn unseal(path: &Path, password: &str, lock: Option<File>) -> Result<Self, KeystoreError> {
         let bytes = read_private_file(path, MAX_FILE_BYTES)?;
         let sealed = format::parse(&bytes)?;
         let unseal = |password: &str| -> Result<_, KeystoreError> {
@@ -256,7 +282,7 @@ impl Keystore {
             header: sealed.header,
             key,
             payload,
-            _lock: lock,
+            lock,
         };
         keystore.check_descriptors()?;
         Ok(keystore)
@@ -267,6 +293,7 @@ impl Keystore {
     /// # Errors
     /// When the system refuses; the old file is then still whole.
     pub fn save(&self) -> Result<(), KeystoreError> {
+        debug_assert!(self.lock.is_some(), "an inspected keystore is not saved");
         let file = format::seal(&self.header, &self.key, &self.payload)?;
         Ok(replace_private_file(&self.path, &file)?)
     }

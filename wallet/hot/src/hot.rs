@@ -188,6 +188,7 @@ impl HotError {
             Self::Keystore(e) => e.code(),
             Self::Payout(e) => e.code(),
             Self::Lock(e) if e.kind() == std::io::ErrorKind::NotFound => "wallet-closed",
+            Self::Lock(e) if e.kind() == std::io::ErrorKind::TimedOut => "wallet-held",
             Self::Lock(_) => "wallet-lock",
             Self::RequestMismatch | Self::RequestInUse(_) => "request-id-taken",
             Self::MaybePaid(_) => "payment-restored",
@@ -213,6 +214,7 @@ impl HotError {
             Self::Busy | Self::ChainFull => ErrorKind::Busy,
             Self::RetryUnsafe(_) => ErrorKind::Undecided,
             Self::Lock(e) if e.kind() == std::io::ErrorKind::NotFound => ErrorKind::Closed,
+            Self::Lock(e) if e.kind() == std::io::ErrorKind::TimedOut => ErrorKind::Busy,
             Self::Lock(_) => ErrorKind::Internal,
             Self::RequestMismatch | Self::RequestInUse(_) | Self::RequestFailed(_) => {
                 ErrorKind::Conflict
@@ -275,7 +277,7 @@ impl HotWallet {
         clock: Clock,
     ) -> Result<Self, HotError> {
         let path = Store::path(directory, name);
-        let lock_path = directory.join(format!(".{name}.sqlite.lock"));
+        let lock_path = state::locks::lock_path(directory, name);
         let _lock = lock_file(&lock_path).await?;
         let is_new = !path.exists();
         let store = Store::open(&path, descriptors, birthday, clock).await?;

@@ -75,6 +75,9 @@
 //! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
 //! Must never depend on the ledger crates: each payment is a test of two independent implementations.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 pub mod clock;
 pub mod contract;
 pub mod explorer;
@@ -86,6 +89,7 @@ pub mod inputs;
 pub mod manage;
 pub mod marker;
 mod progress;
+pub mod reads;
 pub mod records;
 pub mod recovery;
 pub mod request;

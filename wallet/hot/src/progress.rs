@@ -2,6 +2,8 @@
 
 use std::{io::IsTerminal as _, ops::Range};
 
+use synod_service::errln;
+
 /// Smaller jobs end before anyone wonders.
 const MIN_REPORTED: i64 = 1000;
 
@@ -15,6 +17,6 @@ pub(crate) fn report<T: TryInto<i64>>(task: &str, step: Range<T>, total: T) {
     if tracing::dispatcher::has_been_set() {
         tracing::info!(task, done, total, "progress");
     } else if std::io::stderr().is_terminal() {
-        eprintln!("{task}: {done} of {total}");
+        errln!("{task}: {done} of {total}");
     }
 }

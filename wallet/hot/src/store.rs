@@ -2,6 +2,7 @@
 //!
 //! One connection, WAL, `synchronous` FULL: a function that returned has made its change durable.
 
+mod access;
 mod account_backlog;
 pub(crate) mod accounts;
 mod allocation;
@@ -100,7 +101,7 @@ pub use crate::request::state::PaymentState;
 /// A sync that finds nothing stores its time only if the stored one is this old, in seconds.
 const SYNC_TIME_INTERVAL: u32 = 60;
 
-/// How long an operation waits for the connection, and for another process's write.
+/// How long an operation waits for the connection, and a backup for another process.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why a database operation failed.
@@ -171,6 +172,7 @@ impl StoreError {
     pub fn code(&self) -> &'static str {
         match self {
             Self::Sql(_) if self.is_closed() => "wallet-closed",
+            Self::Sql(_) if self.is_held() => "wallet-held",
             Self::Sql(_) => "wallet-database",
             Self::Schema(_) => "wallet-database-schema",
             Self::Broken { .. } => "wallet-database-broken",
@@ -187,6 +189,7 @@ impl StoreError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Sql(_) if self.is_closed() => ErrorKind::Closed,
+            Self::Sql(_) if self.is_held() => ErrorKind::Busy,
             Self::Sql(_) | Self::Schema(_) => ErrorKind::Internal,
             Self::InUse | Self::PayoutsChanged | Self::RequestIdTaken => ErrorKind::Conflict,
             Self::Reserved => ErrorKind::Refused,
@@ -220,6 +223,7 @@ pub struct Store {
     link: Option<Arc<networks::Link>>,
     marker: Arc<copies::OpenMarker>,
     stamper: Arc<wal::Stamper>,
+    access: Arc<access::Access>,
     pub(crate) clock: Clock,
 }
 
@@ -246,6 +250,7 @@ impl Store {
             link: None,
             marker: copies::OpenMarker::of(path),
             stamper: wal::Stamper::of(path),
+            access: Arc::default(),
             clock,
         };
         store.claim(descriptors, birthday).await?;
@@ -284,6 +289,7 @@ impl Store {
         let mut connection =
             MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)?;
         synod_schema::recover(&mut connection).await?;
+        self.access.apply(&mut connection).await?;
         // A wallet on a full disk can still be read. The next use tries again.
         if let Err(error) = self.stamper.follow(&mut connection).await {
             tracing::debug!(%error, "the wallet database was not stamped");

@@ -6,6 +6,7 @@ use std::{ffi::OsString, process::ExitCode};
 
 use clap::{Args, Command, FromArgMatches};
 use serde_json::json;
+use synod_cli_output::errln;
 
 use crate::{
     commands::Session,
@@ -99,7 +100,10 @@ pub fn parse<C: FromArgMatches>(
             // The words of the command line may be names of files, as `*` gives them.
             let text = synod_cli_output::redact_passwords(&error.to_string());
             if output::plain(&text) != text {
-                eprint!("{}", synod_cli_output::error_text(output::plain(&text)));
+                errln!(
+                    "{}",
+                    synod_cli_output::error_text(output::plain(&text)).trim_end()
+                );
                 return ExitCode::from(Exit::Usage.number());
             }
             // Help and version go to standard output and end with 0.

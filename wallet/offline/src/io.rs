@@ -191,10 +191,12 @@ pub fn can_prompt(is_stdin_taken: bool) -> bool {
 /// # Errors
 /// When the user does not confirm.
 pub fn confirm(question: &str) -> Result<(), Failure> {
-    eprint!("{question} [y/N] ");
-    io::stderr().flush().ok();
+    // An answer to a question that was not shown confirms nothing.
+    let asked = write!(io::stderr(), "{question} [y/N] ");
     let mut line = String::new();
-    let read = if is_interactive() {
+    let read = if let Err(error) = asked {
+        Err(error)
+    } else if is_interactive() {
         io::stdin().lock().take(64).read_line(&mut line)
     } else {
         File::open(TERMINAL).and_then(|it| io::BufReader::new(it).take(64).read_line(&mut line))

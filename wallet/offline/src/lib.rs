@@ -9,6 +9,9 @@
 //! Must never depend on anything that can open a socket; a test of `synod-wallet-cold` checks the dependency tree.
 //! Hardware signers are accessed through a child process (`signer`), and only by the commands that need one.
 
+// These macros panic if the output is closed; `outln!` and `errln!` do not.
+#![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
+
 pub mod backup;
 pub mod cli;
 pub mod commands;

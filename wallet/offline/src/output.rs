@@ -255,15 +255,15 @@ fn print_text(outcome: Result<Output, Failure>) -> std::io::Result<()> {
             .and(warned)
         }
         Err(failure) => {
-            if let Some((_, text)) = failure.output() {
-                writeln!(std::io::stdout().lock(), "{}", plain(text))?;
-            }
+            let printed = failure.output().map_or(Ok(()), |(_, text)| {
+                writeln!(std::io::stdout().lock(), "{}", plain(text))
+            });
             let shown = |text: &str| sentence_for(&std::io::stderr(), text);
             writeln!(std::io::stderr(), "error: {}", shown(&failure.to_string()))?;
-            match failure.hint_text() {
+            printed.and(match failure.hint_text() {
                 Some(hint) => writeln!(std::io::stderr(), "hint: {}", shown(&plain(hint))),
                 None => Ok(()),
-            }
+            })
         }
     }
 }

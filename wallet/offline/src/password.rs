@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::Args;
+use synod_cli_output::errln;
 use synod_keyfile::PassphraseError;
 use zeroize::Zeroizing;
 
@@ -77,7 +78,7 @@ impl PasswordArgs {
         for _ in 1..MAX_PROMPTS {
             match attempt() {
                 Err(failure) if self.is_prompted() && is_mistyped(&failure) => {
-                    eprintln!("{failure}; try again");
+                    errln!("{failure}; try again");
                 }
                 outcome => return outcome,
             }

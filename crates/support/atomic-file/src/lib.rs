@@ -7,6 +7,7 @@
 //! Must never know: what the files contain, any of our crates.
 
 pub mod data_directory;
+pub mod lock;
 pub mod private;
 
 use std::fs::{self, File, OpenOptions};

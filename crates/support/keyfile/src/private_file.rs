@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use synod_atomic_file::{AtomicFile, private};
+use synod_atomic_file::{AtomicFile, lock, private};
 
 const OWNER_ONLY: u32 = 0o600;
 
@@ -37,6 +37,13 @@ pub enum PrivateFileError {
         /// The operating system's error.
         source: io::Error,
     },
+}
+
+impl PrivateFileError {
+    /// Returns whether the wait for another holder of the file's lock has timed out.
+    pub fn is_held(&self) -> bool {
+        matches!(self, Self::Io { source, .. } if source.kind() == io::ErrorKind::TimedOut)
+    }
 }
 
 /// Reads a whole file that only its owner may read; links are not followed.
@@ -87,7 +94,7 @@ pub fn replace_private_file(path: &Path, bytes: &[u8]) -> Result<(), PrivateFile
 /// Takes the lock that belongs to a file; waits for another holder. It is released on drop.
 ///
 /// # Errors
-/// When the system refuses.
+/// When another holder times out, or the system refuses.
 pub fn lock_private_file(path: &Path) -> Result<File, PrivateFileError> {
     let lock_path = path.with_file_name(format!(".{}.lock", file_name(path)));
     let file = OpenOptions::new()
@@ -98,8 +105,7 @@ pub fn lock_private_file(path: &Path) -> Result<File, PrivateFileError> {
         .custom_flags(libc::O_NOFOLLOW)
         .open(&lock_path)
         .map_err(|e| open_error(&lock_path, e))?;
-    file.lock().map_err(io_error(&lock_path))?;
-    Ok(file)
+    lock::take(file, &lock_path).map_err(io_error(&lock_path))
 }
 
 fn file_name(path: &Path) -> String {

@@ -13,6 +13,9 @@ pub(super) const RESTORED: &str = "If it has, repeat a payment with `?restored=t
 
 pub(super) const LIST_WALLETS: &str = "GET /v1/wallets lists the wallets, and POST /v1/wallets creates one. The wallets of `synod wallet create` are in another directory, which `synod wallet serve --listen ADDRESS` serves.";
 
+/// The code of a wallet that another process holds.
+pub(crate) const HELD: &str = "wallet-held";
+
 /// An error with its kind.
 pub(super) struct Refusal {
     pub(super) kind: ErrorKind,
@@ -50,6 +53,7 @@ impl From<&Failure> for Refusal {
             Exit::NotFound => ErrorKind::NotFound,
             Exit::Unsent => ErrorKind::Unsent,
             Exit::Unreachable => ErrorKind::ExplorerUnreachable,
+            Exit::Timeout if failure.code() == HELD => ErrorKind::Busy,
             Exit::Timeout => ErrorKind::ExplorerTimeout,
             Exit::Ok | Exit::Internal | Exit::Interrupted => ErrorKind::Internal,
         };
@@ -81,6 +85,12 @@ impl From<Refusal> for ApiError {
                 &code,
                 "The wallet's file was not found; it may have been renamed or deleted.",
             ),
+            // The error's message may have the path of the lock file.
+            K::Busy if code == HELD => {
+                let detail = "Another process holds the wallet, such as a command that is suspended or waits at a prompt.";
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, &code, detail)
+                    .with_retry_after(Duration::from_secs(1))
+            }
             K::Busy | K::Unsent => Self::unavailable(detail),
             K::Closed => Self::unavailable(
                 "The wallet was renamed, deleted or closed during the request, which may have taken effect.",
@@ -104,6 +114,7 @@ impl From<Refusal> for ApiError {
 fn remedy(code: &str) -> Option<&'static str> {
     Some(match code {
         "wallet-not-found" => LIST_WALLETS,
+        HELD => "Continue or end that process on the service's machine, and repeat the request.",
         "bad-password" => {
             "A wallet and its new backups take the wallet's passphrase, and a restore the one that the backup was made with. If it is lost, POST /v1/wallets with `seed_words` recovers the coins under a new name."
         }

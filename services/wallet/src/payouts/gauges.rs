@@ -91,9 +91,9 @@ impl Gauges {
         }))
     }
 
-    pub(super) fn set(&self, readings: &[Reading]) {
+    pub(super) fn set(&self, readings: &[&Reading]) {
         for (gauge, (_, _, measure)) in self.0.iter().zip(MEASURES) {
-            let values = readings.iter().map(measure);
+            let values = readings.iter().copied().map(measure);
             gauge.set(values.fold(0, i64::saturating_add_unsigned));
         }
     }

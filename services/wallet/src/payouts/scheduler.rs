@@ -3,14 +3,13 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
 
 use axum::http::StatusCode;
-use futures_util::{StreamExt, stream};
 use synod_service::ApiError;
 use synod_wallet_hot::{hot::Conditions, request::Caller};
 use tokio::{
@@ -19,7 +18,7 @@ use tokio::{
 };
 
 use super::{Selection, Supervisor, pay_batch};
-use crate::{AppState, OpenWallet, error::of_hot};
+use crate::{AppState, OpenWallet, error::of_hot, jobs::Jobs, ticker};
 
 /// The longest pause while no queue is due.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
@@ -27,13 +26,25 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The pause between two passes, so that a queue is not checked for each new payout.
 const PASS_INTERVAL: Duration = Duration::from_millis(50);
-/// The most wallets that pay a batch at a time.
+/// The most wallets that pay a batch at a time, not counting slow ones.
 const MAX_CONCURRENT_BATCHES: usize = 8;
 /// The most batches that a queue pays at the end of a control step; the others follow in the background.
 const MAX_BATCHES_PER_STEP: usize = 100;
 
-/// The next check of each queue, by wallet. Locked during a pass.
-type Checks = Mutex<BTreeMap<String, Check>>;
+/// The checks of all queues. Locked during a pass.
+struct Checks {
+    /// The next check of each queue that is not being checked, by wallet.
+    next: BTreeMap<String, Check>,
+    jobs: Jobs<Option<Check>>,
+}
+
+impl Checks {
+    fn collect(&mut self) {
+        let results = self.jobs.take_results().into_iter();
+        self.next
+            .extend(results.filter_map(|(name, check)| Some((name, check?))));
+    }
+}
 
 /// Collects the wallets whose queues have changed.
 #[derive(Debug, Default)]
@@ -101,31 +112,45 @@ impl Check {
 
 /// Pays due batches until shutdown. A batch that is interrupted is either stored or still queued.
 pub(crate) async fn pay_when_due(state: AppState, supervisor: Supervisor) {
-    let (supervisor, checks) = (Mutex::new(supervisor), Checks::default());
+    let supervisor = Mutex::new(supervisor);
+    let checks = Mutex::new(Checks {
+        next: BTreeMap::new(),
+        jobs: Jobs::new(MAX_CONCURRENT_BATCHES),
+    });
     tokio::select! {
         () = state.shutdown.stopping() => {}
         () = serve_steps(&state, &supervisor, &checks) => {}
         () = supervise(&state, &supervisor) => {}
         () = check_queues(&state, &checks) => {}
     }
+    tokio::join!(
+        supervisor.into_inner().stop(),
+        checks.into_inner().jobs.stop()
+    );
 }
 
 /// Serves [`Scheduler::process_now`].
-async fn serve_steps(state: &AppState, supervisor: &Mutex<Supervisor>, checks: &Checks) {
+async fn serve_steps(state: &AppState, supervisor: &Mutex<Supervisor>, checks: &Mutex<Checks>) {
     let (requests, mut requested) = mpsc::channel(1);
     state.payouts.requests.get_or_init(|| requests.clone());
     while let Some(reply) = requested.recv().await {
-        Box::pin(supervise_once(state, supervisor)).await;
+        Box::pin(supervise_once(state, supervisor, true)).await;
+        let mut checks = checks.lock().await;
+        checks.jobs.finish().await;
+        checks.collect();
         // The step may have ended the reason for a retry, or moved the clock.
-        for check in checks.lock().await.values_mut() {
+        for check in checks.next.values_mut() {
             check.at = Instant::now();
         }
         for _ in 0..MAX_BATCHES_PER_STEP {
-            Box::pin(check_due(state, checks)).await;
-            if !checks.lock().await.values().any(|check| check.has_paid) {
+            start_due(state, &mut checks).await;
+            checks.jobs.finish().await;
+            checks.collect();
+            if !checks.next.values().any(|check| check.has_paid) {
                 break;
             }
         }
+        drop(checks);
         // The next checks may be earlier than those that the background pass waits for.
         state.payouts.notify.notify_one();
         // The step may have stopped waiting.
@@ -137,24 +162,33 @@ async fn supervise(state: &AppState, supervisor: &Mutex<Supervisor>) {
     let interval = supervisor.lock().await.interval;
     loop {
         state.wallets.between_steps().await;
-        supervise_once(state, supervisor).await;
+        supervise_once(state, supervisor, false).await;
         sleep(interval).await;
     }
 }
 
-async fn supervise_once(state: &AppState, supervisor: &Mutex<Supervisor>) {
+async fn supervise_once(state: &AppState, supervisor: &Mutex<Supervisor>, is_step: bool) {
     let mut supervisor = supervisor.lock().await;
     let wakes = state.payouts.wakes.load(Ordering::Relaxed);
-    let has_work = supervisor.run(state).await;
+    let has_work = supervisor.run(state, is_step).await;
     *state.payouts.idle_at.lock().await = (!has_work).then_some(wakes);
 }
 
-async fn check_queues(state: &AppState, checks: &Checks) {
+async fn check_queues(state: &AppState, checks: &Mutex<Checks>) {
     loop {
         state.wallets.between_steps().await;
-        check_due(state, checks).await;
+        let mut locked = checks.lock().await;
+        start_due(state, &mut locked).await;
+        locked.jobs.settle().await;
+        locked.collect();
+        drop(locked);
         sleep(PASS_INTERVAL).await;
-        let next = checks.lock().await.values().map(|check| check.at).min();
+        let locked = checks.lock().await;
+        if !locked.jobs.is_empty() || !state.payouts.changed.lock().await.is_empty() {
+            continue;
+        }
+        let next = locked.next.values().map(|check| check.at).min();
+        drop(locked);
         tokio::select! {
             () = state.payouts.notify.notified() => {}
             () = sleep_until(next.unwrap_or(Instant::now() + IDLE_INTERVAL)) => {}
@@ -162,33 +196,34 @@ async fn check_queues(state: &AppState, checks: &Checks) {
     }
 }
 
-/// Checks the queues that have changed, and those whose time has come.
-async fn check_due(state: &AppState, checks: &Checks) {
-    let mut checks = checks.lock().await;
-    let changed = std::mem::take(&mut *state.payouts.changed.lock().await);
-    for name in changed {
-        if checks.get(&name).is_none_or(|check| !check.is_retry) {
-            checks.insert(name, Check::after(Duration::ZERO));
+/// Starts the checks of the queues that have changed, and of those whose time has come.
+async fn start_due(state: &AppState, checks: &mut Checks) {
+    checks.collect();
+    let Checks { next, jobs } = checks;
+    let mut changed = state.payouts.changed.lock().await;
+    // A change during a check causes another.
+    for name in changed.extract_if(.., |name| !jobs.has(name)) {
+        if next.get(&name).is_none_or(|check| !check.is_retry) {
+            next.insert(name, Check::after(Duration::ZERO));
         }
     }
-    let (mut due, now) = (Vec::new(), Instant::now());
-    for (name, check) in checks.extract_if(.., |_, check| check.at <= now) {
-        due.push(check_queue(state, name, check));
+    drop(changed);
+    let now = Instant::now();
+    let due = Vec::from_iter(next.extract_if(.., |_, check| check.at <= now));
+    for (name, check) in due {
+        let job = Box::pin(check_queue(state.clone(), name.clone(), check));
+        jobs.start(name, ticker::scope(Arc::clone(&state.wallets), job))
+            .await;
     }
-    let later: Vec<_> = stream::iter(due)
-        .buffer_unordered(MAX_CONCURRENT_BATCHES)
-        .collect()
-        .await;
-    checks.extend(later.into_iter().flatten());
 }
 
 /// Pays a wallet's batch if one is due, and returns its next check.
-async fn check_queue(state: &AppState, name: String, check: Check) -> Option<(String, Check)> {
-    // The wallet may have been renamed or deleted.
+async fn check_queue(state: AppState, name: String, check: Check) -> Option<Check> {
+    // The wallet may have been renamed or deleted. The supervisor wakes one that was held once it can be opened.
     let wallet = state.wallets.find(&name).await.ok()?;
     let mut conditions = None;
-    let error = match pay_if_due(state, &wallet, check, &mut conditions).await {
-        Ok(next) => return Some((name, next?)),
+    let error = match pay_if_due(&state, &wallet, check, &mut conditions).await {
+        Ok(next) => return next,
         Err(error) => error,
     };
     let reason = error.problem().detail.as_str();
@@ -198,7 +233,7 @@ async fn check_queue(state: &AppState, name: String, check: Check) -> Option<(St
     }
     // Other errors, such as a timeout, can end without any change.
     let is_refusal = error.status() == StatusCode::UNPROCESSABLE_ENTITY;
-    Some((name, Check::retry(conditions.filter(|_| is_refusal))))
+    Some(Check::retry(conditions.filter(|_| is_refusal)))
 }
 
 /// Returns the next check; `None` if batches are made only on request, or nothing is queued. A retry records its `conditions`.

@@ -3,15 +3,19 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
-use synod_api::wallet::PayoutSettings;
+use prometheus_client::metrics::gauge::Gauge;
+use synod_api::wallet::{PayoutQueue, PayoutSettings};
 use synod_service::{ApiError, Metrics};
 use synod_wallet_core::bitcoin::{BlockHash, FeeRate, Txid};
 use synod_wallet_hot::{
     hot::{Amendment, RecentWallet, Remedy, Rescue},
+    reads,
     request::Caller,
+    responses::count,
     store::Work,
 };
 
@@ -21,7 +25,7 @@ use super::{
     pay_batch,
     surplus::Sweeper,
 };
-use crate::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot};
+use crate::{AppState, OpenWallet, bodies::broadcast_deadline, error::of_hot, jobs::Jobs, ticker};
 
 /// The remedies that were tried for one wallet. Each refusal leaves a failed payment, so none is repeated before the
 /// next block or fee rate.
@@ -33,81 +37,186 @@ struct Tried {
     amendments: BTreeSet<(Txid, bool)>,
 }
 
+/// What the next visit of a wallet needs from the last one.
+#[derive(Default)]
+struct Memory {
+    tried: Option<Tried>,
+    sweeper: Option<Sweeper>,
+}
+
+/// The result of a pass over one wallet.
+#[derive(Default)]
+struct Visit {
+    memory: Memory,
+    reading: Option<Reading>,
+    /// Whether another process holds the wallet.
+    is_held: bool,
+}
+
 /// The state of the task.
 pub(crate) struct Supervisor {
     gauges: Gauges,
+    held_gauge: Gauge,
     pub(super) interval: Duration,
-    tried: BTreeMap<String, Tried>,
-    sweepers: BTreeMap<String, Sweeper>,
+    jobs: Jobs<Visit>,
+    /// The last visit of each wallet. While the next one runs, that has its memory.
+    visits: BTreeMap<String, Visit>,
 }
 
 impl Supervisor {
     /// Registers the metrics; `interval` is the pause between two passes.
     pub(crate) fn new(metrics: &Metrics, interval: Duration) -> Self {
+        let held_gauge: Gauge = Gauge::default();
+        let help = "Wallets that another process keeps locked, such as a suspended command";
+        metrics.register(|it| it.register("synod_wallet_held_wallets", help, held_gauge.clone()));
         Self {
             gauges: Gauges::register(metrics),
+            held_gauge,
             interval,
-            tried: BTreeMap::new(),
-            sweepers: BTreeMap::new(),
+            jobs: Jobs::new(1),
+            visits: BTreeMap::new(),
         }
     }
 
-    /// Makes one pass. Returns whether a block, a fee rate or the clock could give a later pass something to do.
-    pub(super) async fn run(&mut self, state: &AppState) -> bool {
-        let readings = self.pass(state).await;
+    /// Makes one pass; that of a step also waits for slow wallets. Returns whether a block, a fee rate or the clock could give a
+    /// later pass something to do.
+    pub(super) async fn run(&mut self, state: &AppState, is_step: bool) -> bool {
+        if is_step {
+            self.jobs.finish().await;
+        }
+        self.collect();
+        let names = state.wallets.names_for(Work::Payouts).await;
+        for name in &names {
+            if self.jobs.has(name) {
+                continue;
+            }
+            let last = self.visits.get_mut(name);
+            let memory = last.map(|it| std::mem::take(&mut it.memory));
+            let job = Box::pin(visit(
+                state.clone(),
+                name.clone(),
+                memory.unwrap_or_default(),
+            ));
+            let job = ticker::scope(Arc::clone(&state.wallets), job);
+            self.jobs.start(name.clone(), job).await;
+            if is_step {
+                self.jobs.finish().await;
+            }
+        }
+        self.jobs.settle().await;
+        self.collect();
+        let unopened = state.wallets.held_closed().await;
+        let names = BTreeSet::from_iter(names);
+        self.visits.retain(|name, _| names.contains(name));
+        let readings = Vec::from_iter(self.visits.values().filter_map(|it| it.reading.as_ref()));
         self.gauges.set(&readings);
-        readings.iter().any(|Reading { queue, .. }| {
-            queue.settings.retry_failed
-                || queue.settings.max_fee_rate_sat_vb.is_some()
-                || queue.held.is_some()
-                || queue.sweep.is_some()
-        })
+        let held = self.visits.iter().filter(|(_, it)| it.is_held);
+        let held = BTreeSet::from_iter(held.map(|(name, _)| name).chain(&unopened));
+        self.held_gauge.set(count(held.len()).into());
+        !held.is_empty()
+            || !self.jobs.is_empty()
+            || readings.iter().any(|Reading { queue, .. }| {
+                queue.settings.retry_failed
+                    || queue.settings.max_fee_rate_sat_vb.is_some()
+                    || queue.held.is_some()
+                    || queue.sweep.is_some()
+            })
     }
 
-    async fn pass(&mut self, state: &AppState) -> Vec<Reading> {
-        let (mut readings, mut earlier) = (Vec::new(), std::mem::take(&mut self.tried));
-        let mut sweepers = std::mem::take(&mut self.sweepers);
-        let mut round = state.wallets.round(Work::Payouts).await;
-        while let Some(wallet) = round.next().await {
-            let name = wallet.hot().name();
-            let queue = describe_queue(state, &wallet).await.ok();
-            if queue.as_ref().is_none_or(|queue| queue.due_at.is_some()) {
-                state.payouts.wake(name.to_owned()).await;
+    /// Ends the visits that still run.
+    pub(super) async fn stop(self) {
+        self.jobs.stop().await;
+    }
+
+    fn collect(&mut self) {
+        for (name, mut visit) in self.jobs.take_results() {
+            let last = self.visits.remove(&name).unwrap_or_default();
+            if visit.is_held {
+                visit.reading = visit.reading.or(last.reading);
             }
-            let Some(queue) = queue else { continue };
-            let settings = queue.settings;
-            let is_enabled = settings.retry_failed || settings.max_fee_rate_sat_vb.is_some();
-            if is_enabled && !settings.paused && wallet.keys().is_ok() {
-                let mut tried = earlier.remove(name).unwrap_or_default();
-                if let Err(error) = tried.rescue(state, &wallet, settings).await {
-                    tracing::warn!(wallet = name, %error, "the batches were not checked");
-                }
-                self.tried.insert(name.to_owned(), tried);
+            match (last.is_held, visit.is_held) {
+                (false, true) => tracing::warn!(
+                    wallet = name,
+                    "another process holds the wallet, such as a suspended command; it is not synced and pays nothing"
+                ),
+                (true, false) => tracing::info!(wallet = name, "the wallet is free again"),
+                _ => {}
             }
-            if queue.held.is_some()
-                && !queue.restored
-                && let Err(error) = Box::pin(end_holds(state, &wallet)).await
-            {
-                tracing::warn!(wallet = name, %error, "an expired payout was not cancelled");
-            }
-            if queue.sweep.is_some() {
-                let mut sweeper = sweepers.remove(name).unwrap_or_default();
-                if let Err(error) = sweeper.run(state, &wallet).await {
-                    tracing::warn!(wallet = name, %error, "the status of the sweep was not stored");
-                }
-                self.sweepers.insert(name.to_owned(), sweeper);
-            }
-            let backlog = wallet.hot().backlog(state.wallets.explorer()).await;
-            if let Err(error) = &backlog {
-                tracing::warn!(wallet = name, %error, "the waiting payments were not counted");
-            }
-            readings.push(Reading {
-                queue,
-                backlog: backlog.unwrap_or_default(),
-                is_watch_only: wallet.is_watch_only(),
-            });
+            self.visits.insert(name, visit);
         }
-        readings
+    }
+}
+
+/// Does a wallet's part of a pass. One that is held is only read.
+async fn visit(state: AppState, name: String, mut memory: Memory) -> Visit {
+    let (reading, is_held) = match state.wallets.open_for(Work::Payouts, &name).await {
+        Ok(Some(wallet)) => {
+            let is_held = wallet
+                .hot()
+                .check_free()
+                .await
+                .is_err_and(|it| it.is_held());
+            let queue = reads::scope(describe_queue(&state, &wallet)).await.ok();
+            if queue.as_ref().is_none_or(|queue| queue.due_at.is_some()) {
+                state.payouts.wake(name).await;
+            }
+            if let (Some(queue), false) = (&queue, is_held) {
+                memory = Box::pin(tend(&state, &wallet, queue, memory)).await;
+            }
+            match queue {
+                Some(queue) => (Some(read(&state, &wallet, queue).await), is_held),
+                None => (None, is_held),
+            }
+        }
+        Ok(None) => (None, false),
+        Err(_) => (None, true),
+    };
+    Visit {
+        memory,
+        reading,
+        is_held,
+    }
+}
+
+/// Rescues a wallet's batches, ends its expired holds, and sweeps its surplus.
+async fn tend(
+    state: &AppState,
+    wallet: &OpenWallet,
+    queue: &PayoutQueue,
+    earlier: Memory,
+) -> Memory {
+    let (name, settings, mut memory) = (wallet.hot().name(), queue.settings, Memory::default());
+    let is_enabled = settings.retry_failed || settings.max_fee_rate_sat_vb.is_some();
+    if is_enabled && !settings.paused && wallet.keys().is_ok() {
+        let tried = memory.tried.insert(earlier.tried.unwrap_or_default());
+        if let Err(error) = tried.rescue(state, wallet, settings).await {
+            tracing::warn!(wallet = name, %error, "the batches were not checked");
+        }
+    }
+    if queue.held.is_some()
+        && !queue.restored
+        && let Err(error) = Box::pin(end_holds(state, wallet)).await
+    {
+        tracing::warn!(wallet = name, %error, "an expired payout was not cancelled");
+    }
+    if queue.sweep.is_some() {
+        let sweeper = memory.sweeper.insert(earlier.sweeper.unwrap_or_default());
+        if let Err(error) = sweeper.run(state, wallet).await {
+            tracing::warn!(wallet = name, %error, "the status of the sweep was not stored");
+        }
+    }
+    memory
+}
+
+async fn read(state: &AppState, wallet: &OpenWallet, queue: PayoutQueue) -> Reading {
+    let backlog = reads::scope(wallet.hot().backlog(state.wallets.explorer())).await;
+    if let Err(error) = &backlog {
+        tracing::warn!(wallet = wallet.hot().name(), %error, "the waiting payments were not counted");
+    }
+    Reading {
+        queue,
+        backlog: backlog.unwrap_or_default(),
+        is_watch_only: wallet.is_watch_only(),
     }
 }
 

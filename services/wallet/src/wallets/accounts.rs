@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use serde_json::json;
 use synod_service::ApiError;
-use synod_wallet_hot::{explorer::Explorer, hot::Accounts, store::Webhook};
+use synod_wallet_hot::{explorer::Explorer, hot::Accounts, reads, store::Webhook};
 use synod_webhooks::{Batch, MAX_PENDING};
 
 use super::OpenWallet;
@@ -36,6 +36,9 @@ impl OpenWallet {
             let accounts = Accounts::new(&self.hot, explorer, finality)
                 .await
                 .map_err(of_hot)?;
+            if reads::is_unlocked() {
+                return Ok((accounts, true));
+            }
             if index.reduce_backlog(accounts).await.map_err(of_hot)? {
                 return Ok((accounts, false));
             }

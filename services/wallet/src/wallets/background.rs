@@ -7,6 +7,7 @@ use synod_wallet_hot::store::Work;
 use tokio::sync::RwLockReadGuard;
 
 use super::{OpenWallet, Wallets, WalletsError, closed::Inspected, unlocked::current_keys};
+use crate::jobs::Jobs;
 
 /// The pause between two scans of the wallet directory.
 const SCAN_INTERVAL: Duration = Duration::from_secs(30);
@@ -23,34 +24,43 @@ impl Round<'_> {
     /// Returns the next wallet, which stays open until it is dropped.
     pub(crate) async fn next(&mut self) -> Option<Arc<OpenWallet>> {
         loop {
-            let name = self.names.next()?;
-            match self.wallets.find_for(self.work, &name).await {
-                Ok(Some(wallet)) => return Some(wallet),
-                Ok(None) => {}
-                Err(error) => {
-                    tracing::warn!(wallet = name, %error, "cannot open the wallet for background work");
-                }
+            if let Ok(wallet) = self.try_next().await {
+                return wallet;
             }
         }
+    }
+
+    /// As [`Self::next`], but fails at a wallet that cannot be opened because another process holds it.
+    pub(crate) async fn try_next(&mut self) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
+        for name in self.names.by_ref() {
+            if let Some(wallet) = self.wallets.open_for(self.work, &name).await? {
+                return Ok(Some(wallet));
+            }
+        }
+        Ok(None)
     }
 }
 
 impl Wallets {
-    /// Starts a pass over the open wallets, followed by the closed ones that have this work.
+    /// Starts a pass over the wallets of [`Self::names_for`].
     pub(crate) async fn round(&self, work: Work) -> Round<'_> {
+        Round {
+            wallets: self,
+            work,
+            names: self.names_for(work).await.into_iter(),
+            _moves: None,
+        }
+    }
+
+    /// Returns the open wallets, followed by the closed ones that have this work.
+    pub(crate) async fn names_for(&self, work: Work) -> Vec<String> {
         let registry = self.registry.lock().await;
         let closed = registry
             .closed
             .iter()
             .filter(|(_, closed)| closed.work.contains(&work))
             .map(|(name, _)| name);
-        let names: Vec<String> = registry.open.keys().chain(closed).cloned().collect();
-        Round {
-            wallets: self,
-            work,
-            names: names.into_iter(),
-            _moves: None,
-        }
+        registry.open.keys().chain(closed).cloned().collect()
     }
 
     /// As [`Self::round`], for a request that must not miss a wallet, even just after the start. Renames and deletions wait
@@ -64,6 +74,21 @@ impl Wallets {
             _moves: Some(moves),
             ..self.round(work).await
         })
+    }
+
+    /// As [`Self::find_for`], but fails only if another process holds the wallet. Other errors are logged.
+    pub(crate) async fn open_for(
+        &self,
+        work: Work,
+        name: &str,
+    ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
+        match self.find_for(work, name).await {
+            Err(error) if !error.is_held() => {
+                tracing::warn!(wallet = name, %error, "cannot open the wallet for background work");
+                Ok(None)
+            }
+            result => result,
+        }
     }
 
     /// Returns a wallet that is open or has this work, without counting that as a use.
@@ -86,8 +111,11 @@ impl Wallets {
         drop(registry);
         let opened = self.find(name).await;
         let mut registry = self.registry.lock().await;
-        // After a failure, rounds skip the wallet until the next scan discovers it again.
-        registry.closed.remove(name);
+        match (&opened, registry.closed.get_mut(name)) {
+            (Err(error), Some(closed)) if error.is_held() => closed.is_held = true,
+            // After another failure, rounds skip the wallet until the next scan discovers it again.
+            _ => drop(registry.closed.remove(name)),
+        }
         if let Some(entry) = registry.open.get_mut(name) {
             entry.is_background = true;
         }
@@ -98,20 +126,26 @@ impl Wallets {
     /// chain is synced without waiting for a change; `retry` is the pause after that fails.
     pub(crate) async fn maintain(self: Arc<Self>, retry: Duration, shutdown: Shutdown) {
         let (mut unsynced, mut reported) = (BTreeSet::new(), BTreeSet::new());
+        let mut jobs = Jobs::new(1);
         while !shutdown.is_stopping() {
             match self.scan(&mut reported, &shutdown).await {
                 Ok(discovered) => unsynced.extend(discovered),
                 Err(error) => tracing::warn!(%error, "cannot read the wallet directory"),
             }
             for name in std::mem::take(&mut unsynced) {
-                if !shutdown.is_stopping()
-                    && let Err(error) = self.sync_discovered(&name).await
-                {
+                if !shutdown.is_stopping() && !jobs.has(&name) {
+                    let sync = Arc::clone(&self).sync_discovered(name.clone());
+                    jobs.start(name, sync).await;
+                }
+            }
+            jobs.settle().await;
+            for (name, result) in jobs.take_results() {
+                if let Err(error) = result {
                     tracing::warn!(wallet = name, %error, "sync failed");
                     unsynced.insert(name);
                 }
             }
-            let pause = if unsynced.is_empty() {
+            let pause = if unsynced.is_empty() && jobs.is_empty() {
                 SCAN_INTERVAL
             } else {
                 retry
@@ -121,10 +155,11 @@ impl Wallets {
                 tracing::debug!(%error, "the summaries of closed wallets were not saved");
             }
         }
+        jobs.stop().await;
     }
 
-    async fn sync_discovered(&self, name: &str) -> Result<(), WalletsError> {
-        if let Some(wallet) = self.find_for(Work::Sync, name).await? {
+    async fn sync_discovered(self: Arc<Self>, name: String) -> Result<(), WalletsError> {
+        if let Some(wallet) = self.find_for(Work::Sync, &name).await? {
             wallet.refresh(&self.explorer).await?;
         }
         Ok(())

@@ -25,6 +25,8 @@ pub(super) struct ClosedWallet {
     pub(super) version: FileVersion,
     /// Whether it was found in the directory in this state, rather than closed by this service.
     pub(super) is_discovered: bool,
+    /// Whether background work could not open it, because another process holds it.
+    pub(super) is_held: bool,
 }
 
 /// A wallet as [`Wallets::inspect`] found it.
@@ -105,6 +107,7 @@ impl Wallets {
             work: summary.work,
             version,
             is_discovered: false,
+            is_held: false,
         })
     }
 

@@ -59,3 +59,10 @@ pub enum WalletsError {
     #[error("background work failed: {0}")]
     Background(String),
 }
+
+impl WalletsError {
+    /// Returns whether another process holds the wallet's database, and the wait for it has timed out.
+    pub fn is_held(&self) -> bool {
+        matches!(self, Self::Hot(error) if error.is_held())
+    }
+}

@@ -12,7 +12,7 @@ use std::{
 
 use serde_json::Value;
 use synod_api::wallet::journal::{AppendJournal, JournalPart};
-use synod_service::atomic_file::private;
+use synod_service::atomic_file::{lock, private};
 use synod_wallet_offline::exit::{Exit, Failure};
 
 use super::{Wallets, WalletsError, blocking};
@@ -69,6 +69,9 @@ impl Wallets {
                     let message = "the position does not match the journal; read it again";
                     Err(Failure::new(Exit::Locked, "journal-changed", message).into())
                 }
+                Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                    Err(Failure::new(Exit::Timeout, crate::error::HELD, error).into())
+                }
                 Err(error) => {
                     let message = format!("cannot use {}: {error}", path.display());
                     Err(Failure::new(Exit::Internal, "test-wallet-damaged", message).into())
@@ -90,8 +93,7 @@ fn open(path: &Path) -> io::Result<File> {
     if is_new && let Some(directory) = path.parent() {
         File::open(directory)?.sync_all()?;
     }
-    file.lock()?;
-    Ok(file)
+    lock::take(file, path)
 }
 
 fn starts_line(file: &File, position: u64) -> io::Result<bool> {

@@ -14,6 +14,7 @@ use synod_wallet_core::{
     watch_only::WatchOnly,
 };
 use synod_wallet_hot::{
+    hot::HotWallet,
     manage::{data_lost_with, merge_wals},
     recovery::{FoundAccount, search},
 };
@@ -136,19 +137,23 @@ impl Wallets {
     ) -> Result<Arc<OpenWallet>, WalletsError> {
         let name = WalletName::parse(name)?;
         self.home.make()?;
-        let keys = AccountKeys::from_seed(seed, kind, 0)?;
-        let opening = WalletAccess {
-            descriptors: keys.descriptors(),
-            birthday: 0,
-            wallet_kind: WalletKind::Keys,
-            unlocked: Some(UnlockedKeys {
-                keys: Arc::new(keys),
-                keystore: None,
-                test_master_key: Xpriv::new_master(NETWORK, seed).ok(),
-                until: None,
-            }),
-        };
-        self.open_new(&name, opening).await
+        self.open_new(&name, seeded_access(seed, kind)?).await
+    }
+
+    /// As [`Self::open_from_seed`], for a start. A wallet that another process holds gives `None`, and is opened later.
+    ///
+    /// # Errors
+    /// As [`Self::open_from_seed`].
+    pub async fn add_from_seed(
+        &self,
+        name: &str,
+        seed: &[u8],
+        kind: ScriptKind,
+    ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
+        let name = WalletName::parse(name)?;
+        self.home.make()?;
+        self.open_unless_held(name.as_str(), seeded_access(seed, kind)?)
+            .await
     }
 
     /// Makes a wallet with new seed words, sealed under a passphrase, and opens it with its keys.
@@ -227,6 +232,7 @@ impl Wallets {
     /// # Errors
     /// When there is no such wallet, the name is taken, or another program uses the wallet.
     pub async fn rename(&self, name: &str, new: &str) -> Result<Arc<OpenWallet>, WalletsError> {
+        self.check_unheld(name).await?;
         let _no_backup = self.backups.lock(name).await;
         let _moving = self.moves.write().await;
         let names = self.name_locks.lock_both(name, new).await;
@@ -235,8 +241,8 @@ impl Wallets {
         let new = WalletName::parse(new)?;
         self.check_free(&registry, &new)?;
         let closed = self.take(&mut registry, name).await;
-        let moved = self.move_files(&old, &new).await;
         drop(registry);
+        let moved = self.move_files(&old, &new).await;
         let name = if moved.is_ok() { &new } else { &old };
         if let Some(opening) = closed {
             self.insert(name.as_str(), opening).await?;
@@ -264,16 +270,15 @@ impl Wallets {
                 return Err(WalletsError::Unconfirmed(lost));
             }
         }
+        self.check_unheld(name).await?;
         let _no_backup = self.backups.lock(name).await;
         let _moving = self.moves.write().await;
         let _name = self.name_locks.lock(name).await;
-        let mut registry = self.registry.lock().await;
-        let closed = self.take(&mut registry, name).await;
+        let closed = self.take(&mut *self.registry.lock().await, name).await;
         let deleted = self
             .hold_files(&known)
             .await
             .and_then(|held| Ok(self.home.delete(&held)?));
-        drop(registry);
         if let (Err(_), Some(opening)) = (&deleted, closed) {
             self.insert(name, opening).await?;
         }
@@ -284,6 +289,15 @@ impl Wallets {
     pub(crate) fn finish_moves(&self) {
         if let Err(error) = self.home.finish_moves() {
             tracing::error!(%error, "an interrupted rename or deletion of a wallet could not be finished");
+        }
+    }
+
+    /// Refuses to move a wallet that another process holds. Once closed, it could not be opened again for reads.
+    async fn check_unheld(&self, name: &str) -> Result<(), WalletsError> {
+        let (known, _) = self.require_files(name).await?;
+        match HotWallet::wait_for_lock(self.home.dir(), name).await {
+            Err(error) if error.is_held() => Err(in_use(&known).into()),
+            _ => Ok(()),
         }
     }
 
@@ -301,4 +315,19 @@ impl Wallets {
         let is_free = merge_wals(&self.home.databases(name)?).await;
         is_free.then_some(held).ok_or_else(|| in_use(name).into())
     }
+}
+
+fn seeded_access(seed: &[u8], kind: ScriptKind) -> Result<WalletAccess, WalletsError> {
+    let keys = AccountKeys::from_seed(seed, kind, 0)?;
+    Ok(WalletAccess {
+        descriptors: keys.descriptors(),
+        birthday: 0,
+        wallet_kind: WalletKind::Keys,
+        unlocked: Some(UnlockedKeys {
+            keys: Arc::new(keys),
+            keystore: None,
+            test_master_key: Xpriv::new_master(NETWORK, seed).ok(),
+            until: None,
+        }),
+    })
 }

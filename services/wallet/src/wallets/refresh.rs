@@ -11,6 +11,7 @@ use synod_wallet_hot::{
     explorer::Explorer,
     finality::Finality,
     hot::{FeedStatus, HotError, ScanExtent, SyncScope},
+    reads,
 };
 
 use super::{OpenWallet, WalletsError};
@@ -35,7 +36,8 @@ pub(super) struct SyncState {
 }
 
 impl OpenWallet {
-    /// Applies all that the node had accepted before this call, and publishes its events.
+    /// Applies all that the node had accepted before this call, and publishes its events. A read of a wallet that another
+    /// process holds goes on without that.
     ///
     /// # Errors
     /// When a request to the explorer fails.
@@ -43,7 +45,12 @@ impl OpenWallet {
         &'a self,
         explorer: &'a Explorer,
     ) -> BoxFuture<'a, Result<(), WalletsError>> {
-        Box::pin(async move { self.unless_closed(self.catch_up(explorer).await) })
+        Box::pin(async move {
+            match reads::locking(self.catch_up(explorer)).await {
+                Err(error) if error.is_held() && reads::go_unlocked() => Ok(()),
+                result => self.unless_closed(result),
+            }
+        })
     }
 
     /// Turns an error into "not found" if the wallet was unloaded, renamed or deleted meanwhile.

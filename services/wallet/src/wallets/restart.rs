@@ -112,7 +112,8 @@ impl Wallets {
             names.extend(discovered.unwrap_or_default());
         }
         for name in names {
-            if let Ok(wallet) = self.find(&name).await
+            if !self.is_held(&name).await
+                && let Ok(wallet) = self.find(&name).await
                 && is_reverted
                 && let Err(error) = wallet.announce_revert().await
             {
@@ -120,6 +121,10 @@ impl Wallets {
             }
         }
         for old in &suspended.wallets {
+            if self.is_held(&old.name).await {
+                self.retain_suspended(old).await;
+                continue;
+            }
             // After a revert the name may be unknown, or belong to other keys.
             let found = self.find(&old.name).await.ok();
             let Some(wallet) = found.filter(|new| *new.hot().descriptors() == old.descriptors)
@@ -141,6 +146,17 @@ impl Wallets {
                     log.announce_revert();
                 }
             }
+        }
+    }
+
+    /// Keeps a wallet unlocked that cannot be opened now.
+    async fn retain_suspended(&self, old: &SuspendedWallet) {
+        let access = self.read_access(&*self.registry.lock().await, &old.name);
+        if let (Ok(mut access), Some(keys)) = (access, &old.keys)
+            && access.descriptors == old.descriptors
+        {
+            access.unlocked = Some(keys.clone());
+            self.retain(&old.name, access).await;
         }
     }
 }

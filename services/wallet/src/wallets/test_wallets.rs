@@ -252,7 +252,7 @@ impl Wallets {
             return Ok(());
         };
         let seed = SeedWords::parse(words)?.seed();
-        self.open_from_seed(name, seed.as_slice(), file.kind)
+        self.add_from_seed(name, seed.as_slice(), file.kind)
             .await
             .map(drop)
     }

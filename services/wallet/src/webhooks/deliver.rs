@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::store_error;
-use crate::{OpenWallet, Wallets};
+use crate::{OpenWallet, Wallets, jobs::Jobs};
 
 /// How often open wallets are checked for messages that are due, and how often closed ones.
 const OPEN_POLL: Duration = Duration::from_secs(1);
@@ -41,12 +41,13 @@ pub(crate) fn register_gauge(metrics: &Metrics) -> Gauge {
 
 /// Delivers until shutdown.
 pub(crate) async fn deliver(wallets: Arc<Wallets>, blocked: Gauge, shutdown: Shutdown) {
-    let mut deliveries = Deliveries::default();
+    let (mut deliveries, mut lookups) = (Deliveries::default(), Jobs::new(1));
     tokio::select! {
         () = shutdown.stopping() => {}
-        Err(error) = deliveries.run(&wallets, &blocked) => tracing::error!(%error, "cannot deliver webhooks"),
+        Err(error) = deliveries.run(&wallets, &mut lookups, &blocked) => tracing::error!(%error, "cannot deliver webhooks"),
     }
     deliveries.tasks.shutdown().await;
+    lookups.stop().await;
 }
 
 #[derive(Default)]
@@ -54,10 +55,42 @@ struct Deliveries {
     tasks: JoinSet<(Key, Option<Retry>)>,
     running: HashSet<Key>,
     retries: HashMap<Key, Retry>,
+    /// The last [`blocked_seconds`] of each wallet.
+    blocked: HashMap<String, i64>,
+}
+
+/// What was found out about a wallet's webhooks.
+struct Lookup {
+    wallet: Arc<OpenWallet>,
+    /// The ids of those with pending messages.
+    pending: Vec<i64>,
+    blocked_seconds: Option<i64>,
+}
+
+async fn look_up(wallets: Arc<Wallets>, name: String, is_measured: bool) -> Option<Lookup> {
+    let wallet = wallets.open_for(Work::Webhooks, &name).await.ok()??;
+    // The wallet's syncs report a database that fails.
+    let webhooks = wallet.hot().webhooks().list().await.unwrap_or_default();
+    let pending = webhooks.iter().filter(|webhook| webhook.pending() > 0);
+    let pending = pending.map(|webhook| webhook.id).collect();
+    let blocked_seconds = match is_measured {
+        true => Some(blocked_seconds(&wallet).await),
+        false => None,
+    };
+    Some(Lookup {
+        wallet,
+        pending,
+        blocked_seconds,
+    })
 }
 
 impl Deliveries {
-    async fn run(&mut self, wallets: &Wallets, blocked: &Gauge) -> Result<(), ApiError> {
+    async fn run(
+        &mut self,
+        wallets: &Arc<Wallets>,
+        lookups: &mut Jobs<Option<Lookup>>,
+        blocked: &Gauge,
+    ) -> Result<(), ApiError> {
         wallets.webhooks.wait_for_any().await;
         let (sender, mut last_round) = (new_sender()?, Instant::now());
         loop {
@@ -65,30 +98,47 @@ impl Deliveries {
                 self.finish(result);
             }
             self.retries.retain(|_, retry| !retry.remaining().is_zero());
-            if last_round.elapsed() < CLOSED_POLL {
-                for wallet in wallets.open_with_webhooks().await {
-                    self.start(&wallet, &sender).await;
-                }
+            let is_round = last_round.elapsed() >= CLOSED_POLL;
+            let names = if is_round {
+                wallets.names_for(Work::Webhooks).await
             } else {
-                let mut round = wallets.round(Work::Webhooks).await;
-                let mut longest = 0;
-                while let Some(wallet) = round.next().await {
-                    longest = longest.max(blocked_seconds(&wallet).await);
-                    self.start(&wallet, &sender).await;
+                let open = wallets.open_with_webhooks().await;
+                open.iter().map(|it| it.hot().name().to_owned()).collect()
+            };
+            for name in &names {
+                self.start_all(lookups, &sender).await;
+                if !lookups.has(name) {
+                    let lookup = Box::pin(look_up(Arc::clone(wallets), name.clone(), is_round));
+                    lookups.start(name.clone(), lookup).await;
                 }
-                blocked.set(longest);
+            }
+            lookups.settle().await;
+            self.start_all(lookups, &sender).await;
+            if is_round {
+                self.blocked
+                    .retain(|name, it| *it > 0 && names.contains(name));
+                blocked.set(self.blocked.values().copied().max().unwrap_or(0));
                 last_round = Instant::now();
             }
             let _ = timeout(OPEN_POLL, wallets.webhooks.queued.notified()).await;
         }
     }
 
-    /// Starts a task for each of a wallet's webhooks that has pending messages and no task.
-    async fn start(&mut self, wallet: &Arc<OpenWallet>, sender: &Sender) {
-        // The wallet's syncs report a database that fails.
-        for webhook in wallet.hot().webhooks().list().await.unwrap_or_default() {
-            let key = (wallet.hot().name().to_owned(), webhook.id);
-            if webhook.pending() == 0 || !self.running.insert(key.clone()) {
+    /// Acts on the lookups that have ended.
+    async fn start_all(&mut self, lookups: &mut Jobs<Option<Lookup>>, sender: &Sender) {
+        for (name, lookup) in lookups.take_results() {
+            let Some(lookup) = lookup else { continue };
+            self.blocked
+                .extend(lookup.blocked_seconds.map(|seconds| (name, seconds)));
+            self.start(&lookup.wallet, lookup.pending, sender).await;
+        }
+    }
+
+    /// Starts a task for each of these webhooks that has none.
+    async fn start(&mut self, wallet: &Arc<OpenWallet>, pending: Vec<i64>, sender: &Sender) {
+        for id in pending {
+            let key = (wallet.hot().name().to_owned(), id);
+            if !self.running.insert(key.clone()) {
                 continue;
             }
             if self.tasks.len() >= MAX_CONCURRENT
@@ -99,7 +149,7 @@ impl Deliveries {
             let (sender, retry) = (sender.clone(), self.retries.remove(&key));
             let outbox = WalletOutbox {
                 wallet: Arc::clone(wallet),
-                id: webhook.id,
+                id,
             };
             self.tasks.spawn(async move {
                 let retry = sender.drain(&outbox, retry).await.unwrap_or_else(|error| {

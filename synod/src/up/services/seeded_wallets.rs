@@ -72,7 +72,7 @@ pub(in crate::up) async fn open(
         );
         let own = seeded::wallet_seed(seed, &name);
         let opened = wallets
-            .open_from_seed(&name, &*own, seeded::SCRIPT_KIND)
+            .add_from_seed(&name, &*own, seeded::SCRIPT_KIND)
             .await;
         opened.with_context(|| format!("the wallet {name}"))?;
         private::create_directory(&folder)
@@ -120,6 +120,10 @@ pub(in crate::up) async fn fund(
     let client = WalletClient::new(url)?.with_token(token)?;
     let mut unpaid = BTreeMap::new();
     for (name, amount) in args.wallet.iter().filter(|(_, it)| it.to_sat() > 0) {
+        let is_paid = fs::metadata(data.join(NAMES).join(name)).is_ok_and(|it| it.len() > 0);
+        if is_paid && services.wallets.is_held(name).await {
+            continue;
+        }
         let wallet = services.wallets.find(name).await?;
         match wallet.refresh(services.wallets.explorer()).await {
             // It has seen blocks, so an earlier start has paid it.

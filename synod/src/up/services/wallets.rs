@@ -8,7 +8,8 @@ use synod_api::Payout;
 use synod_api::endpoints::TokenEndpoint;
 use synod_service::DataDir;
 use synod_wallet::network::copies;
-use synod_wallet_core::keys::ScriptKind;
+use synod_wallet_core::bdk_wallet::KeychainKind;
+use synod_wallet_core::keys::{AccountKeys, ScriptKind};
 use synod_wallet_service::{self as service, Clock, Config, LocalNetwork, Wallets};
 use tokio::net::TcpListener;
 
@@ -79,11 +80,18 @@ impl WalletService {
     ) -> Result<Payout> {
         let (wallets, seed) = (&self.wallets, &network.faucet_seed);
         let faucet = wallets
-            .open_from_seed(FAUCET_WALLET, seed, ScriptKind::Wpkh)
+            .add_from_seed(FAUCET_WALLET, seed, ScriptKind::Wpkh)
             .await?;
-        let address = match &network.memory.saved.payout {
-            Some(address) => address.clone(),
-            None => faucet.hot().unused_address().await?.address.to_string(),
+        let address = match (&network.memory.saved.payout, faucet) {
+            (Some(address), _) => address.clone(),
+            (None, Some(faucet)) => faucet.hot().unused_address().await?.address.to_string(),
+            // Another process holds the wallet.
+            (None, None) => {
+                let descriptors = AccountKeys::from_seed(seed, ScriptKind::Wpkh, 0)?.descriptors();
+                descriptors
+                    .address_at(KeychainKind::External, 0)?
+                    .to_string()
+            }
         };
         seeded_wallets::open(wallets, args, data, seed).await?;
         let is_reverted = network.memory.start == Start::AfterRevert;

@@ -9,6 +9,7 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{
     amount::{format_btc, parse_fee_rate},
     bitcoin::Amount,
@@ -82,7 +83,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
     if args.dry_run || run.remaining().is_empty() {
         return Ok(Output::new(run.report(), summary(&run)));
     }
-    eprintln!("{}", sentence_for(&std::io::stderr(), &summary(&run)));
+    errln!("{}", sentence_for(&std::io::stderr(), &summary(&run)));
     run.check_fees(run.remaining().len()).map_err(failure)?;
     let result = match &args.output {
         Some(path) => draft(&mut run, path).await,
@@ -112,7 +113,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
         Err(error) if report.transactions.is_empty() && report.psbts.is_empty() => Err(error),
         Err(error) => {
             if let Some(rest) = rest {
-                eprintln!("warning: {rest}");
+                errln!("warning: {rest}");
             }
             Err(error.with_output(json!(report), text))
         }
@@ -205,7 +206,7 @@ async fn has_next(
     }
     let done = report.transactions.len() + report.psbts.len();
     if done > 0 {
-        eprintln!(
+        errln!(
             "{done} of {} transactions",
             done + report.remaining_transactions
         );

@@ -4,6 +4,7 @@ mod spend;
 mod status;
 
 use clap::{Args, Subcommand};
+use synod_service::errln;
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::Transaction,
@@ -126,7 +127,7 @@ async fn fund(hot: &HotSession, args: &FundArgs) -> Result<Output, Failure> {
     }
     if hot.session.yes {
         // The terms are shown in any case: the address does not reveal them.
-        eprintln!("{}", order.notes.join("\n"));
+        errln!("{}", order.notes.join("\n"));
     }
     payment_output(&submission.pay().await?.0)
 }

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{
     keystore::Keystore,
     labels::{LabelKind, normal_reference},
@@ -138,13 +139,13 @@ pub(crate) fn take_sealed(session: &Session, name: &WalletName, keystore: &mut K
     let taken = block_in_place(|| Handle::current().block_on(take(session, name, keystore)));
     match taken {
         Ok(0) => {}
-        Ok(count) => eprintln!(
+        Ok(count) => errln!(
             "note: {} migrated from the keystore to the wallet database, where no password is needed",
             counted(count, "label")
         ),
         // The command continues; the next command tries again.
         Err(error) => {
-            eprintln!("warning: could not migrate the keystore's labels: {error}");
+            errln!("warning: could not migrate the keystore's labels: {error}");
         }
     }
 }
@@ -173,7 +174,7 @@ async fn take(
         .await?;
     let count = wallet.take_sealed_labels(keystore).await?;
     for notice in wallet.take_notices().await {
-        eprintln!("warning: {notice}");
+        errln!("warning: {notice}");
     }
     wallet.close().await;
     Ok(count)

@@ -4,6 +4,7 @@ use std::io::IsTerminal as _;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{amount::format_btc, bitcoin::OutPoint, text::counted};
 use synod_wallet_hot::{
     holdings::Holdings,
@@ -212,7 +213,7 @@ pub(crate) async fn sync(hot: &HotSession, args: &SyncArgs) -> Result<Output, Fa
     wallet.sync(&hot.explorer, scope).await.map_err(failure)?;
     let scan = wallet.scan_extent(gap).await.map_err(failure)?;
     if !hot.as_json && (is_scan || gap > synod_wallet_core::wallet::LOOKAHEAD) {
-        eprintln!(
+        errln!(
             "scanned {} receiving addresses, and stopped after {gap} unused ones in a row (the gap limit)",
             scan.address_count
         );

@@ -1,6 +1,7 @@
 //! Account discovery for `create --recover`.
 
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{amount::format_btc, keys::ScriptKind, mnemonic::SeedWords, text::counted};
 use synod_wallet_hot::{
     hot::{HotError, HotWallet},
@@ -25,9 +26,9 @@ pub(crate) async fn look(
         return Ok(None);
     }
     let search = search(&hot.explorer, words).await.map_err(search_failure)?;
-    eprintln!("{}: {}", hot.local.name, reach_text(&search));
+    errln!("{}: {}", hot.local.name, reach_text(&search));
     for found in &search.found {
-        eprintln!("found: {}", found_text(found));
+        errln!("found: {}", found_text(found));
     }
     Ok(Some(search))
 }

@@ -109,9 +109,11 @@ pub(crate) async fn run(
     let listener = bind_option("--listen", listen)
         .await
         .map_err(|e| Failure::new(Exit::Usage, "listen", e))?;
-    let wallets = service::open_wallets(&config)
-        .await
-        .map_err(|e| broken(&e))?;
+    let stopped = Output::new(json!({"stopped": true}), String::new());
+    let wallets = tokio::select! {
+        opened = service::open_wallets(&config) => opened.map_err(|e| broken(&e))?,
+        () = shutdown.stopping() => return Ok(stopped),
+    };
     let token = config.data_dir.join(TOKEN_FILE);
     // With port 0 the system has chosen one.
     let address = listener.local_addr().unwrap_or(listen);
@@ -120,5 +122,5 @@ pub(crate) async fn run(
     // Closing moves the newest changes from each WAL into its database.
     wallets.close().await;
     ended.map_err(|e| broken(&e))?;
-    Ok(Output::new(json!({"stopped": true}), String::new()))
+    Ok(stopped)
 }

@@ -5,6 +5,7 @@ mod status;
 mod withdraw_all;
 
 use clap::{Args, Subcommand};
+use synod_service::errln;
 use synod_service::help::percent_in;
 use synod_wallet_core::{
     amount::{parse_amount, parse_fee_rate},
@@ -238,7 +239,7 @@ pub(crate) async fn run(hot: &HotSession, command: StakeCommand) -> Result<Outpu
         .await
         .map_err(failure)?;
     if let Some(risk) = risk.filter(|_| args.submit.dry_run || !hot.session.yes) {
-        eprintln!("{risk}");
+        errln!("{risk}");
     }
     let submission = Submission {
         hot,

@@ -6,6 +6,7 @@ mod verify;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::hashes::sha256,
@@ -84,7 +85,7 @@ async fn stamp(hot: &HotSession, args: &StampArgs) -> Result<Output, Failure> {
     let overrides = args.submit.allow.overrides();
     let mut order = Order::of_data(batch.root()[..].to_vec(), fee_rate, overrides);
     if !hot.session.yes {
-        eprintln!("Stamping {count}; the Merkle root is {}.", batch.root());
+        errln!("Stamping {count}; the Merkle root is {}.", batch.root());
     }
     order.request.label = Some(format!("timestamp of {count}"));
     let submission = Submission {

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::psbt::{Finding, Overrides, PsbtError, Review};
 use synod_wallet_hot::{
     hot::{HotWallet, Order, Paid, Prepared, Preview},
@@ -169,7 +170,7 @@ impl Submission<'_> {
                 return Ok((paid, notes));
             }
             if !self.hot.session.yes {
-                eprintln!(
+                errln!(
                     "The wallet has changed and this transaction is no longer valid. It was not signed."
                 );
             }
@@ -181,7 +182,7 @@ impl Submission<'_> {
 
     fn review(&self, preview: &Preview) -> Result<(), Failure> {
         for warning in cancellations(preview) {
-            eprintln!("warning: {warning}");
+            errln!("warning: {warning}");
         }
         let question = match self.order.request.purpose {
             Purpose::Amendment {

@@ -73,6 +73,7 @@ fn wallet_errors_keep_their_codes() {
             (E::ChainFull, "wallet-busy", 8, 503),
             (E::RetryUnsafe(txid()), "payment-undecided", 5, 503),
             (E::Lock(ErrorKind::NotFound.into()), "wallet-closed", 1, 503),
+            (E::Lock(ErrorKind::TimedOut.into()), "wallet-held", 8, 503),
             (E::Lock(ErrorKind::Other.into()), "wallet-lock", 1, 500),
             (E::RequestMismatch, "request-id-taken", 5, 409),
             (E::RequestInUse(txid()), "request-id-taken", 5, 409),

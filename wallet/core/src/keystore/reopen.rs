@@ -38,7 +38,7 @@ impl Keystore {
             header: sealed.header,
             key: key.0.clone(),
             payload,
-            _lock: lock,
+            lock: Some(lock),
         };
         keystore.check_descriptors()?;
         Ok(keystore)

@@ -6,13 +6,13 @@ use sqlx::{
     ConnectOptions as _, Connection as _, SqliteConnection,
     sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous},
 };
-use synod_service::atomic_file::{AtomicFile, Mode, private, with_suffix};
+use synod_service::atomic_file::{AtomicFile, Mode, lock, private, with_suffix};
 use tokio::{
     sync::OnceCell,
     time::{Instant, sleep},
 };
 
-use super::{BUSY_TIMEOUT, Store, StoreError, make_private, schema::SCHEMA, wal};
+use super::{Store, StoreError, make_private, schema::SCHEMA, wal};
 
 /// The capacity of the channels to and from the connection's thread. It pauses whenever that of the rows is full.
 const CHANNEL_CAPACITY: usize = 4096;
@@ -72,7 +72,7 @@ fn options(path: &Path) -> SqliteConnectOptions {
         .pragma("temp_store", "MEMORY")
         .row_buffer_size(CHANNEL_CAPACITY)
         .command_buffer_size(CHANNEL_CAPACITY)
-        .busy_timeout(BUSY_TIMEOUT)
+        .busy_timeout(lock::TIMEOUT)
 }
 
 async fn create(path: &Path) -> Result<(), StoreError> {

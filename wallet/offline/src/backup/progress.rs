@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use synod_cli_output::errln;
+
 use crate::exit::Failure;
 
 const MIB: u64 = 1024 * 1024;
@@ -38,7 +40,7 @@ impl Progress {
 
     /// Reports on standard error.
     pub fn on_stderr() -> Self {
-        Self::new(|line| eprintln!("{line}"))
+        Self::new(|line| errln!("{line}"))
     }
 
     /// Begins a step of this many bytes.

@@ -7,6 +7,7 @@ use std::{io::Write as _, path::PathBuf};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use synod_atomic_file::private;
+use synod_cli_output::errln;
 use synod_wallet_core::{
     contract::{AccountKey, ContractFile, MAX_CONTRACT_FILE_BYTES, Secret},
     descriptors::Descriptors,
@@ -106,7 +107,7 @@ pub fn read_contract(file: &str) -> Result<ContractFile, Failure> {
 pub fn open_contract(session: &Session, file: &str) -> Result<ContractFile, Failure> {
     let file = read_contract(file)?;
     for warning in record(session, &file) {
-        eprintln!("warning: {warning}");
+        errln!("warning: {warning}");
     }
     Ok(file)
 }

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use synod_cli_output::errln;
 use synod_wallet_core::{
     message::{self, MAX_MESSAGE_BYTES, MessageError},
     text::decode,
@@ -82,7 +83,7 @@ impl TextArgs {
             _ => "-",
         };
         if name == "-" && is_interactive() {
-            eprintln!("Type the message, then press Ctrl-D on an empty line:");
+            errln!("Type the message, then press Ctrl-D on an empty line:");
         }
         // Twice as many bytes in UTF-16.
         let bytes = read_input(name, 2 * MAX_MESSAGE_BYTES + 4)?;

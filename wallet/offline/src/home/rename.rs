@@ -4,14 +4,13 @@
 //! process completes the intents that it finds, so after a crash a wallet is complete under one name, or deleted.
 
 use std::{
-    fs::{self, File, TryLockError},
+    fs::{self, File},
     io::{self, ErrorKind},
     os::unix::fs::MetadataExt,
     path::PathBuf,
-    time::{Duration, Instant},
 };
 
-use synod_atomic_file::private;
+use synod_atomic_file::{lock, private};
 use synod_wallet_core::keystore::create_private_file;
 
 use super::{
@@ -44,9 +43,6 @@ const RENAME: &str = ".rename";
 const DELETE: &str = ".delete";
 /// Endings of the hidden files beside a wallet: its locks, and the notes of an interrupted rename or deletion.
 pub const HIDDEN_ENDINGS: [&str; 3] = [".lock", RENAME, DELETE];
-/// The longest wait for another program that works on the wallet.
-const LOCK_WAIT: Duration = Duration::from_secs(10);
-const LOCK_PAUSE: Duration = Duration::from_millis(20);
 
 /// The exclusive right to a wallet's files: no other program opens them.
 #[derive(Debug)]
@@ -61,10 +57,10 @@ impl Home {
     /// # Errors
     /// [`Exit::Refused`] when another program works on it for more than ten seconds.
     pub fn hold(&self, name: &WalletName) -> Result<WalletLock, Failure> {
-        let locks = LOCKS.map(|ending| self.lock(name, ending));
+        let locks = LOCKS.iter().map(|ending| self.lock(name, ending));
         Ok(WalletLock {
             name: name.clone(),
-            _locks: locks.into_iter().collect::<Result<_, _>>()?,
+            _locks: locks.collect::<Result<_, _>>()?,
         })
     }
 
@@ -233,17 +229,10 @@ impl Home {
     fn lock(&self, name: &WalletName, ending: &str) -> Result<File, Failure> {
         let path = self.hidden(name, ending);
         let file = private::open_or_create(&path).map_err(|error| self.broken(&error))?;
-        let since = Instant::now();
-        loop {
-            match file.try_lock() {
-                Ok(()) => return Ok(file),
-                Err(TryLockError::Error(error)) => return Err(self.broken(&error)),
-                Err(TryLockError::WouldBlock) if since.elapsed() > LOCK_WAIT => {
-                    return Err(in_use(name));
-                }
-                Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),
-            }
-        }
+        lock::take(file, &path).map_err(|error| match error.kind() {
+            ErrorKind::TimedOut => in_use(name),
+            _ => self.broken(&error),
+        })
     }
 
     fn hidden(&self, name: &WalletName, ending: &str) -> PathBuf {
@@ -360,7 +349,10 @@ mod tests {
         let held = home.hold(&name("shop")).expect("held");
         let path = home.dir().join(".shop.wallet.lock");
         let other = File::open(&path).expect("a lock file");
-        assert!(matches!(other.try_lock(), Err(TryLockError::WouldBlock)));
+        assert!(matches!(
+            other.try_lock(),
+            Err(fs::TryLockError::WouldBlock)
+        ));
         drop(held);
         assert!(other.try_lock().is_ok());
     }

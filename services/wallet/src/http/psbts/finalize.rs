@@ -98,7 +98,7 @@ async fn complete(state: &AppState, signed: &mut Psbt) -> Result<(), ApiError> {
     let mut round = state.wallets.complete_round(work).await?;
     while let Some(wallet) = round.next().await {
         // The round includes unrelated wallets. What stays missing is reported by the caller.
-        if let Err(error) = wallet.hot().restore(signed).await {
+        if let Err(error) = synod_wallet_hot::reads::scope(wallet.hot().restore(signed)).await {
             tracing::debug!(wallet = wallet.hot().name(), %error, "a PSBT was not completed");
         }
     }
@@ -114,13 +114,16 @@ async fn broadcast(
     let explorer = state.wallets.explorer();
     let work = Work::Psbt(unsigned_txid(transaction.clone()));
     let mut round = state.wallets.complete_round(work).await?;
-    while let Some(wallet) = round.next().await {
+    while let Some(wallet) = round.try_next().await? {
         let checked =
             wallet
                 .hot()
                 .check_psbt(transaction, Some(explorer), wallet.refresh(explorer));
-        // The round includes unrelated wallets, whose failures must not stop the broadcast.
-        if let Err(error @ HotError::MaybePaid(_)) = Box::pin(checked).await {
+        // The round includes unrelated wallets, whose failures must not stop the broadcast. Only a wallet that has made
+        // the PSBT needs its lock for the check.
+        if let Err(error) = Box::pin(checked).await
+            && (error.is_held() || matches!(error, HotError::MaybePaid(_)))
+        {
             return Err(of_hot(error));
         }
         timelocks

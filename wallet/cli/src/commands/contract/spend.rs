@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{
     amount::parse_fee_rate,
     bitcoin::Psbt,
@@ -309,7 +310,7 @@ fn sign(
         let (signed, warnings) = offline::sign(&hot.session, draft.psbt, approval)?;
         return Ok((signed.psbt, warnings));
     }
-    eprintln!("{}", render(&hot.session, &review(hot, &draft)?));
+    errln!("{}", render(&hot.session, &review(hot, &draft)?));
     Ok((draft.psbt, Vec::new()))
 }
 

@@ -12,6 +12,7 @@ use synod_api::records::{
     Consistency, FullRecord, Record, RecordHistoryQuery, RecordListQuery, RecordListing,
     RecordPage, RecordQuery,
 };
+use synod_service::errln;
 use synod_wallet_core::text::displayable;
 use synod_wallet_hot::records::check_key;
 use synod_wallet_offline::{
@@ -144,7 +145,7 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
     }
     if !hot.as_json {
         let (state, writer) = (word(record.state), displayable(&record.writer));
-        eprintln!("{state}: version {} by {writer}", record.version);
+        errln!("{state}: version {} by {writer}", record.version);
     }
     let text = match args.print_version {
         true => record.version.to_string(),

@@ -5,6 +5,7 @@ use std::{io::Write as _, time::Duration};
 use clap::Args;
 use serde_json::{Value, json};
 use synod_api::records::{RecordChanges, RecordWatchQuery};
+use synod_service::errln;
 use synod_wallet_core::text::displayable;
 use synod_wallet_offline::{
     exit::{Exit, Failure},
@@ -92,7 +93,7 @@ async fn next_page(
         match response.map_err(failure) {
             Err(error) if matches!(error.exit(), Exit::Unreachable | Exit::Timeout) => {
                 if !has_warned {
-                    eprintln!("warning: reconnecting: {}", displayable(error.message()));
+                    errln!("warning: reconnecting: {}", displayable(error.message()));
                 }
                 has_warned = true;
                 tokio::time::sleep(RETRY_DELAY).await;

@@ -3,6 +3,7 @@
 use std::pin::pin;
 
 use serde_json::json;
+use synod_service::errln;
 use synod_wallet_core::{
     bitcoin::FeeRate,
     psbt::{MAX_BATCH_PSBTS, Overrides, Review},
@@ -93,7 +94,7 @@ pub(super) async fn draft(
         .await
         .map_err(failure)?;
     let output = if all {
-        eprintln!("{}", render_batch(&hot.session, &reviews));
+        errln!("{}", render_batch(&hot.session, &reviews));
         let fee_sat: u64 = reviews.iter().filter_map(|review| review.fee_sat).sum();
         batch_output(
             reviews.iter().map(Review::psbt),

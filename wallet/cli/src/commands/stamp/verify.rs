@@ -8,6 +8,7 @@ use std::{
 
 use clap::Args;
 use serde_json::{Value, json};
+use synod_service::errln;
 use synod_wallet_core::{
     bitcoin::TxMerkleNode,
     dates::utc,
@@ -90,7 +91,7 @@ pub(super) async fn run(hot: &HotSession, args: &VerifyArgs) -> Result<Output, F
     match report(&checked, args) {
         Ok(output) => Ok(output.warn_all(warnings)),
         Err(failure) => {
-            warnings.for_each(|warning| eprintln!("warning: {}", displayable(&warning)));
+            warnings.for_each(|warning| errln!("warning: {}", displayable(&warning)));
             if failure.exit() == Exit::Timeout
                 && let Some(cause) = crate::commands::obstacle::find(hot, false).await
             {

@@ -178,7 +178,11 @@ impl HotWallet {
                 Err(_) => explorer = None,
             }
         }
-        self.store.insert_reported_fees(&new).await?;
+        match self.store.insert_reported_fees(&new).await {
+            // The next read requests them again.
+            Err(error) if error.is_held() => {}
+            stored => stored?,
+        }
         Ok(explorer.is_some())
     }
 }

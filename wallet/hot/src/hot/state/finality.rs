@@ -6,6 +6,7 @@ use crate::{
     explorer::Explorer,
     finality::Finality,
     hot::{HotError, HotWallet},
+    reads,
     store::summaries::Summaries,
 };
 
@@ -39,6 +40,10 @@ impl HotWallet {
         explorer: &Explorer,
     ) -> Result<Finality, HotError> {
         let stored = self.store.finality().await?;
+        if reads::is_unlocked() {
+            // A new height would have to be stored before it is reported.
+            return Ok(stored);
+        }
         if let Some((height, _)) = self.newly_final(reported, stored).await?
             && let Some(block) = self.store.block_up_to(height).await?
         {

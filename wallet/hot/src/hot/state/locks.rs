@@ -2,6 +2,8 @@
 //!
 //! The *turn* is held from coin selection to the result of the broadcast. The *state lock* is held while the wallet is read or
 //! changed, and never during a request to the explorer. An operation that needs both takes the turn first.
+//!
+//! A wait for another process fails after [`lock::TIMEOUT`], except in [`reads`].
 
 mod recent;
 
@@ -15,16 +17,20 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use synod_service::atomic_file::private;
+use synod_service::atomic_file::{lock, private};
 use synod_wallet_core::{
     bitcoin::OutPoint,
     wallet::{ChangeSet, Conflicts, Wallet},
 };
-use tokio::sync::MutexGuard;
+use tokio::{
+    sync::{MutexGuard, oneshot},
+    time::timeout,
+};
 
 pub use self::recent::RecentWallet;
 use crate::{
     hot::{Extent, HotError, HotWallet, funds::coins::CoinOrder, load},
+    reads,
     store::Status,
 };
 
@@ -92,7 +98,8 @@ impl View for RecentWallet {
 
 /// A wallet that no other operation can use meanwhile.
 pub(in crate::hot) struct LockedWallet<'a, V = Wallet> {
-    _file: File,
+    /// `None` in a read while another process holds the wallet.
+    _file: Option<File>,
     view: PhantomData<V>,
     pub(in crate::hot) state: MutexGuard<'a, State>,
     /// Whether a payment was a draft, unsent or tracked when the lock was taken.
@@ -194,7 +201,10 @@ impl HotWallet {
     ) -> BoxFuture<'_, Result<LockedWallet<'_, V>, HotError>> {
         Box::pin(async move {
             let mut state = self.state.lock().await;
-            let file = lock_file(&self.lock_path).await?;
+            let file = match lock_file(&self.lock_path).await {
+                Err(error) if error.is_held() && reads::go_unlocked() => None,
+                locked => Some(locked?),
+            };
             let Status {
                 revision,
                 checkpoint_height,
@@ -267,6 +277,34 @@ impl HotWallet {
         }))
     }
 
+    /// Waits until no other process holds the wallet's locks, or is in the middle of a write.
+    ///
+    /// # Errors
+    /// One that [`HotError::is_held`] after the timeout; when the database fails.
+    pub async fn check_free(&self) -> Result<(), HotError> {
+        let state = async {
+            let _guard = self.state.lock().await;
+            wait_until_free(&self.lock_path).await
+        };
+        let turn = async {
+            // A spend of this process reports the wait itself.
+            match self.turn.try_lock() {
+                Ok(_guard) => wait_until_free(&self.turn_path()).await,
+                Err(_) => Ok(()),
+            }
+        };
+        let (state, turn, store) = tokio::join!(state, turn, self.store.check_free());
+        state.and(turn).and(store.map_err(HotError::from))
+    }
+
+    /// Waits until the state lock of a wallet is free, without opening the wallet.
+    ///
+    /// # Errors
+    /// One that [`HotError::is_held`] after the timeout.
+    pub async fn wait_for_lock(directory: &Path, name: &str) -> Result<(), HotError> {
+        wait_until_free(&lock_path(directory, name)).await
+    }
+
     /// Returns the lock file of the turn. It has this name because earlier releases lock it for writes of records.
     fn turn_path(&self) -> PathBuf {
         self.lock_path
@@ -274,13 +312,22 @@ impl HotWallet {
     }
 }
 
-/// Takes a lock file; if another process holds it, this waits on the blocking pool.
+impl HotError {
+    /// Returns whether another process holds the wallet, and the wait for it has timed out.
+    pub fn is_held(&self) -> bool {
+        self.code() == "wallet-held"
+    }
+}
+
+/// Returns the file of a wallet's state lock.
+pub(in crate::hot) fn lock_path(directory: &Path, name: &str) -> PathBuf {
+    directory.join(format!(".{name}.sqlite.lock"))
+}
+
+/// Takes a lock file.
 pub(in crate::hot) async fn lock_file(path: &Path) -> Result<File, HotError> {
     let locked = async {
-        let mut file = private::open_or_create(path)?;
-        if file.try_lock().is_err() {
-            file = tokio::task::spawn_blocking(move || file.lock().map(|()| file)).await??;
-        }
+        let file = take(private::open_or_create(path)?, path).await?;
         // Another program may have renamed or deleted the wallet while this one waited.
         match file.metadata()?.nlink() {
             0 => Err(io::ErrorKind::NotFound.into()),
@@ -288,4 +335,26 @@ pub(in crate::hot) async fn lock_file(path: &Path) -> Result<File, HotError> {
         }
     };
     locked.await.map_err(HotError::Lock)
+}
+
+async fn wait_until_free(path: &Path) -> Result<(), HotError> {
+    match File::open(path) {
+        Ok(file) => take(file, path).await.map(drop).map_err(HotError::Lock),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(HotError::Lock(error)),
+    }
+}
+
+/// As [`lock::take`], without blocking the thread.
+async fn take(file: File, path: &Path) -> io::Result<File> {
+    if lock::try_take(&file)? {
+        return Ok(file);
+    }
+    let (sender, mut receiver) = oneshot::channel();
+    let pending = lock::request(file, path, move |locked| drop(sender.send(locked)))?;
+    loop {
+        if let Ok(locked) = timeout(pending.remaining()?, &mut receiver).await {
+            return locked.map_err(io::Error::other)?;
+        }
+    }
 }

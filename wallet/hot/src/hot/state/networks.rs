@@ -104,7 +104,7 @@ impl HotWallet {
         Box::pin(async move {
             let reported = source.reported().await;
             let path = Store::path(directory, name);
-            let lock_path = directory.join(format!(".{name}.sqlite.lock"));
+            let lock_path = super::locks::lock_path(directory, name);
             let lock = lock_file(&lock_path).await?;
             let is_new = !path.exists();
             let main = Store::open(&path, descriptors, birthday, clock).await?;

@@ -6,6 +6,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
+use synod_cli_output::errln;
 use synod_wallet_core::{
     amount::format_btc,
     bitcoin::Psbt,
@@ -138,7 +139,7 @@ fn approve(
     reviews: Vec<Review>,
 ) -> Result<Vec<ApprovedPsbt>, Failure> {
     let overrides = args.allow.overrides();
-    eprintln!("{}", render_batch(session, &reviews));
+    errln!("{}", render_batch(session, &reviews));
     let mut refusals = reviews.iter().map(|review| review.refusals(overrides));
     if let Some(refusals) = refusals.find(|found| !found.is_empty()) {
         return Err(PsbtError::Refused(refusals).into());

@@ -1,6 +1,7 @@
 //! `psbt sign --signer`: reviews a PSBT and signs it on a hardware signer.
 
 use serde_json::json;
+use synod_cli_output::errln;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction, bip32::Fingerprint},
     descriptors::Descriptors,
@@ -111,7 +112,7 @@ pub(super) fn sign(
         approval.chain_state.revealed,
         |review| {
             warnings = approval.check(session, &mut review.clone())?;
-            eprintln!("Compare and confirm on the device.");
+            errln!("Compare and confirm on the device.");
             Ok(())
         },
     )?;

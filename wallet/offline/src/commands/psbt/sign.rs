@@ -1,6 +1,7 @@
 //! `psbt sign`: reviews, confirms and signs a PSBT, and records it before the signature is returned.
 
 use serde_json::json;
+use synod_cli_output::errln;
 use synod_wallet_core::{
     bitcoin::Psbt,
     keystore::{Keystore, Revealed},
@@ -160,7 +161,7 @@ impl Approval {
         super::name_paid_wallets(session, std::slice::from_mut(review));
         let refusals = review.refusals(self.allow.overrides());
         if !refusals.is_empty() {
-            eprintln!("{}", render_prompt(session, review));
+            errln!("{}", render_prompt(session, review));
             return Err(PsbtError::Refused(refusals).into());
         }
         ask(session, review, self.is_stdin_taken, "Sign this?")?;
@@ -190,7 +191,7 @@ pub fn ask(
         || review.record_operation.is_some()
         || review.fee_bump.is_some()
     {
-        eprintln!("{}", render_prompt(session, review));
+        errln!("{}", render_prompt(session, review));
     }
     if is_prompted(session, is_stdin_taken) {
         confirm(question)

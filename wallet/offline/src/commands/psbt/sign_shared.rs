@@ -1,6 +1,7 @@
 //! `psbt sign` for a multisig wallet, with its signers' keystores in this directory.
 
 use serde_json::json;
+use synod_cli_output::errln;
 use synod_wallet_core::{
     bitcoin::Psbt,
     descriptors::Descriptors,
@@ -43,7 +44,7 @@ pub(super) fn run(
     let is_complete = psbt::finalize(signed.psbt.clone()).is_ok();
     let (name, signers) = (shared.public.name.as_str(), unlocked.names.join(", "));
     let standing = missing_text(missing, is_complete);
-    eprintln!("signed for '{name}' with the keys of {signers}; {standing}");
+    errln!("signed for '{name}' with the keys of {signers}; {standing}");
     if args.require_complete && !is_complete {
         return Err(Failure::new(Exit::Incomplete, "psbt-incomplete", standing));
     }
