@@ -254,7 +254,7 @@ fn to_output(network: &Services, mut data: Value, text: String) -> CommandOutput
     CommandOutput::new(data, format!("left out: {reasons}; {text}"))
 }
 
-/// Checks that the explorer shows a block on the active chain, where it is on this side of a partition.
+/// Checks that the explorer shows a block on the active chain, where it is on this side of a partition and follows its node.
 async fn check_explorer(network: &Services, hash: HashHex) -> Result<(), Pending> {
     if !network.has_explorer {
         return Ok(());
@@ -264,6 +264,7 @@ async fn check_explorer(network: &Services, hash: HashHex) -> Result<(), Pending
         Err(error) if error.status() != Some(404) => {
             Err(format!("the explorer does not respond: {error}"))
         }
+        _ if network.explorer_keeps_chain().await => Ok(()),
         _ => Err(format!("the explorer does not show block {hash}")),
     }
 }

@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use synod_api::control::NetworkNodes;
+use synod_explorer::ExplorerHandle;
 
 use super::network::Services;
 
@@ -20,7 +21,11 @@ pub(crate) trait LocalNodes: Send + Sync {
 
 /// A handle; clones refer to the same network.
 #[derive(Clone, Default)]
-pub(crate) struct LocalNetwork(Arc<Mutex<State>>);
+pub(crate) struct LocalNetwork {
+    state: Arc<Mutex<State>>,
+    /// None outside the network's process, and beside its steps.
+    pub(super) explorer: Option<ExplorerHandle>,
+}
 
 #[derive(Default)]
 struct State {
@@ -30,6 +35,13 @@ struct State {
 }
 
 impl LocalNetwork {
+    pub(crate) fn new(explorer: ExplorerHandle) -> Self {
+        Self {
+            state: Arc::default(),
+            explorer: Some(explorer),
+        }
+    }
+
     /// Registers the nodes of services that have just started.
     pub(crate) fn set_nodes(&self, nodes: Arc<dyn LocalNodes>) {
         *self.lock() = State {
@@ -56,7 +68,7 @@ impl LocalNetwork {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -75,6 +75,12 @@ impl NetworkArgs {
         }
     }
 
+    /// Makes waits include an explorer that keeps another chain, because a step may end that meanwhile.
+    pub(crate) fn beside_steps(mut self) -> Self {
+        self.local.explorer = None;
+        self
+    }
+
     /// Prints a note on standard error at once, while the command is still running.
     pub(super) fn note(&self, text: &str) {
         if self.is_typed {

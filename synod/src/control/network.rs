@@ -4,11 +4,13 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::Duration;
 
+use reqwest::Method;
 use synod_api::control::{NetworkNodes, NodeState};
 use synod_api::endpoints::{AllEndpoints, CompatEndpoints, EndpointsFile, TokenEndpoint};
 use synod_api::{ClientError, ControlClient, ExplorerClient, MinerClient, NodeClient};
 use synod_chainspec::EngineKind;
-use tokio::time::timeout;
+use synod_explorer::ExplorerHandle;
+use tokio::time::{sleep, timeout};
 
 use super::LocalNetwork;
 use super::locate::{NetworkArgs, START_ONE};
@@ -19,6 +21,10 @@ use crate::process::{NetworkProcess, Notice};
 
 /// How long a process that ends may take from closing its ports to closing its control socket.
 const CLOSING: Duration = Duration::from_secs(5);
+/// How long a process may take to report its state.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often a command that waits for a step checks that the network responds.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A node of the network.
 #[derive(Clone)]
@@ -102,6 +108,21 @@ impl RunningNetwork {
         match network.services.refresh_states().await {
             Ok(()) => Ok(network),
             Err(failure) => Err(network.stopped_or(failure).await),
+        }
+    }
+
+    /// Waits until the network no longer responds, as when its process is suspended.
+    pub(super) async fn unresponsive(&self) -> Failure {
+        loop {
+            sleep(PROBE_INTERVAL).await;
+            if let Ok(control) = self.services.control() {
+                let probe = control.call(Method::GET, "/health/live", None, None);
+                if let Err(_) | Ok(Err(ClientError::Timeout)) =
+                    timeout(RESPONSE_TIMEOUT, probe).await
+                {
+                    return unresponsive(&self.services.place);
+                }
+            }
         }
     }
 
@@ -261,6 +282,24 @@ impl Services {
         Ok(node.client)
     }
 
+    /// Returns whether the explorer keeps final blocks that its node lacks, and so shows none of that node's. This is for steps: no
+    /// other step can reconnect the nodes while one of them waits.
+    pub(super) async fn explorer_keeps_chain(&self) -> bool {
+        let held = self
+            .local
+            .explorer
+            .as_ref()
+            .and_then(ExplorerHandle::held_tip);
+        let (Some(tip), Ok(node)) = (held, self.first_node()) else {
+            return false;
+        };
+        // The explorer may not have noticed yet that its node has caught up.
+        match node.block(tip).await {
+            Ok(block) => block.header.confirmations == 0,
+            Err(error) => error.status() == Some(404),
+        }
+    }
+
     /// Returns whether the network is permissioned.
     pub(super) fn has_members(&self) -> bool {
         synod_registry::find(&self.endpoints.engine).is_some_and(|it| it.has_members)
@@ -378,16 +417,26 @@ impl Services {
 
 /// Connects to the network of a data directory, and reads its endpoints when it is ready.
 async fn wait_until_ready(data: &Path) -> Result<(Liveness, AllEndpoints), Failure> {
-    let mut process = connect(data).await?;
+    let place = Place::Directory(data.to_owned());
+    let (mut process, mut has_responded) = (connect(data).await?, false);
     loop {
-        match process.next().await {
-            Some(Notice::Ready) => {
+        match timeout(RESPONSE_TIMEOUT, process.next()).await {
+            Ok(Some(Notice::Ready)) => {
                 return Ok((Liveness::Process(process), read_all_endpoints(data)?));
             }
-            Some(_) => {}
-            None => return Err(stopped(&Place::Directory(data.to_owned()))),
+            Ok(Some(_)) => has_responded = true,
+            Ok(None) => return Err(stopped(&place)),
+            // A start may take long, but each new connection gets the state at once.
+            Err(_) if has_responded => (process, has_responded) = (connect(data).await?, false),
+            Err(_) => return Err(unresponsive(&place)),
         }
     }
+}
+
+fn unresponsive(place: &Place) -> Failure {
+    let message = format!("the network {place} does not respond");
+    Failure::new(Exit::Unreachable, "unresponsive", message)
+        .hint("if its process is suspended, continue it, as with the signal SIGCONT")
 }
 
 /// Connects to the process that runs the network of a data directory.

@@ -4,12 +4,13 @@ use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use synod_api::Problem;
+use synod_api::problem::code;
 
 use super::NetworkArgs;
 use super::network::RunningNetwork;
 use crate::failure::{Exit, Failure};
 
-/// Sends a request to a route under `/control/v1`, without a timeout: steps have their own.
+/// Sends a request to a route under `/control/v1`, for as long as the network responds: steps have their own timeouts.
 ///
 /// # Errors
 /// No network runs, or the step has failed.
@@ -50,7 +51,11 @@ pub(super) async fn request_with_key<T: DeserializeOwned>(
         }
         response.json().await.map(Err)
     };
-    match exchange.await {
+    let outcome = tokio::select! {
+        outcome = exchange => outcome,
+        failure = network.unresponsive() => return Err(failure),
+    };
+    match outcome {
         Ok(outcome) => outcome.map_err(to_failure),
         Err(error) => {
             let failure =
@@ -66,6 +71,7 @@ fn to_failure(problem: Problem) -> Failure {
         404 | 409 => Exit::Refused,
         400 | 422 => Exit::Usage,
         502 => Exit::Unreachable,
+        503 if problem.code == code::STORAGE_FULL => Exit::Unreachable,
         503 => Exit::NotFound,
         504 => Exit::Timeout,
         _ => Exit::Internal,

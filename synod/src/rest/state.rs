@@ -77,7 +77,7 @@ impl ControlState {
             moves,
             shutdown: shutdown.clone(),
             orders,
-            local: LocalNetwork::default(),
+            local: LocalNetwork::new(explorer.clone()),
             nodes: Mutex::default(),
             wallets: Mutex::default(),
             deletes_files: AtomicBool::new(false),

@@ -84,7 +84,7 @@ pub(super) async fn wait(
         conf: request.confirmations.unwrap_or(1),
         follow_bumps: options.follow_bumps,
         timeout: request.timeout_ms.map_or(TIMEOUT, Duration::from_millis),
-        network: state.network(),
+        network: state.network().beside_steps(),
     };
     body(wait::run(&args).await)
 }

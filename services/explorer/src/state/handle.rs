@@ -102,6 +102,13 @@ impl ExplorerHandle {
         true
     }
 
+    /// Returns the tip at which the explorer stays because its node lacks final blocks.
+    #[must_use]
+    pub fn held_tip(&self) -> Option<HashHex> {
+        let tip = self.connected()?.follower.progress().borrow().held_at?;
+        Some(HashHex::from_internal(tip.hash.to_bytes()))
+    }
+
     /// Lets the index take blocks in batches until the result is dropped; `None` unless the explorer is connected.
     #[must_use]
     pub fn expect_blocks(&self) -> Option<BlockBurst> {
