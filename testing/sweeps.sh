@@ -120,7 +120,7 @@ sweep member-memory "a member's heap on a long chain" \
 sweep linearizability 'histories of records under partitions and kills' \
     'crates/records/ crates/consensus/members/ services/node/src/read_barrier services/*/records wallet/hot/*/records synod/tests/synod/linearizability' \
     'SYNOD_SWEEP_SEED=$seed SYNOD_HISTORIES=$(scaled 5) crate synod --test synod linearizability'
-sweep restarts 'real services of each engine stopped, killed and started in random orders' \
+sweep restarts 'real services of each engine stopped, suspended, killed and started in random orders' \
     "$consensus crates/node/sync/ services/validator/src/ services/node/src/app services/node/src/stake" \
     'SYNOD_RESTART_FIRST_SEED=$seed SYNOD_RESTART_SEEDS=$(scaled 5) acceptance test_restarts.py -k random'
 sweep network-life 'networks of synod up stopped, killed, copied, moved, deleted and started side by side, with jumps of the clock; needs root' \

@@ -95,6 +95,8 @@ def test_a_kill_during_payments_closes_no_channel(row):
                 payers.submit(row.pay_until, end)
             # Waits for nothing: it chooses the moment.
             time.sleep(random.uniform(0.02, 0.6))
+            if random.random() < 0.3:
+                node.process.suspend(random.uniform(0.1, 2))
             node.kill()
             end.set()
         row.restart(node)

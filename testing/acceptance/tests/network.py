@@ -143,6 +143,14 @@ class Process:
     def kill(self):
         return self.stop(signal.SIGKILL)
 
+    def suspend(self, seconds):
+        """Stops the program for a time, as Ctrl-Z or a paused machine does."""
+        self.child.send_signal(signal.SIGSTOP)
+        try:
+            time.sleep(seconds)
+        finally:
+            self.child.send_signal(signal.SIGCONT)
+
 
 class Services:
     """A running network, by its `endpoints.json`."""

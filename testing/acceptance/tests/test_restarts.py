@@ -159,6 +159,10 @@ class Cluster:
         self.network.start()
         self.begin()
 
+    def suspend(self, seconds):
+        """All services stand still, and then find their timers expired."""
+        self.network.process.suspend(seconds)
+
     def back_up(self, *nodes):
         for at in nodes:
             self.stop(at)
@@ -300,7 +304,9 @@ def random_plan(engine, seed):
         if engine == "pos":
             faults.append([("idle_epoch", draw.random() < 0.5), outage])
         plan += [("run", draw.randint(1, 3 * EPOCH if is_staked else 2)), *draw.choice(faults)]
-    return [*plan, ("run", draw.randint(0, 2))]
+    plan.append(("run", draw.randint(0, 2)))
+    plan.insert(draw.randint(1, len(plan)), ("suspend", draw.choice([1, 3, 12])))
+    return plan
 
 
 def play(folder, engine, plan, *afterwards):

@@ -79,11 +79,16 @@ impl Process {
 
     /// Sends a signal and waits for the program to exit.
     pub fn stop(&mut self, signal: Signal) -> ExitStatus {
+        self.signal(signal);
+        self.wait()
+    }
+
+    /// Sends a signal, unless the program has exited.
+    pub fn signal(&mut self, signal: Signal) {
         // Correctness: the id of a child that was reaped may belong to another process by now.
         if self.is_running() {
             kill_process(Pid::from_child(&self.child), signal).expect("a child can be signalled");
         }
-        self.wait()
     }
 
     /// Waits until the program has exited and its log is complete.

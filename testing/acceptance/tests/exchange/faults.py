@@ -4,12 +4,15 @@ import contextlib
 import random
 import time
 
-from network import get, wait_for
+from network import Process, get, program, wait_for
 
 from .deployment import RequestFailed
 
 # Methods of Faults; each round has all of them, in a random order.
 FAULTS = ("reorg", "reorg", "drop", "drop", "drop", "partition", "stop_node", "kill_explorer", "kill_wallet", "kill_rpc")
+FAULTS += ("suspend_service", "suspend_command")
+# In seconds. The last exceeds the time for which the holder of a lock is waited for.
+SUSPENSIONS = (0.5, 2, 11)
 NODES = ("node-1", "node-2", "node-3")
 
 
@@ -91,6 +94,21 @@ class Faults:
     def kill_rpc(self):
         self.deployment.rpc.kill()
         self.deployment.rpc.start()
+
+    def suspend_service(self):
+        deployment = self.deployment
+        service = self.random.choice([deployment.explorer, deployment.wallet, deployment.rpc])
+        service.process.suspend(self.random.choice(SUSPENSIONS))
+        return service.data.name
+
+    def suspend_command(self):
+        """A command holds the wallet's locks for a good part of its time."""
+        arguments = [program("synod-wallet"), "-w", "hot", "balance"]
+        command = Process(arguments, self.deployment.folder / "command.log", self.deployment.environment)
+        time.sleep(self.random.uniform(0, 0.2))
+        command.suspend(self.random.choice(SUSPENSIONS))
+        # Signal 0 only waits for the exit.
+        command.stop(0)
 
     def fee_spike(self):
         return self.deployment.control("PUT", "fees", {"sat_per_vb": self.random.choice([1, 10, 30, 80])})

@@ -1,7 +1,8 @@
 //! A node that is killed again and again while blocks and transactions are posted to it.
 //!
 //! `SYNOD_REST_KILLS` sets how often. Half of the kills come at a write or sync that is drawn, which
-//! may lie in the start or in the recovery from the kill before, the others at any moment.
+//! may lie in the start or in the recovery from the kill before, the others at any moment. A quarter of the
+//! nodes are suspended for a while before that.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use std::time::Duration;
 use synod_api::node::SubmitStatus;
 use synod_api::{ClientError, HashHex, NodeClient};
 use synod_faults::FaultyDisk;
-use synod_harness::{Random, sweep_seed, sweep_size};
+use synod_harness::{Random, Signal, sweep_seed, sweep_size};
 use synod_primitives::Block;
 use tokio::time::{Instant, sleep};
 
@@ -104,7 +105,7 @@ async fn one_life(
     if let Some(shim) = by_write {
         shim.kill_at(&mut command, data, 1 + random.below(MAX_OPERATION));
     }
-    let node = match Process::try_spawn(&mut command) {
+    let mut node = match Process::try_spawn(&mut command) {
         Ok(node) => node,
         // It was killed before it served.
         Err(log) if log.contains("ERROR") || log.contains("Error") || by_write.is_none() => {
@@ -119,6 +120,12 @@ async fn one_life(
     let blocks = script.blocks[posted..].to_vec();
     let posting = tokio::spawn(post_blocks(node.client.clone(), blocks));
     let others = tokio::spawn(post_transactions(node.client.clone(), script.chain.clone()));
+    if random.below(4) == 0 {
+        for signal in [Signal::STOP, Signal::CONT] {
+            sleep(Duration::from_millis(random.below(LONGEST_LIFE_MS))).await;
+            node.child.signal(signal);
+        }
+    }
     let end = Instant::now() + Duration::from_millis(1 + random.below(LONGEST_LIFE_MS));
     // A node that is killed at a write may never come to it.
     while Instant::now() < end && !posting.is_finished() {
